@@ -6,6 +6,7 @@ RELEASE_PRODUCTS = $(RUN_PRODUCTS) simulate bench gulpd-unsynced index-memory
 SEEDS ?= 500
 FRESH_SEEDS ?= 100
 FUZZ_SECONDS ?= 60
+WORKERS ?= 4
 PYTHON = .venv/bin/python
 
 # Suites without processes, servers or deadlines, which only compute: they may keep all cores busy, so they run before
@@ -32,7 +33,7 @@ test: deps-test
 
 # The same at full length, and the planted mistakes: see docs/developing.md.
 test-long: deps-test
-	@GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PARTS) planted
+	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PARTS) planted
 
 test-build: release
 	$(SWIFT) build $(DEBUG_FLAGS) --product gulpPackageTests
@@ -73,8 +74,9 @@ test-crash-points: deps-test
 test-counts: release deps-test
 	$(PYTHON) Tests/Counts/counts.py
 
+# These tests mostly wait, so several files run side by side.
 test-end-to-end: release deps-test
-	$(PYTHON) -m pytest Tests/EndToEnd
+	$(PYTHON) -m pytest Tests/EndToEnd -n $(WORKERS) --dist loadfile $(if $(GULP_LONG),,-m 'not long')
 
 # The same calls to gulpd and etcd 3.5.1, all answers compared: see Tests/Conformance/conformance.py.
 test-conformance: release deps-test

@@ -39,9 +39,11 @@ def pytest_addoption(parser):
     parser.addoption("--server-kind", default=os.environ.get("GULP_SERVER_KIND", "gulpd"), choices=["gulpd", "etcd"])
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_configure(config):
     config.addinivalue_line("markers", "gulpd_only(reason): asks for what etcd does differently")
     config.addinivalue_line("markers", "needs_root(reason): runs as root, and is skipped where pytest does not")
+    config.addinivalue_line("markers", "long: left out of `make test`; `make test-long` runs it")
     if is_root():
         # One folder for all that the tests leave, since $TMPDIR may be closed to the user.
         directory = tempfile.mkdtemp(prefix="gulp-tests-")
@@ -49,6 +51,9 @@ def pytest_configure(config):
         config.add_cleanup(lambda: os.environ.get("GULP_KEEP") or shutil.rmtree(directory, ignore_errors=True))
         os.environ.update(TMPDIR=directory, HOME=directory)
         tempfile.tempdir = None
+        if hasattr(config, "workerinput"):
+            # The folder that xdist hands to its workers belongs to root.
+            config.option.basetemp = None
 
 
 @functools.cache
