@@ -39,7 +39,7 @@ final class CallRouter: RPCLoopService {
     private func handle(_ message: ByteBuffer, of call: RPCCall) {
         let route = routes[call.method]
         do {
-            try Admission.check(call, to: route, calls)
+            try Admission.check(message, of: call, to: route, calls)
             try route.handle(message, call)
         } catch {
             route.service.end(call, error)

@@ -7,8 +7,8 @@ import Replica
 import Storage
 import Transport
 
-/// A running member: from ``start(_:logger:)`` until ``stop()``, or until it stops by itself because going
-/// on could break a promise (``whenFailed()``).
+/// A running member: from ``start(_:logger:)`` until ``stop()``, or until it is removed or fails
+/// (``whenEnded()``).
 public final class Member: Sendable {
     public let id: MemberID
     public let clusterID: ClusterID
@@ -19,6 +19,7 @@ public final class Member: Sendable {
     private let server: RPCServer
     private let routers: LoopRouters
     private let local: LocalMember
+    private let port: MemberPort
 
     /// Opens the data, joins the peers and listens. The member is ready once the cluster knows it: ``whenReady()``.
     /// - Throws: ``MemberError``, `StorageError` and others; each describes itself in one line for the operator.
@@ -46,6 +47,7 @@ public final class Member: Sendable {
     ) async throws {
         let start = try await Bootstrap.open(configuration, durability: durability, group: group, logger: logger)
         let port = MemberPort(start, configuration)
+        self.port = port
         id = port.memberID
         clusterID = ClusterID(port.clusterID)
         self.group = group
@@ -72,8 +74,11 @@ public final class Member: Sendable {
     /// what was committed before; false if it was stopped before that.
     public func whenReady() async -> Bool { await local.whenReady() }
 
-    /// Waits until the member fails, and returns the reason.
-    public func whenFailed() async -> String { await local.whenFailed() }
+    /// Waits until the member is removed or fails. A cancelled task gets a failure with `CancellationError`.
+    public func whenEnded() async -> MemberEnd { await local.whenEnded() }
+
+    /// The member's view of its cluster. Any thread may read it, at the cost of a short lock.
+    public var overview: MemberOverview { port.overview }
 
     /// Whether the consensus thread answers, which it does within milliseconds unless it is stuck.
     public func isResponsive() async -> Bool { await local.isResponsive() }

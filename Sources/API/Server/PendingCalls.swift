@@ -91,6 +91,13 @@ final class PendingCalls {
         append(command, as: id, commandBytes: requestBytes)
     }
 
+    /// Proposes a change of the members.
+    func propose(_ change: MemberListChange, for call: RPCCall, requestBytes: Int) throws(GRPCStatus) {
+        try refuseIfTooMuch(requestBytes)
+        member.metrics.proposalsPending.add(1, ordering: .relaxed)
+        member.changeMembers(change, for: register(call, proposedBytes: max(1, requestBytes)))
+    }
+
     /// Adds a command whose outcome no call waits for.
     func proposeWithoutCall(_ command: StoreCommand) { append(command, as: nextCallID(), commandBytes: 0) }
 

@@ -61,11 +61,7 @@ extension EtcdClient {
         var request = Etcdserverpb_MemberListRequest()
         request.linearizable = isLinearizable
         let response = try await call(.memberList, request, timeout: timeout, needsLeader: isLinearizable)
-        return response.members.map { member in
-            ClusterMember(
-                id: member.id, name: member.name, peerURLs: member.peerUrls, clientURLs: member.clientUrls,
-                isLearner: member.isLearner)
-        }
+        return response.members.map { ClusterMember($0) }
     }
 
     /// Replaces the endpoints by the client URLs that the members announce. Learners are left out, since

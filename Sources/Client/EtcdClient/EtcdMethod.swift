@@ -62,6 +62,27 @@ extension EtcdMethod where Request == Etcdserverpb_LeaseLeasesRequest, Response 
     public static var leases: Self { Self(path: "/etcdserverpb.Lease/LeaseLeases", isRepeatable: true) }
 }
 
+extension EtcdMethod where Request == Etcdserverpb_MemberAddRequest, Response == Etcdserverpb_MemberAddResponse {
+    /// `Cluster.MemberAdd`.
+    public static var memberAdd: Self { Self(path: "/etcdserverpb.Cluster/MemberAdd", isRepeatable: false) }
+}
+
+extension EtcdMethod where Request == Etcdserverpb_MemberRemoveRequest, Response == Etcdserverpb_MemberRemoveResponse {
+    /// `Cluster.MemberRemove`.
+    public static var memberRemove: Self { Self(path: "/etcdserverpb.Cluster/MemberRemove", isRepeatable: false) }
+}
+
+extension EtcdMethod where Request == Etcdserverpb_MemberUpdateRequest, Response == Etcdserverpb_MemberUpdateResponse {
+    /// `Cluster.MemberUpdate`.
+    public static var memberUpdate: Self { Self(path: "/etcdserverpb.Cluster/MemberUpdate", isRepeatable: false) }
+}
+
+extension EtcdMethod
+where Request == Etcdserverpb_MemberPromoteRequest, Response == Etcdserverpb_MemberPromoteResponse {
+    /// `Cluster.MemberPromote`.
+    public static var memberPromote: Self { Self(path: "/etcdserverpb.Cluster/MemberPromote", isRepeatable: false) }
+}
+
 extension EtcdMethod where Request == Etcdserverpb_MemberListRequest, Response == Etcdserverpb_MemberListResponse {
     /// `Cluster.MemberList`.
     public static var memberList: Self { Self(path: "/etcdserverpb.Cluster/MemberList", isRepeatable: true) }

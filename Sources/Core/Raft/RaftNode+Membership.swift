@@ -18,6 +18,12 @@ extension RaftNode {
             entries: [Entry(term: .zero, index: .zero, kind: .confChange, payload: change.encoded())], from: id)
     }
 
+    /// Whether this member leads and would let a new change of the membership into its log now.
+    package var acceptsConfChange: Bool {
+        role == .leader && transferee == .none && pendingConfIndex <= log.applied
+            && membership.configuration.voters.outgoing.voters.isEmpty
+    }
+
     /// Replaces the changes among `entries` that may not enter the log now by empty entries.
     /// - Returns: the index at which a change will stand, if one was let through.
     func admitConfChanges(_ entries: inout [Entry]) throws(RaftError) -> LogIndex? {

@@ -77,7 +77,7 @@ public struct ApplyMachine<History: HistoryLog> {
 
     /// The configuration after the last entry applied.
     public var configuration: ConfState { list.configuration }
-    /// The members, sorted by id. On a joining member the list is empty until the first snapshot arrives.
+    /// The members, sorted by id. A joining member has only its peers' word until the first snapshot arrives.
     public var members: [MemberAttributes] { list.members }
     /// The ids of all removed members, sorted.
     public var removedMembers: [MemberID] { list.removed }
@@ -106,6 +106,12 @@ public struct ApplyMachine<History: HistoryLog> {
     public mutating func bootstrap(_ founders: [MemberAttributes]) {
         precondition(applied == .zero && members.isEmpty, "a state is founded once, before anything is applied")
         list.found(founders, &store.history)
+    }
+
+    /// Writes the members of a running cluster into an empty state, so that a joining member knows whom to dial.
+    public mutating func join(_ known: [MemberAttributes]) {
+        precondition(applied == .zero && members.isEmpty, "only an empty state joins")
+        list.join(known, &store.history)
     }
 
     /// Lets `body` write the history's batch together with the applied index, its term and the configuration.

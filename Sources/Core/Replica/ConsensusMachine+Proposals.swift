@@ -39,43 +39,6 @@ extension ConsensusMachine {
         heldProposals.removeAll { $0.leadingTerm != nil }
     }
 
-    /// Proposes a change of the members. Unless it is refused here, its answer comes when it is applied.
-    public mutating func proposeMembershipChange(_ proposal: MembershipProposal) {
-        if let reason = refusal(of: proposal) {
-            effects.refusedProposals.append((proposal.requestID, reason))
-            return
-        }
-        let change = proposal.confChange(origin: configuration.raft.id)
-        var entry = ProposedEntry(requestID: proposal.requestID, payload: change.encoded())
-        entry.kind = .confChangeV2
-        heldProposals.append(entry)
-        submitHeldProposals()
-    }
-
-    /// Checks a change before it enters the log. As in etcd, a learner needs nine tenths of the leader's log to be
-    /// promoted, because a voter that is far behind would delay commits.
-    private func refusal(of proposal: MembershipProposal) -> RefusalReason? {
-        let status = node.status
-        var voters = Set(status.configuration.voters)
-        for change in proposal.changes.map(\.memberChange) {
-            switch change.kind {
-            case .addVoter: voters.insert(change.member)
-            case .addLearner, .remove: voters.remove(change.member)
-            case .update: break
-            }
-        }
-        // (A member that joins does not know the voters yet.)
-        if voters.isEmpty, !status.configuration.voters.isEmpty { return .membership(.noVoters) }
-        let promoted = proposal.promoted
-        if promoted.isEmpty { return nil }
-        guard known.isLeader else { return .notLeader(known.leader) }
-        for learner in status.progress where learner.isLearner && promoted.contains(learner.id) {
-            let behind = Double(learner.match.rawValue) < 0.9 * Double(status.lastIndex.rawValue)
-            if behind { return .learnerNotReady }
-        }
-        return nil
-    }
-
     /// Forgets proposals whose clients have given up. Those that have entered the log may still be applied, but not
     /// after a later proposal of this member.
     public mutating func withdraw(_ requests: Set<RequestID>) {
@@ -116,7 +79,10 @@ extension ConsensusMachine {
             session.unseal(&heldProposals, range)
             throw error
         }
-        if node.currentRole != .leader { session.passedOn(heldProposals[range], atTick: ticks) }
+        // A leader's own change of the members is not in its log yet: it waits to be judged.
+        if node.currentRole != .leader || heldProposals[range.lowerBound].kind != .normal {
+            session.passedOn(heldProposals[range], atTick: ticks)
+        }
     }
 
     /// Returns how many of the proposals fit into one message to the leader.
@@ -138,7 +104,7 @@ extension ConsensusMachine {
         guard let first = proposals.first, first.kind != .normal else {
             return try node.propose(proposals.map(\.payload))
         }
-        try node.proposeConfChange(ConfChangeV2(decoding: first.payload))
+        try requestChange(ConfChangeV2(decoding: first.payload))
     }
 
     // MARK: Repeated proposals

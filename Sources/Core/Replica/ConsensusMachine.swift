@@ -61,12 +61,6 @@ public struct ConfirmedReads: Sendable {
 public enum RefusalReason: Sendable, Equatable {
     /// More is waiting to be committed than the member allows (`etcdserver: too many requests`).
     case tooManyRequests
-    /// The client must ask the leader, which alone knows whether a learner may be promoted.
-    case notLeader(MemberID)
-    /// A learner that is to be promoted has too little of the log yet.
-    case learnerNotReady
-    /// A change of the members that consensus would never let into the log.
-    case membership(MembershipError)
     /// It may have been applied: this member got the state without the entries that led to it.
     case outcomeUnknown
     /// The proposal changed nothing, because the cluster took this run for an earlier one. Later proposals will pass.
@@ -102,6 +96,8 @@ public struct ConsensusMachine: Sendable {
         public var readRetryTicks: Int = 5
         /// The cluster's version as the state records it; see ``ConsensusMachine/clusterSpeaks(_:)``.
         public var clusterVersion = ProtocolVersion.first
+        /// The checks that this member makes while it leads.
+        public var membershipRules = MembershipRules()
         public init(raft: RaftConfiguration) { self.raft = raft }
     }
 
@@ -123,6 +119,9 @@ public struct ConsensusMachine: Sendable {
     /// The last entry that was handed out as committed, or is in the state.
     var lastCommitted: LogIndex
     var ticks = 0
+    /// The changes of the members that this leader has not judged yet, oldest first.
+    var waitingChanges: [MembershipRequest] = []
+    var contacts = ContactBook()
     private var waitingReads: [ReadToken] = []
     private var waitingLeaderReads: [ReadToken] = []
     private var round: ReadRound?
@@ -177,11 +176,13 @@ public struct ConsensusMachine: Sendable {
     public mutating func receive(_ messages: [Message]) -> Int {
         var refused = 0
         for message in messages {
+            if message.kind == .propose, queueMembershipRequests(in: message) { continue }
             // The next leader may overwrite entries that this member appended while it led.
             let isDeposed = node.currentRole == .leader && message.term > node.currentTerm
             let appended = isDeposed ? node.entries(after: lastCommitted) : []
             do {
                 try node.step(message)
+                if message.kind == .heartbeatResponse { contacts.recordAnswer(of: message.from, atTick: ticks) }
             } catch .proposalDropped {
                 // This member cannot take the forwarded proposal. Its origin will make it again.
             } catch {
@@ -225,6 +226,7 @@ public struct ConsensusMachine: Sendable {
     /// A membership change was applied to the state; the node follows.
     public mutating func applyConfChange(_ change: ConfChangeV2) {
         _ = node.applyConfChange(change)
+        contacts.track(followers, fromTick: ticks)
         noteLeadership()
     }
 
@@ -264,6 +266,7 @@ public struct ConsensusMachine: Sendable {
 
     /// Returns the work to do now. Perform all of it before the next call, or writes could happen out of order.
     public mutating func takeEffects() -> ConsensusEffects {
+        if !waitingChanges.isEmpty { judgeNextChange() }
         startReadRound()
         while node.hasReady {
             collect(node.takeReady())
@@ -345,6 +348,10 @@ public struct ConsensusMachine: Sendable {
         if known.isLeader, !status.isLeader { takeBack(node.entries(after: lastCommitted)) }
         known = status
         effects.leadership = status
+        // The origins of waiting changes repeat them to the next leader.
+        waitingChanges.removeAll()
+        contacts = ContactBook()
+        contacts.track(followers, fromTick: ticks)
         if !status.isLeader {
             for token in waitingLeaderReads { effects.redirectedReads.append((token, status.leader)) }
             waitingLeaderReads.removeAll()

@@ -4,7 +4,7 @@ extension Flag {
     /// Names, kinds and defaults are facts of etcd's interface (its `--help` and configuration documentation).
     static let all: [Flag] = served + idle + unserved
 
-    static let served: [Flag] = member + AgentSettings.flags
+    static let served: [Flag] = member + MembershipSettings.flags + AgentSettings.flags
 
     static let member: [Flag] = [
         Flag("name", .text, "default", "The member's name, unique in the cluster; --initial-cluster lists it."),
@@ -62,8 +62,6 @@ extension Flag {
 
     /// Unit files and samples written for etcd set these; what they ask for is done anyway, or has nothing to work on here.
     static let idle: [Flag] = [
-        Flag(
-            "strict-reconfig-check", .boolean, "true", idle: "each change of members is checked here, whatever it says"),
         Flag("enable-v2", .boolean, "false", idle: "the v2 API is not served yet"),
         Flag("enable-pprof", .boolean, "false", idle: "it is for profiles of Go programs"),
         Flag("max-snapshots", .unsigned, "5", idle: ownFiles),
@@ -164,12 +162,10 @@ extension Flag {
         Flag("experimental-memory-mlock", .boolean, "false"),
         Flag("experimental-txn-mode-write-with-shared-buffer", .boolean, "true"),
         Flag("experimental-bootstrap-defrag-threshold-megabytes", .unsigned, "0"),
-        Flag("experimental-max-learners", .integer, "1"),
         Flag("experimental-wait-cluster-ready-timeout", .duration, "5s"),
         Flag("experimental-stop-grpc-service-on-defrag", .boolean, "false"),
         Flag("experimental-snapshot-catchup-entries", .unsigned, "5000"),
         // What is never safe.
-        Flag("force-new-cluster", .boolean, "false"),
         Flag("unsafe-no-fsync", .boolean, "false"),
         // Taken and ignored by etcd since its first versions.
         Flag("cluster-active-size", .ignored, ""),

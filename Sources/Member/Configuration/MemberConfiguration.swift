@@ -28,6 +28,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var initialClusterState: ClusterState
     public var initialClusterToken: String
 
+    public var membership = MembershipSettings()
+
     /// The time between a leader's heartbeats, which is also Raft's tick.
     public var heartbeatIntervalMilliseconds: Int
     public var electionTimeoutMilliseconds: Int
@@ -181,6 +183,12 @@ public struct MemberConfiguration: Hashable, Sendable {
             throw ConfigurationError(
                 "--initial-cluster has \(name)=\(url) but missing from --initial-advertise-peer-urls="
                     + advertised.map(\.text).joined(separator: ","))
+        }
+        // Two hosts under one name would get the same id, and both would vote with it.
+        guard listed.count <= advertised.count else {
+            throw ConfigurationError(
+                "--initial-cluster lists the name \(name) \(listed.count) times, more often than "
+                    + "--initial-advertise-peer-urls has URLs; give each member a name of its own")
         }
     }
 }

@@ -118,6 +118,7 @@ extension MemberConfiguration {
             watchProgressIntervalMilliseconds = max(100, Int(interval / 1_000_000))
         }
 
+        membership = try MembershipSettings(settings)
         let quota = settings.signed("quota-backend-bytes")
         if quota != 0 { spaceQuotaBytes = quota > 0 ? quota : nil }
         autoCompaction = try AutoCompaction(

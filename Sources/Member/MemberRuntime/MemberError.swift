@@ -4,7 +4,16 @@ import Storage
 /// Why a member does not start, or stops by itself. Each is a sentence for the operator.
 public enum MemberError: Error, CustomStringConvertible, Sendable {
     case alreadyBootstrapped(member: String, name: String)
-    case notAMember(name: String)
+    case notAMember(name: String, peerURLs: [String])
+    case nameTaken(name: String, member: String)
+    case founderRemoved(name: String)
+    case mixedClusters([String])
+    /// Another process answers under this member's id.
+    case runsElsewhere(member: String, peerURLs: [String])
+    /// The others dial this member at an address where it is not.
+    case misplaced(member: String, peerURLs: [String])
+    case olderCopy(acknowledged: LogIndex, held: LogIndex)
+    case nothingToForce(String)
     case noMembers(String)
     case notFounded(String)
     case foreignPeers(cluster: String, configured: String)
@@ -19,10 +28,31 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
         case .alreadyBootstrapped(let member, let name):
             "member \(member) has already been bootstrapped: \(name) has voted before and its data directory is gone; "
                 + "start it with that very directory, never with an older copy. If that is lost, "
-                + "leave this member stopped: members cannot be replaced yet (see \"A lost machine\" in operating.md)"
-        case .notAMember(let name):
-            "member \(name) is not part of the running cluster; check --name and --initial-cluster, or run it as an agent "
-                + "with --agent-endpoints: members cannot be added yet"
+                + "remove this member and add it again (gulpctl member remove, member add; see members.md)"
+        case .notAMember(let name, let urls):
+            "member \(name) is not part of the running cluster: no member has its peer URLs; add it first "
+                + "(gulpctl member add \(name) --peer-urls \(urls.joined(separator: ","))), or fix --initial-cluster"
+        case .nameTaken(let name, let member):
+            "member \(member) of the cluster is already called \(name); choose another --name, or remove that member"
+        case .founderRemoved(let name):
+            "the founding member \(name) was removed from the running cluster; add it again (gulpctl member add) and start it "
+                + "with --initial-cluster-state existing"
+        case .mixedClusters(let clusters):
+            "the peers that --initial-cluster names belong to different clusters (\(clusters.joined(separator: ", "))); "
+                + "list the members of one"
+        case .runsElsewhere(let member, let urls):
+            "member \(member) already runs at \(urls.joined(separator: ",")), so this data directory is a copy; "
+                + "for a further member use gulpctl member add and an empty --data-dir"
+        case .misplaced(let member, let urls):
+            "the cluster expects member \(member) at \(urls.joined(separator: ",")), which does not lead here; if the "
+                + "member has moved, run gulpctl member update \(member) --peer-urls URL first. Never start a copy of "
+                + "a data directory"
+        case .olderCopy(let acknowledged, let held):
+            "this member has acknowledged entries up to \(acknowledged), but its log ends at \(held), so its data "
+                + "directory is an older copy; \(StorageError.adviceAfterLoss)"
+        case .nothingToForce(let directory):
+            "--force-new-cluster: the member in \(directory) was removed, or has not received the cluster's data; "
+                + "use another member, or restore a snapshot"
         case .noMembers(let directory):
             "the state in \(directory) does not name the cluster's members; \(StorageError.adviceAfterLoss)"
         case .notFounded(let directory):
@@ -35,7 +65,7 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
             "--initial-cluster-state is existing, but no member of the cluster answers at \(urls.joined(separator: ", ")); "
                 + "check that it runs and that --initial-cluster names its peer URLs"
         case .removed:
-            "this member was removed from the cluster; leave it stopped"
+            "this member was removed from the cluster; leave it stopped, or add it again with an empty data directory"
         case .snapshotNotInstalled(let index):
             "the snapshot at index \(index.rawValue) could not be installed; the reason stands before this line"
         case .incompleteSnapshot:

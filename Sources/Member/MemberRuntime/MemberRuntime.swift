@@ -14,6 +14,7 @@
 /// and in which order effects happen. This module decides on which thread they happen.
 ///
 /// - `Start`: ``Bootstrap`` opens the data, and ``LocalMember`` starts and stops the threads.
+/// - `Membership`: ``Enrolment`` decides who a member without data is; ``PeerRoster`` and ``PeerSurvey`` track the peers.
 /// - `Port`: ``MemberPort`` is the API's only way in, and ``LoopOutlet`` is the way back.
 /// - `Threads`: ``Pipeline`` joins the three stages; a ``Workplace`` decides which thread runs a stage's turn.
 /// - `Drivers`: ``ConsensusDriver``, ``LogDriver`` and ``ApplyDriver`` perform the effects of one stage each.

@@ -21,10 +21,10 @@ final class DirectoryLock: Sendable {
         try Self.acquire(descriptor, path, of: directory)
     }
 
+    /// Leaves the descriptor open after a failure, because `deinit` runs then too.
     private static func acquire(_ descriptor: Int32, _ path: String, of directory: String) throws {
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             let number = errno
-            defer { close(descriptor) }
             guard number == EWOULDBLOCK else { throw Files.error("lock", path, number) }
             let holder = String(decoding: (try? Files.read(path)) ?? [], as: UTF8.self).filter(\.isNumber)
             throw StorageError(

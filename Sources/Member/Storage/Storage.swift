@@ -42,7 +42,7 @@ public struct StorageError: Error, Sendable, CustomStringConvertible {
 
     /// What to do about a directory that lost something.
     package static let adviceAfterLoss =
-        "keep the directory and leave this member stopped: members cannot be replaced yet (see \"A lost machine\" in operating.md)"
+        "set the directory aside, remove this member and add it again (gulpctl member remove, member add; see members.md)"
 
     init(_ kind: Kind, _ path: String, _ description: String) {
         self.kind = kind

@@ -8,8 +8,8 @@ extension GRPCStatus {
     package static let timedOutWithLeader = GRPCStatus(
         .unavailable, "etcdserver: request timed out, possibly due to previous leader failure")
     package static let tooManyRequests = GRPCStatus(.resourceExhausted, "etcdserver: too many requests")
-    package static let learnerNotReady = GRPCStatus(
-        .failedPrecondition, "etcdserver: can only promote a learner member which is in sync with leader")
+    package static let notForLearner = GRPCStatus(.unavailable, "etcdserver: rpc not supported for learner")
+    package static let invalidMemberURLs = GRPCStatus(.invalidArgument, "etcdserver: given member URLs are invalid")
     package static let badTransferee = GRPCStatus(.failedPrecondition, "etcdserver: bad leader transferee")
     package static let transferTimedOut = GRPCStatus(
         .unavailable, "etcdserver: request timed out, leader transfer took too long")
@@ -46,16 +46,17 @@ extension GRPCStatus {
     }
 
     package init(_ error: MembershipError) {
-        self.init(error == .memberNotFound ? .notFound : .failedPrecondition, error.message)
+        switch error {
+        case .memberNotFound, .memberRemoved: self.init(.notFound, MembershipError.memberNotFound.message)
+        case .unhealthy: self.init(.unavailable, error.message)
+        default: self.init(.failedPrecondition, error.message)
+        }
     }
 
     package init(_ reason: RefusalReason) {
         self =
             switch reason {
             case .tooManyRequests: .tooManyRequests
-            case .notLeader: .notLeader
-            case .learnerNotReady: .learnerNotReady
-            case .membership(let error): GRPCStatus(error)
             case .outcomeUnknown: .timedOutWithLeader
             case .sessionOutdated: .timedOut
             }

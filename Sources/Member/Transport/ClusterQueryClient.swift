@@ -2,6 +2,12 @@ import Logging
 import NIOCore
 import Raft
 
+/// A report and the member that gave it.
+public struct ClusterAnswer: Sendable {
+    public var respondent: MemberID
+    public var report: ClusterReport
+}
+
 extension PeerTransport {
     /// Asks who the cluster is, before this member is part of one.
     ///
@@ -20,8 +26,8 @@ extension PeerTransport {
         let loop = group.next()
         let first = loop.makePromise(of: ClusterReport?.self)
         let answers = addresses.map { address in
-            ask(address, from: member, timeout: timeout, loop: loop, options: options).map { report in
-                first.succeed(report)
+            ask(address, from: member, timeout: timeout, loop: loop, options: options).map { answer in
+                first.succeed(answer.report)
             }.flatMapErrorThrowing { error in
                 // There is a cluster, and whoever asks is about to found one if nobody answers.
                 if let refusal = error as? HandshakeRefusal, refusal.reason == .noCommonVersion { first.fail(refusal) }
@@ -35,13 +41,27 @@ extension PeerTransport {
         return try await first.futureResult.get()
     }
 
+    /// Asks all of `addresses` who the cluster is, and returns the answers that came within `timeout`.
+    /// - Parameter member: the value that the other side sees as ``ClusterQuery/from``.
+    public static func survey(
+        _ addresses: [PeerAddress], from member: MemberID = .none, timeout: TimeAmount, group: any EventLoopGroup
+    ) async -> [ClusterAnswer] {
+        let loop = group.next()
+        let pending = addresses.map { ask($0, from: member, timeout: timeout, loop: loop, options: Options()) }
+        var answers: [ClusterAnswer] = []
+        for future in pending {
+            if let answer = try? await future.get() { answers.append(answer) }
+        }
+        return answers
+    }
+
     private static func ask(
         _ address: PeerAddress, from member: MemberID, timeout: TimeAmount, loop: any EventLoop, options: Options
-    ) -> EventLoopFuture<ClusterReport> {
+    ) -> EventLoopFuture<ClusterAnswer> {
         var options = options
         options.connectTimeout = min(options.connectTimeout, timeout)
         let deadline = NIODeadline.now() + timeout
-        let answer = loop.makePromise(of: ClusterReport.self)
+        let answer = loop.makePromise(of: ClusterAnswer.self)
         PeerSocket.connect(address, on: loop, options: options).whenComplete { result in
             switch result {
             case .failure(let error):
@@ -67,11 +87,12 @@ private final class ClusterQueryHandler: ChannelInboundHandler {
     typealias OutboundOut = ByteBuffer
 
     private let hello: Hello
-    private let answer: EventLoopPromise<ClusterReport>
+    private let answer: EventLoopPromise<ClusterAnswer>
+    private var respondent = MemberID.none
     private var greeting: ByteBuffer? = ByteBuffer()
     private var frames = FrameReader(maxPayloadBytes: 1 << 20)
 
-    init(from member: MemberID, answer: EventLoopPromise<ClusterReport>) {
+    init(from member: MemberID, answer: EventLoopPromise<ClusterAnswer>) {
         hello = Hello(clusterID: 0, from: member, to: .none, kind: .query)
         self.answer = answer
     }
@@ -99,13 +120,14 @@ private final class ClusterQueryHandler: ChannelInboundHandler {
             guard let welcome else { return }
             self.greeting = nil
             if let refusal = welcome.objection(to: hello) { throw refusal }
+            respondent = welcome.member
             frames.append(greeting)
         } else {
             frames.append(bytes)
         }
         guard let frame = try frames.next() else { return }
         guard frame.kind == .report else { throw WireError("a frame of kind \(frame.kind) in answer to a query") }
-        answer.succeed(try ClusterReport(decoding: frame.payload))
+        answer.succeed(ClusterAnswer(respondent: respondent, report: try ClusterReport(decoding: frame.payload)))
         context.close(promise: nil)
     }
 

@@ -77,7 +77,7 @@ final class ConnectionRegistry: Sendable {
         }
     }
 
-    private func stream(of member: MemberID) -> Channel? { state.withLockedValue { $0.streams[member] } }
+    func stream(of member: MemberID) -> Channel? { state.withLockedValue { $0.streams[member] } }
 
     func receivedBytes(from member: MemberID) -> UInt64 {
         state.withLockedValue { $0.inflows[member] }?.receivedBytes ?? 0

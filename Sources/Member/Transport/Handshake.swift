@@ -20,6 +20,8 @@ public struct HandshakeRefusal: Error, Equatable, Sendable, CustomStringConverti
         case noCommonVersion = 3
         case unknownKind = 4
         case notReady = 5
+        /// The dialler was removed from the cluster.
+        case removed = 6
         case other = 255
     }
     public var reason: Reason
@@ -80,9 +82,12 @@ struct Hello: Equatable {
     ///
     /// A query names neither a cluster nor a member: its sender knows neither.
     ///
-    /// - Parameter lowest: the lowest version that is still listened to.
+    /// - Parameters:
+    ///   - lowest: the lowest version that is still listened to.
+    ///   - removed: the members that were removed from the cluster.
     func accepted(
-        by identity: PeerTransport.Identity, speaking lowest: UInt16 = PeerProtocol.lowestVersion
+        by identity: PeerTransport.Identity, speaking lowest: UInt16 = PeerProtocol.lowestVersion,
+        removed: Set<MemberID> = []
     ) -> Result<ConnectionKind, HandshakeRefusal> {
         guard version >= lowest, lowestVersion <= PeerProtocol.version else {
             return .failure(
@@ -102,6 +107,11 @@ struct Hello: Equatable {
                     .clusterMismatch,
                     "cluster id mismatch: member \(hex(identity.memberID)) is of cluster \(hex(identity.clusterID)), "
                         + "the dialler of \(hex(clusterID))"))
+        }
+        // This goes before the next check, because the member that was dialled may have been replaced too.
+        guard !removed.contains(from) else {
+            return .failure(
+                HandshakeRefusal(.removed, "member \(hex(from)) has been permanently removed from the cluster"))
         }
         guard to == identity.memberID else {
             return .failure(

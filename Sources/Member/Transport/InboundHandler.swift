@@ -97,7 +97,8 @@ final class InboundHandler: ChannelDuplexHandler {
 
     private func answer(_ hello: Hello, _ context: ChannelHandlerContext) {
         timeout?.cancel()
-        var outcome = hello.accepted(by: transport.identity, speaking: transport.lowestVersion)
+        var outcome = hello.accepted(
+            by: transport.identity, speaking: transport.lowestVersion, removed: transport.removedMembers)
         var report: ClusterReport?
         if case .success(.query) = outcome {
             report = transport.delegate.answer(query: ClusterQuery(from: hello.from))

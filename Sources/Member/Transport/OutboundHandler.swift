@@ -44,6 +44,7 @@ final class OutboundHandler: ChannelInboundHandler {
         do throws(WireError) {
             if phase == .handshake, let welcome = try Welcome.decode(&received) {
                 if let refusal = welcome.objection(to: hello) {
+                    if refusal.reason == .removed, welcome.clusterID == hello.clusterID { peer.reportOwnRemoval() }
                     return end("\(address): \(refusal)", refusal: true)
                 }
                 phase = .established

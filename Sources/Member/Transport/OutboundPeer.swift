@@ -224,6 +224,9 @@ final class OutboundPeer: Sendable {
         }
     }
 
+    /// The peer has refused this member as a removed one.
+    func reportOwnRemoval() { transport.delegate.removedFromCluster() }
+
     /// The handshake has succeeded.
     func established() {
         link.value.establishedAt = .now()

@@ -17,6 +17,8 @@ public protocol PeerTransportDelegate: Sendable {
     func peerUnreachable(_ member: MemberID)
     /// Where `member` was connected to a moment ago, nobody listens any more: its process has ended.
     func peerGone(_ member: MemberID)
+    /// A peer says that this member was removed from the cluster. Called again with every attempt to reach that peer.
+    func removedFromCluster()
     /// How long a message to `member` and its acknowledgement take, as the system measures it. Told every few seconds.
     func measuredRoundTrip(to member: MemberID, nanoseconds: Int64)
     /// What to answer one that asks who the cluster is; nil while that is not known, and the asker goes elsewhere.
@@ -27,6 +29,7 @@ public protocol PeerTransportDelegate: Sendable {
 }
 
 extension PeerTransportDelegate {
+    public func removedFromCluster() {}
     public func measuredRoundTrip(to member: MemberID, nanoseconds: Int64) {}
 }
 
@@ -100,6 +103,7 @@ public final class PeerTransport: Sendable {
     let snapshotThreads = NIOThreadPool(numberOfThreads: 4)
     let registry = ConnectionRegistry()
     private let peers = NIOLockedValueBox<[MemberID: OutboundPeer]>([:])
+    private let removedBox = NIOLockedValueBox<Set<MemberID>>([])
     private let lowestVersionBox = NIOLockedValueBox(PeerProtocol.lowestVersion)
 
     /// - Parameter group: runs the connections; it must outlive the transport.
@@ -217,6 +221,14 @@ public final class PeerTransport: Sendable {
     public func refuseVersions(below version: UInt16) { lowestVersionBox.withLockedValue { $0 = max($0, version) } }
 
     var lowestVersion: UInt16 { lowestVersionBox.withLockedValue { $0 } }
+
+    /// Refuses these members from now on. Their streams are closed, so that they dial again and learn the reason.
+    public func refuseRemoved(_ members: [MemberID]) {
+        removedBox.withLockedValue { $0.formUnion(members) }
+        for member in members { registry.stream(of: member)?.close(promise: nil) }
+    }
+
+    var removedMembers: Set<MemberID> { removedBox.withLockedValue { $0 } }
 
     func hello(to member: MemberID, _ kind: ConnectionKind) -> Hello {
         var hello = Hello(clusterID: identity.clusterID, from: identity.memberID, to: member, kind: kind)

@@ -17,6 +17,7 @@ public enum MemberProgram {
 
     private enum Event: Sendable {
         case signal(String)
+        case removed
         case failed(String)
     }
 
@@ -89,6 +90,9 @@ public enum MemberProgram {
             do {
                 member = try await Member.start(
                     links.resolve(configuration), durability: durability, logger: logger)
+            } catch MemberError.removed {
+                printError("\(MemberError.removed)")
+                return 0
             } catch {
                 printError(links.message("\(error)"))
                 return 1
@@ -108,6 +112,8 @@ public enum MemberProgram {
             switch event {
             case .signal(let name):
                 logger.info("stopping", metadata: ["signal": "\(name)"])
+            case .removed:
+                printError("\(MemberError.removed)")
             case .failed(let reason):
                 printError(links.message("stopped: \(reason)"))
                 // Exit at once: an orderly stop could wait for the failed thread. Acknowledged writes are on the disk.
@@ -146,7 +152,12 @@ public enum MemberProgram {
                 try? await Task.sleep(for: .microseconds(interval))
             }
         }
-        let failure = Task { _ = events.yield(.failed(await member.whenFailed())) }
+        let failure = Task {
+            switch await member.whenEnded() {
+            case .removed: _ = events.yield(.removed)
+            case .failed(let error): _ = events.yield(.failed("\(error)"))
+            }
+        }
         return [readiness, watchdog, failure]
     }
 

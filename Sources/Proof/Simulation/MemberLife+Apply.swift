@@ -82,8 +82,8 @@ extension MemberLife {
             switch answer.outcome {
             case .command(let outcome):
                 cluster.reply(answer.requestID, outcome, revision: answer.revision, from: self)
-            case .membership(let outcome):
-                cluster.answerOperator(answer.requestID, isRefused: (try? outcome.get()) == nil)
+            case .membership(.success): cluster.answerOperator(answer.requestID, refusal: nil)
+            case .membership(.failure(let error)): cluster.answerOperator(answer.requestID, refusal: error)
             case .authRevisionOld: break
             }
         }

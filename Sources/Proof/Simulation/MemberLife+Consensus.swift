@@ -3,6 +3,7 @@ extension MemberLife: EffectPerformer {
     func tick() {
         // Ticks missed during a stall are not made up, as in production.
         guard cluster.now >= stalledUntil else { return }
+        witness.ticks += 1
         consensus.tick()
         performEffects()
         perhapsRestLog()
@@ -51,6 +52,7 @@ extension MemberLife: EffectPerformer {
     }
 
     private func receive(_ messages: [Message]) {
+        witness.record(messages)
         if consensus.receive(messages) > 0 { checkRefusal(ofMessagesFrom: messages.map(\.from)) }
     }
 
@@ -96,6 +98,7 @@ extension MemberLife: EffectPerformer {
 
     func enqueueAppend(_ append: LogAppend<StateImage>) {
         cluster.oracle.checkAppended(append.entries, by: id)
+        checkVerdicts(in: append.entries)
         if append.truncateUpTo != nil { cluster.census.count(.logCuts) }
         post(append)
     }
@@ -109,8 +112,7 @@ extension MemberLife: EffectPerformer {
             if reason == .outcomeUnknown {
                 cluster.loseAnswer(request)
             } else if SimulatedOperator.isOwn(request) {
-                let isForGood = if case .membership = reason { true } else { false }
-                cluster.answerOperator(request, isRefused: isForGood)
+                cluster.answerOperator(request, refusal: nil)
             } else {
                 cluster.refuse(request, reason)
             }

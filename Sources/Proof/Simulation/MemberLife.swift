@@ -75,6 +75,7 @@ final class MemberLife {
     /// The commit index last told.
     var knownCommit: LogIndex
     var order = EffectOrder()
+    var witness = VerdictWitness()
 
     // Log thread.
     var log: LogMachine<StateImage>

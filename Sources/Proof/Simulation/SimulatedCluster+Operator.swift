@@ -38,7 +38,8 @@ extension SimulatedCluster {
             case .promote(let id): configuration.voters.contains(id)
             case .demote(let id): configuration.learners.contains(id)
             case .remove(let id): oracle.removedMembers.contains(id)
-            case .update: true
+            case .update(let id, let urls): oracle.members.contains { $0.id == id && $0.peerURLs == urls }
+            case .refusal: true
             }
         }
     }
@@ -54,7 +55,7 @@ extension SimulatedCluster {
             case .promote: census.count(.learnersPromoted)
             case .demote: census.count(.votersDemoted)
             case .remove: census.count(.membersRemoved)
-            case .update: break
+            case .update, .refusal: break
             }
         }
     }
@@ -68,10 +69,11 @@ extension SimulatedCluster {
         admin.askAgainAt = now + 500_000 + admin.random.below(1_500_000)
         // Whoever is added needs a machine.
         guard !adds || ids.contains(.none) else { return admin.departures.isEmpty ? admin.giveUp() : () }
-        // Only the leader can say whether a learner may be promoted.
-        guard let life = leader ?? lives.compactMap({ $0 }).first else { return }
+        let running = lives.compactMap { $0 }
+        if running.isEmpty { return }
+        let life = admin.random.chance(perMille: 400) ? leader ?? running[0] : admin.random.pick(running)
         stopWaiting()
-        admin.removesLeader = step.contains { $0 == .remove(life.id) }
+        admin.removesLeader = step.contains { $0 == .remove(leader?.id ?? .none) }
         let request = admin.newRequest()
         admin.asked(request, step)
         admin.awaited = (life.place, request)
@@ -84,11 +86,11 @@ extension SimulatedCluster {
         lives[place]?.post(.withdrawn(request))
     }
 
-    /// - Parameter isRefused: it changes nothing, whoever is asked.
-    func answerOperator(_ request: RequestID, isRefused: Bool) {
+    func answerOperator(_ request: RequestID, refusal: MembershipError?) {
         admin.close { $0 == request }
-        guard isRefused else { return }
+        guard let refusal else { return }
         census.count(.membershipChangesRefused)
+        if refusal.isTransient { return }
         // It may have been made when it was asked for before.
         if let step = admin.steps.first, !isDone(step) { admin.giveUp() }
     }
@@ -110,6 +112,10 @@ extension SimulatedCluster {
             admin.steps = [[random.chance(perMille: 500) ? .promote(learner) : .remove(learner)]]
             return
         }
+        if random.chance(perMille: 80) {
+            admin.steps = [[.update(victim, peerURLs: ["http://m\(victim)-\(now)"])]]
+            return
+        }
         let new = admin.newMember()
         let voter = MemberListChange.add(Self.attributes(of: new))
         var attributes = Self.attributes(of: new)
@@ -119,6 +125,11 @@ extension SimulatedCluster {
         switch random.below(isSmall ? 3 : voters.count > options.members ? 8 : 10) {
         case 0: admin.steps = [[voter]]
         case 1: admin.steps = [[learner], [.promote(new)]]
+        case 2 where random.chance(perMille: 300):
+            // The second learner is one too many.
+            var second = Self.attributes(of: admin.newMember())
+            second.isLearner = true
+            admin.steps = [[learner], [.add(second)]]
         case 2: admin.steps = [[learner], [.promote(new)], [.remove(victim)]]
         case 3: admin.steps = [[.remove(victim), voter]]
         case 4: admin.steps = [[.demote(victim), voter], [.remove(victim)]]

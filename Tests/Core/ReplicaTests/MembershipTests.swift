@@ -44,20 +44,18 @@ import Testing
         #expect([2, 3, 4].contains { cluster[$0].consensus.leadership.isLeader })
     }
 
-    @Test func aLearnerIsPromotedByTheLeaderOnceItHasCaughtUp() throws {
+    @Test func aLearnerIsPromotedThroughAnyMemberOnceItHasCaughtUp() throws {
         var cluster = try TestReplicas(3)
         try cluster.elect(1)
         for number: UInt64 in 10..<40 { try cluster.put(number, on: 1, "k\(number)") }
         try cluster.change(1, on: 1, .add(joiner(4, isLearner: true)))
         #expect(cluster[1].apply.configuration.learners == [MemberID(4)])
         try cluster.change(2, on: 1, .promote(MemberID(4)))
-        #expect(cluster[1].refused.map(\.reason) == [.learnerNotReady])
+        #expect(error(cluster[1].answer(to: 2)) == .learnerNotReady)
         try cluster.start(4)
         try cluster.tick(3)
         try cluster.change(3, on: 2, .promote(MemberID(4)))
-        #expect(cluster[2].refused.map(\.reason) == [.notLeader(MemberID(1))])
-        try cluster.change(4, on: 1, .promote(MemberID(4)))
-        #expect(list(cluster[1].answer(to: 4)) == [1, 2, 3, 4])
+        #expect(list(cluster[2].answer(to: 3)) == [1, 2, 3, 4])
         #expect(cluster[3].apply.configuration.voters.map(\.rawValue) == [1, 2, 3, 4])
         #expect(cluster[4].apply.members.allSatisfy { !$0.isLearner })
         try cluster.change(5, on: 1, .demote(MemberID(2)))
@@ -97,7 +95,7 @@ import Testing
     }
 
     @Test func severalMembersAreReplacedThroughAJointConfiguration() throws {
-        var cluster = try TestReplicas(3)
+        var cluster = try TestReplicas(3) { $0.membershipRules.isStrict = false }
         try cluster.elect(1)
         for number: UInt64 in 4...5 { try cluster.start(number) }
         try cluster.change(
@@ -139,13 +137,88 @@ import Testing
         cluster[1].consensus.proposeMembershipChange(
             MembershipProposal(requestID: RequestID(80), changes: [1, 2, 3].map { .remove(MemberID($0)) }))
         try cluster.exchange()
-        #expect(cluster[1].refused.map(\.reason) == [.membership(.noVoters)])
+        #expect(error(cluster[1].answer(to: 80)) == .noVoters)
         #expect(cluster[2].apply.configuration == before && cluster[2].apply.members.count == 3)
         #expect(cluster[2].consensus.status.configuration == before)
         // A refusal holds up nobody: the next change is accepted.
         try cluster.change(90, on: 1, .update(MemberID(3), peerURLs: ["http://new:1"]))
         #expect(list(cluster[1].answer(to: 90)) == [1, 2, 3])
         #expect(cluster[2].apply.members.last?.peerURLs == ["http://new:1"])
+    }
+
+    @Test func aVoterThatDiedAMomentAgoDoesNotCountButCanBeReplaced() throws {
+        var cluster = try TestReplicas(3)
+        try cluster.elect(1)
+        try cluster.tick(2)
+        cluster.isolated = [3]
+        try cluster.change(1, on: 2, .remove(MemberID(2)))
+        try cluster.change(2, on: 2, .add(joiner(4)))
+        try cluster.change(3, on: 2, .update(MemberID(2), peerURLs: ["http://new:1"]))
+        for request: UInt64 in 1...3 { #expect(error(cluster[2].answer(to: request)) == .unhealthy) }
+        try cluster.start(4)
+        try cluster.change(4, on: 2, .add(joiner(4, isLearner: true)))
+        try cluster.change(5, on: 2, .add(joiner(5, isLearner: true)))
+        #expect(error(cluster[2].answer(to: 5)) == .tooManyLearners)
+        try cluster.change(6, on: 2, .promote(MemberID(4)))
+        try cluster.change(7, on: 2, .remove(MemberID(3)))
+        #expect(cluster[4].apply.configuration == ConfState(voters: [1, 2, 4].map(MemberID.init)))
+    }
+
+    @Test func changesThatComeTogetherAreJudgedOneAfterTheOther() throws {
+        var cluster = try TestReplicas(5)
+        try cluster.elect(1)
+        cluster.isolated = [5]
+        for number: UInt64 in 2...4 {
+            cluster[1].consensus.proposeMembershipChange(
+                MembershipProposal(requestID: RequestID(number), changes: [.remove(MemberID(number))]))
+        }
+        try cluster.tick(30)
+        #expect(list(cluster[1].answer(to: 3)) == [1, 4, 5] && error(cluster[1].answer(to: 4)) == .unhealthy)
+    }
+
+    @Test func aLateCopyOfARefusedChangeIsNotApplied() throws {
+        var cluster = try TestReplicas(3)
+        try cluster.elect(1)
+        try cluster.agreeOnVersion()
+        cluster.isolated = [3]
+        cluster[2].consensus.proposeMembershipChange(
+            MembershipProposal(requestID: RequestID(1), changes: [.add(joiner(4))]))
+        try cluster[2].settle()
+        let copy = try #require(cluster[2].sent.last).message
+        // A leader of the first release drops this form.
+        #expect(copy.entries.map(\.isApplicable) == [false])
+        try cluster.tick(15)
+        #expect(error(cluster[2].answer(to: 1)) == .unhealthy)
+        cluster.isolated = []
+        cluster[1].consensus.receive([copy])
+        try cluster.tick(5)
+        #expect(cluster[1].apply.members.count == 3 && cluster[1].repeated == 1)
+    }
+
+    @Test func silenceCountsFromTheLastAnswerOrTheStartOfTheLeadership() throws {
+        var cluster = try TestReplicas(3)
+        try cluster.elect(1)
+        cluster.isolated = [3]
+        try cluster.tick(7)
+        #expect(cluster[1].consensus.silentTicks == [MemberID(2): 0, MemberID(3): 7])
+        cluster[1].consensus.transferLeadership(to: MemberID(2))
+        try cluster.exchange()
+        try cluster.tick(2)
+        #expect(cluster[1].consensus.silentTicks.isEmpty && cluster[2].consensus.silentTicks[MemberID(3)] == 2)
+    }
+
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func forcingFinishesAJointChangeAndReplaysAlike(number: UInt64) throws {
+        let joint = MembershipProposal(requestID: RequestID(1), changes: [.demote(MemberID(2)), .remove(MemberID(3))])
+        let payload = joint.confChange(origin: MemberID(1)).encoded()
+        let log = [Entry(term: Term(1), index: LogIndex(1), kind: .confChangeV2, payload: payload)]
+        var forced = try TestReplicas(3)[number].apply
+        let entries = try forced.forceSoleMembership(after: log, term: Term(2))
+        #expect((entries == nil) == (number == 3))
+        guard let entries else { return }
+        var replayed = try TestReplicas(3)[number].apply
+        _ = try replayed.apply(log + entries)
+        #expect(replayed.configuration == ConfState(voters: [MemberID(number)]) && replayed.members == forced.members)
     }
 
     @Test func aChangeOfSeveralMembersIsFinishedBeforeTheNextBegins() throws {

@@ -161,6 +161,8 @@ struct TestReplicas {
         members[member]?.consensus.proposeMembershipChange(
             MembershipProposal(requestID: RequestID(request), changes: changes))
         try exchange()
+        // The leader waits for answers to its next heartbeats.
+        for _ in 0..<20 where members.values.contains(where: { !$0.consensus.waitingChanges.isEmpty }) { try tick() }
     }
 
     mutating func put(_ request: UInt64, on member: UInt64, _ key: String) throws {

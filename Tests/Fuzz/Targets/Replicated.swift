@@ -53,8 +53,13 @@ extension FuzzTarget {
         while !pieces.isEmpty {
             let piece = pieces.piece()
             guard let kind = piece.first.flatMap(Entry.Kind.init) else { continue }
-            let entry = Entry(
+            var entry = Entry(
                 term: Term(1), index: machine.applied.next, kind: kind, payload: Array(piece.dropFirst()))
+            if let request = MembershipRequest(entry) {
+                entry.kind = .confChangeV2
+                entry.payload = request.judged(refusal: nil).encoded()
+                try expect(entry.isApplicable, "a verdict can be applied")
+            }
             if entry.isApplicable { _ = try machine.apply([entry]) }
         }
     }

@@ -46,7 +46,7 @@ import Transport
                 id: id, history: try StateDatabase(storage.states.files), applied: .zero, term: .zero,
                 configuration: ConfState(voters: [id])),
             id: id, firstInternalCount: 0, flushPolicy: FlushPolicy(), electionTimeoutMilliseconds: 1000,
-            onPublished: { _ in }, onMembers: { _ in }, pipeline: pipeline, transport: transport, outlet: outlet,
+            onPublished: { _ in }, onMembers: { _, _ in }, pipeline: pipeline, transport: transport, outlet: outlet,
             flushThread: FlushThread(consensus: pipeline.consensus, fail: { _ in }),
             board: StatusBoard(MemberStatus(leadership: LeaderView(term: Term(1), leader: id, isLeader: true))),
             metrics: metrics, logger: logger, fail: fail)

@@ -21,6 +21,8 @@ enum ApplyEvent: Sendable {
     /// An event loop has worked off its backlog of watch events.
     case trafficEased
     case leadership(LeaderView)
+    /// A peer says that this member was removed.
+    case removed
     case sendSnapshot(Message)
     case install(SnapshotMetadata, SnapshotReceiver?, Completion)
     case stop
@@ -42,7 +44,7 @@ final class ApplyDriver: TurnWorker {
     let electionTimeoutNanoseconds: Int64
     private let onPublished: @Sendable (RequestID) -> Void
     private let onPublicationDue: @Sendable () -> Void
-    private let onMembers: @Sendable ([MemberAttributes]) -> Void
+    private let onMembers: @Sendable ([MemberAttributes], _ removed: [MemberID]) -> Void
     let fail: @Sendable (any Error) -> Void
 
     var machine: ApplyMachine<StateDatabase>
@@ -95,7 +97,8 @@ final class ApplyDriver: TurnWorker {
         machine: ApplyMachine<StateDatabase>, id: MemberID, firstInternalCount: UInt64, flushPolicy: FlushPolicy,
         electionTimeoutMilliseconds: Int, onPublished: @escaping @Sendable (RequestID) -> Void,
         onPublicationDue: @escaping @Sendable () -> Void = {},
-        onMembers: @escaping @Sendable ([MemberAttributes]) -> Void, pipeline: Pipeline, transport: PeerTransport,
+        onMembers: @escaping @Sendable ([MemberAttributes], _ removed: [MemberID]) -> Void, pipeline: Pipeline,
+        transport: PeerTransport,
         outlet: any LoopOutlet, flushThread: FlushThread, board: StatusBoard, metrics: Metrics, logger: Logger,
         quota: SpaceQuota = SpaceQuota(limit: nil), autoCompaction: AutoCompaction = .off,
         boundsPlatformHistory: Bool = false, fail: @escaping @Sendable (any Error) -> Void
@@ -134,7 +137,6 @@ final class ApplyDriver: TurnWorker {
         nextLeaseTurn = now + ApplyDriver.leaseInterval
         nextProgress = now + progressInterval
         measureSize()
-        if machine.removedMembers.contains(id) { leaveSoon() }
         readers.start()
         workplace.run(self)
         machine.store.history.files.stopCompacting()
@@ -239,6 +241,9 @@ final class ApplyDriver: TurnWorker {
             break
         case .leadership(let leadership):
             leaderChanged(leadership)
+        case .removed:
+            // That peer knows of the removal, so only answers that are under way need time.
+            leave(afterElectionTimeouts: 1)
         case .sendSnapshot(let message):
             sendSnapshot(message)
         case .install(let metadata, let staged, let completion):
@@ -263,6 +268,7 @@ final class ApplyDriver: TurnWorker {
         metrics.count(applied.counts)
         let (revision, keys) = (machine.store.revision, machine.store.keyCount)
         board.update { ($0.revision, $0.keys) = (revision, keys) }
+        if !applied.published.isEmpty || !applied.membershipChanges.isEmpty { publishMembers() }
         for answer in applied.answers {
             let call = CallID(answer.requestID)
             guard call.loop < outbound.count else {
@@ -274,7 +280,7 @@ final class ApplyDriver: TurnWorker {
                 case .command(let outcome): .command(outcome)
                 case .authRevisionOld: .failed(.oldAuthRevision)
                 case .membership(.success(let members)): .members(members)
-                case .membership(.failure(let error)): .failed(GRPCStatus(error))
+                case .membership(.failure(let error)): .membersUnchanged(error)
                 }
             outbound[call.loop].answers.append(LoopAnswer(call: call, body: body, revision: answer.revision))
         }
@@ -284,17 +290,19 @@ final class ApplyDriver: TurnWorker {
         try commit()
         metrics.recordApplied(applied.counts, nanoseconds: monotonicNanoseconds() - start)
         for request in applied.ownPublications { onPublished(request) }
-        if !applied.published.isEmpty || !applied.membershipChanges.isEmpty { onMembers(machine.members) }
         if applied.clusterVersion != nil { refuseOlderPeers() }
         applied.sendReceipts(upTo: machine.applied) { consensus.report($0) }
-        if applied.removed.contains(id) {
-            leaveSoon()
-        }
+        if applied.removed.contains(id) { leave(afterElectionTimeouts: 5) }
     }
 
-    private func leaveSoon() {
-        logger.warning("this member was removed from the cluster and will stop")
-        leavesAt = now() + 5 * electionTimeoutNanoseconds
+    private func publishMembers() {
+        board.setMembers(machine.members, own: id)
+        onMembers(machine.members, machine.removedMembers)
+    }
+
+    private func leave(afterElectionTimeouts count: Int64) {
+        if leavesAt == nil { logger.warning("this member was removed from the cluster and will stop") }
+        leavesAt = min(leavesAt ?? .max, now() + count * electionTimeoutNanoseconds)
     }
 
     /// Hands the batch to the state's database, with the index that it brings the state to.
@@ -328,12 +336,10 @@ final class ApplyDriver: TurnWorker {
     func measureSize() {
         let size = machine.store.history.files.size
         let inUse = min(size, machine.store.storedBytes)
-        let isLearner = machine.configuration.learners.contains(id)
         let (keys, compacted) = (machine.store.keyCount, machine.store.compactedRevision)
         board.update {
             $0.databaseBytes = Int64(size)
             $0.databaseBytesInUse = Int64(inUse)
-            $0.isLearner = isLearner
             $0.keys = keys
             $0.compactedRevision = compacted
         }
@@ -398,7 +404,9 @@ final class ApplyDriver: TurnWorker {
         let spoken = machine.clusterVersion
         try machine.replaceState(
             state, applied: metadata.index, term: metadata.term, configuration: metadata.configuration)
-        onMembers(machine.members)
+        publishMembers()
+        // The snapshot may hold this run's publication, whose entry will then never be applied here.
+        onPublicationDue()
         if machine.clusterVersion > spoken {
             refuseOlderPeers()
             consensus.report(.clusterVersion(machine.clusterVersion))

@@ -10,6 +10,7 @@ enum ConsensusEvent: Sendable {
     /// Messages from a peer. The load counts all bytes that came with them, and is released with this event.
     case messages([Message], Backlog.Load)
     case proposals([ProposedEntry])
+    case membershipChange(MembershipProposal)
     case withdrawn(Set<RequestID>)
     case reads(ReadBatch)
     /// A single read that the leader must answer. A follower forwards it.
@@ -41,6 +42,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
     private let board: StatusBoard
     private let metrics: Metrics
     private let logger: Logger
+    private let fail: @Sendable (any Error) -> Void
     private let id: MemberID
     private let tickNanoseconds: Int64
 
@@ -73,7 +75,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
     init(
         machine: ConsensusMachine, id: MemberID, tickMilliseconds: Int, requestTimeoutMilliseconds: Int,
         pipeline: Pipeline, transport: PeerTransport, outlet: any LoopOutlet, board: StatusBoard, metrics: Metrics,
-        logger: Logger
+        logger: Logger, fail: @escaping @Sendable (any Error) -> Void
     ) {
         patienceTicks = requestTimeoutMilliseconds / tickMilliseconds + 10
         self.machine = machine
@@ -87,6 +89,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         self.board = board
         self.metrics = metrics
         self.logger = logger
+        self.fail = fail
     }
 
     /// Runs the consensus thread until the stage stops.
@@ -111,6 +114,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             machine.tick()
             countLateHeartbeats(now: now)
             ticks += 1
+            publishOverview()
             retryParkedReads()
             if ticks.isMultiple(of: ConsensusDriver.askAgainTicks) { forgetOldReads() }
             // After a pause of the process the missed ticks are not made up: they would only
@@ -139,9 +143,14 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         case .messages(let messages, _):
             if messages.contains(where: \.kind.canBePassedOn) { lastWaitingTick = ticks }
             let refused = machine.receive(messages)
-            if refused > 0 { logger.debug("refused messages from a peer", metadata: ["count": "\(refused)"]) }
+            if refused > 0 {
+                logger.debug("refused messages from a peer", metadata: ["count": "\(refused)"])
+                stopIfEntriesWereLost(messages)
+            }
         case .proposals(let proposals):
             machine.propose(proposals)
+        case .membershipChange(let proposal):
+            machine.proposeMembershipChange(proposal)
         case .withdrawn(let requests):
             machine.withdraw(requests)
         case .reads(let batch):
@@ -180,6 +189,26 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             }
         case .stop:
             break
+        }
+    }
+
+    /// A heartbeat commits no more than this member has acknowledged, so a shorter log has forgotten its promises.
+    private func stopIfEntriesWereLost(_ messages: [Message]) {
+        let status = machine.status
+        let proof = messages.first {
+            $0.kind == .heartbeat && $0.from == status.leader && $0.term == status.term && $0.commit > status.lastIndex
+                && status.configuration.voters.contains($0.from)
+        }
+        if let proof { fail(MemberError.olderCopy(acknowledged: proof.commit, held: status.lastIndex)) }
+    }
+
+    private func publishOverview() {
+        let leadership = machine.leadership
+        let silence = machine.silentTicks.mapValues { Duration.nanoseconds(Int64($0) * tickNanoseconds) }
+        board.overview.withLock {
+            $0.isLeader = leadership.isLeader
+            $0.term = leadership.term.rawValue
+            $0.silence = silence
         }
     }
 
@@ -248,6 +277,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
                     "leader": "\(leadership.leader.hexText)",
                 ])
         }
+        publishOverview()
         applying.enqueue(.leadership(leadership))
         for loop in 0..<outlet.loopCount { outlet.deliver(LoopBatch(leadership: leadership), toLoop: loop) }
         if leadership.leader != .none {

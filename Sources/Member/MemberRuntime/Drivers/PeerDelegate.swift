@@ -13,6 +13,8 @@ final class PeerDelegate: PeerTransportDelegate {
     private let stateDirectory: StateDirectory
     private let clusterID: ClusterID
     private let members: NIOLockedValueBox<[MemberAttributes]>
+    /// The number under which this process asks its own peer URLs, and whether that query has arrived here.
+    let echo = NIOLockedValueBox((token: MemberID.none, hasArrived: false))
     private let roundTrips: RoundTrips
     private let logger: Logger
 
@@ -43,7 +45,7 @@ final class PeerDelegate: PeerTransportDelegate {
             case .raft(let step):
                 // A snapshot's message comes with its data (`beginSnapshot`).
                 guard step.kind != .snapshot else { continue }
-                if step.kind == .propose, !step.entries.allSatisfy(\.isApplicable) {
+                if step.kind == .propose, !step.entries.allSatisfy({ $0.isApplicable || $0.isMembershipRequest }) {
                     logger.warning(
                         "refused what a member wanted in the log: no member of this version could apply it",
                         metadata: ["from": "\(member.hexText)"])
@@ -71,8 +73,11 @@ final class PeerDelegate: PeerTransportDelegate {
 
     func peerGone(_ member: MemberID) { consensus.enqueue(.gone(member)) }
 
+    func removedFromCluster() { pipeline.apply.enqueue(.removed) }
+
     func answer(query: ClusterQuery) -> ClusterReport? {
-        ClusterReport(
+        echo.withLockedValue { if $0.token == query.from { $0.hasArrived = true } }
+        return ClusterReport(
             clusterID: clusterID.rawValue,
             members: members.withLockedValue { $0 }.map { member in
                 ClusterReport.Member(

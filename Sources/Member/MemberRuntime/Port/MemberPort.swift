@@ -26,10 +26,14 @@ package final class MemberPort: Sendable {
                 leadership: LeaderView(term: start.initial.hardState.term, leader: .none, isLeader: false),
                 committed: start.initial.hardState.commit, applied: start.machine.applied,
                 revision: start.machine.store.revision))
+        board.setMembers(start.machine.members, own: memberID)
     }
 
     /// The status as the stages last published it.
     package var status: MemberStatus { board.current }
+
+    package var overview: MemberOverview { board.overview.withLock { $0 } }
+    package var isLearner: Bool { board.isLearner.load(ordering: .relaxed) }
 
     /// Brings the sizes in ``status`` up to date, unless the apply stage is busy. They are otherwise up to half a
     /// second old.
@@ -49,6 +53,11 @@ package final class MemberPort: Sendable {
     /// Starts proposals on their way into the log. With `inline` their answers may be delivered before this returns.
     package func propose(_ proposals: consuming [ProposedEntry], inline: Bool) {
         pipeline.submit(.proposals(proposals), isCalm: inline)
+    }
+
+    /// Proposes a change of the members. The call gets the members after it, or an error.
+    package func changeMembers(_ change: MemberListChange, for call: CallID) {
+        pipeline.consensus.enqueue(.membershipChange(MembershipProposal(requestID: call.requestID, changes: [change])))
     }
 
     /// Drops proposals that nobody waits for any more, unless they are in the log already.

@@ -86,6 +86,7 @@ package struct LoopAnswer: Sendable {
         case hashKV(Result<HashKVResult, StoreError>)
         case leases([Int64])
         case members([MemberAttributes])
+        case membersUnchanged(MembershipError)
         case timeToLive(LeaseTimeToLive?)
         /// The renewed TTL in seconds, or nil for a lease that does not exist.
         case keepAlive(Int64?)

@@ -29,6 +29,9 @@ package struct MemberStatus: Sendable {
 final class StatusBoard: Sendable {
     private let status: Mutex<MemberStatus>
     private let readIndex = Atomic<UInt64>(0)
+    /// Every request reads this, so it needs no lock.
+    let isLearner = Atomic(false)
+    let overview = Mutex(MemberOverview())
 
     init(_ status: MemberStatus) { self.status = Mutex(status) }
 
@@ -42,6 +45,14 @@ final class StatusBoard: Sendable {
             return index == 0 ? nil : LogIndex(index)
         }
         set { readIndex.store(newValue?.rawValue ?? 0, ordering: .releasing) }
+    }
+
+    /// Publishes the list of members, and whether member `id` is a learner in it.
+    func setMembers(_ members: [MemberAttributes], own id: MemberID) {
+        let learns = members.contains { $0.id == id && $0.isLearner }
+        overview.withLock { $0.members = members }
+        isLearner.store(learns, ordering: .relaxed)
+        update { $0.isLearner = learns }
     }
 
     @discardableResult

@@ -20,28 +20,40 @@ package struct Bootstrap {
         _ configuration: MemberConfiguration, durability: RaftLog.Durability, group: MultiThreadedEventLoopGroup,
         logger: Logger
     ) async throws -> sending Bootstrap {
-        let founders = configuration.initialCluster.founders(token: configuration.initialClusterToken)
-        let founded = configuration.initialCluster.clusterID(token: configuration.initialClusterToken)
-        let configured = MemberIdentity(
-            clusterID: founded.rawValue,
-            memberID: founders.first { $0.name == configuration.name }?.id ?? .none)
+        var enrolment: Enrolment?
+        let identity: MemberIdentity
         // As in etcd, a member with data ignores the initial settings, because the cluster may have changed since.
-        if try MemberStorage.storedIdentity(dataDirectory: configuration.dataDirectory) == nil {
+        if let stored = try MemberStorage.storedIdentity(dataDirectory: configuration.dataDirectory) {
+            identity = stored
+        } else {
             try configuration.checkFounding()
             try AddressCheck.refuseUnusable(in: configuration)
-            try await refuseSecondBootstrap(configured, configuration, group: group, logger: logger)
+            let found = try await Enrolment.find(configuration, group: group, logger: logger)
+            (enrolment, identity) = (found, found.identity)
         }
         let (storage, recovery) = try MemberStorage.open(
             dataDirectory: configuration.dataDirectory, walDirectory: configuration.logDirectory,
-            newIdentity: configured, durability: durability)
+            newIdentity: identity, durability: durability)
         for notice in recovery.notices { logger.warning("\(notice)") }
-        return try Bootstrap(storage, recovery, founders: founders, configuration: configuration)
+        var start = try Bootstrap(storage, recovery, configuration: configuration)
+        if start.machine.members.isEmpty {
+            // The state is new, or its creation was interrupted. A state with applied entries always has members.
+            guard start.machine.applied == .zero else { throw MemberError.noMembers(configuration.dataDirectory) }
+            try configuration.checkFounding()
+            if enrolment == nil, configuration.initialClusterState == .existing {
+                enrolment = try await Enrolment.find(configuration, group: group, logger: logger)
+            }
+            try start.enrol(enrolment ?? .founding(configuration), configuration)
+        } else if configuration.membership.forcesNewCluster {
+            try start.forceNewCluster(configuration, logger: logger)
+        } else {
+            if start.machine.removedMembers.contains(identity.memberID) { throw MemberError.removed }
+            try await refuseDouble(of: identity, among: start.machine.members, configuration, group: group)
+        }
+        return start
     }
 
-    private init(
-        _ storage: MemberStorage, _ recovery: MemberRecovery, founders: [ClusterMember],
-        configuration: MemberConfiguration
-    ) throws {
+    private init(_ storage: MemberStorage, _ recovery: MemberRecovery, configuration: MemberConfiguration) throws {
         self.storage = storage
         identity = storage.identity
         // Flush at least twice between two cuts of the log, because only flushed entries can be cut.
@@ -51,58 +63,60 @@ package struct Bootstrap {
         machine = try ApplyMachine(
             id: identity.memberID, history: state, applied: recovery.applied.index, term: recovery.applied.term,
             configuration: recovery.applied.configuration)
-        if machine.members.isEmpty {
-            // The state is new, or its creation was interrupted. A state with applied entries always has members.
-            guard machine.applied == .zero else { throw MemberError.noMembers(configuration.dataDirectory) }
-            // Only the identity is stored so far. The settings supply the founders, so they must match that identity.
-            try configuration.checkFounding()
-            let (own, token) = (storage.identity, configuration.initialClusterToken)
-            guard founders.contains(where: { $0.id == own.memberID }),
-                configuration.initialCluster.clusterID(token: token).rawValue == own.clusterID
-            else { throw MemberError.notFounded(configuration.dataDirectory) }
-            machine.bootstrap(founders.map(MemberAttributes.init))
-            try machine.commit { state, applied, term, configuration in
-                try state.commit(applied: applied, term: term, configuration: configuration)
-                try state.flush()
-            }
-        }
         initial = InitialState(
             hardState: recovery.log.hardState, configuration: machine.configuration, base: recovery.log.base,
             entries: recovery.log.entries, applied: machine.applied)
         run = RunNumber.next(wallMicroseconds: RunNumber.wallMicroseconds(), last: machine.lastRun(in: initial.entries))
     }
 
-    /// Refuses a member that the peers know to have started before. Without its data it could vote twice in one term,
-    /// which could elect two leaders.
-    private static func refuseSecondBootstrap(
-        _ configured: MemberIdentity, _ configuration: MemberConfiguration, group: MultiThreadedEventLoopGroup,
-        logger: Logger
+    /// Writes the first list of members. The identity is stored already, so the list must belong to it.
+    private mutating func enrol(_ enrolment: Enrolment, _ configuration: MemberConfiguration) throws {
+        guard enrolment.identity == identity else { throw MemberError.notFounded(configuration.dataDirectory) }
+        if enrolment.isFounder { machine.bootstrap(enrolment.members) } else { machine.join(enrolment.members) }
+        try flushState()
+    }
+
+    /// Commits the whole log and removes all other members. Both are one record of the log, so a crash leaves either
+    /// the old member or the new cluster.
+    private mutating func forceNewCluster(_ configuration: MemberConfiguration, logger: Logger) throws {
+        let term = Term(max(initial.hardState.term, machine.appliedTerm).rawValue + 1)
+        guard let entries = try machine.forceSoleMembership(after: initial.entries, term: term) else {
+            throw MemberError.nothingToForce(configuration.dataDirectory)
+        }
+        initial.hardState = HardState(term: term, vote: identity.memberID, commit: machine.applied)
+        initial.entries += entries
+        try storage.log.append(hardState: initial.hardState, entries: entries)
+        try flushState()
+        logger.warning("this member is now the only one; drop --force-new-cluster before its next start")
+    }
+
+    private mutating func flushState() throws {
+        try machine.commit { state, applied, term, configuration in
+            try state.commit(applied: applied, term: term, configuration: configuration)
+            try state.flush()
+        }
+        initial.configuration = machine.configuration
+        initial.applied = machine.applied
+    }
+
+    /// Refuses to run under the id of a living process, or to take another member's name. This process does not listen
+    /// yet, so any answer at the member's peer URLs comes from another.
+    private static func refuseDouble(
+        of identity: MemberIdentity, among members: [MemberAttributes], _ configuration: MemberConfiguration,
+        group: MultiThreadedEventLoopGroup
     ) async throws {
-        let others = configuration.initialCluster.members.filter { $0.name != configuration.name }
-            .flatMap(\.peerURLs)
-        let report =
-            others.isEmpty
-            ? nil
-            : try await PeerTransport.queryCluster(
-                others.map { try PeerAddress($0.text) }, from: configured.memberID, timeout: .seconds(2), group: group,
-                logger: logger)
-        guard let report else {
-            if configuration.initialClusterState == .existing {
-                throw MemberError.clusterUnreachable(others.map(\.text))
+        guard let own = members.first(where: { $0.id == identity.memberID }) else { return }
+        // Unrelated stores that advertise the default URL have equal ids.
+        if own.peerURLs != MemberConfiguration().initialAdvertisePeerURLs.map(\.text) {
+            let answers = await PeerTransport.survey(
+                PeerAddress.usable(own.peerURLs), timeout: PeerSurvey.timeout, group: group)
+            if answers.contains(where: { $0.respondent == own.id && $0.report.clusterID == identity.clusterID }) {
+                throw MemberError.runsElsewhere(member: own.id.hexText, peerURLs: own.peerURLs)
             }
-            return
         }
-        guard report.clusterID == configured.clusterID,
-            let own = report.members.first(where: { $0.id == configured.memberID })
-        else {
-            throw configuration.initialClusterState == .existing
-                ? MemberError.notAMember(name: configuration.name)
-                : MemberError.foreignPeers(
-                    cluster: ClusterID(report.clusterID).description,
-                    configured: ClusterID(configured.clusterID).description)
-        }
-        if own.hasStarted {
-            throw MemberError.alreadyBootstrapped(member: configured.memberID.hexText, name: configuration.name)
+        let name = configuration.name
+        if configuration.isNamed, name != own.name, let other = members.first(where: { $0.name == name }) {
+            throw MemberError.nameTaken(name: name, member: other.id.hexText)
         }
     }
 }

@@ -3,15 +3,23 @@ import Logging
 import NIOCore
 import Replica
 import Storage
+import Synchronization
 import Transport
 
 /// The threads and peer connections of the member in this process.
 package final class LocalMember: Sendable {
+    /// The parts that keep the data directory open and locked.
+    private struct Running {
+        let transport: PeerTransport
+        let threads: MemberThreads
+        let survey: Task<Void, Never>
+    }
+
     private let port: MemberPort
-    private let transport: PeerTransport
-    private let threads: MemberThreads
+    private let running = Mutex<Running?>(nil)
+    private var threads: MemberThreads? { running.withLock { $0?.threads } }
     private let publisher: Publisher
-    private let failure: FailureBox
+    private let failure: EndBox
 
     /// Wires the drivers, listens for peers and starts the threads.
     /// - Parameter outlet: gets the answers to all requests that come through `port`.
@@ -20,16 +28,17 @@ package final class LocalMember: Sendable {
         peerLoop: any EventLoop, logger: Logger
     ) async throws {
         self.port = port
-        failure = FailureBox(logger: logger)
+        failure = EndBox(logger: logger)
         let (id, configuration, pipeline) = (port.memberID, port.configuration, port.pipeline)
         let delegate = PeerDelegate(
             pipeline: pipeline, calm: port.calm, stateDirectory: start.storage.states,
             clusterID: ClusterID(port.clusterID),
             members: start.machine.members, roundTrips: port.metrics.roundTrips, logger: logger)
-        transport = PeerTransport(
+        let transport = PeerTransport(
             identity: PeerTransport.Identity(clusterID: port.clusterID, memberID: id),
             group: peerLoop, logger: logger, delegate: delegate)
-        port.metrics.setSource(peers: { [transport] in transport.statistics() })
+        port.metrics.setSource(peers: { [weak transport] in transport?.statistics() ?? [:] })
+        let roster = PeerRoster(transport: transport)
         publisher = Publisher(
             MemberAttributes(
                 id: id, name: configuration.name, peerURLs: configuration.initialAdvertisePeerURLs.map(\.text),
@@ -43,7 +52,8 @@ package final class LocalMember: Sendable {
                 initial: start.initial, startCount: start.run),
             id: id, tickMilliseconds: configuration.heartbeatIntervalMilliseconds,
             requestTimeoutMilliseconds: configuration.requestTimeoutMilliseconds, pipeline: pipeline,
-            transport: transport, outlet: outlet, board: port.board, metrics: port.metrics, logger: logger)
+            transport: transport, outlet: outlet, board: port.board, metrics: port.metrics, logger: logger,
+            fail: failure.fail)
         let log = LogDriver(
             log: start.storage.log, hardState: start.initial.hardState, id: id, pipeline: pipeline,
             transport: transport, calm: port.calm, metrics: port.metrics,
@@ -53,15 +63,15 @@ package final class LocalMember: Sendable {
             electionTimeoutMilliseconds: configuration.electionTimeoutMilliseconds,
             onPublished: { [publisher] request in publisher.published(by: request) },
             onPublicationDue: { [publisher] in publisher.propose() },
-            onMembers: { [transport] members in
+            onMembers: { members, removed in
                 delegate.update(members)
-                transport.setPeers(Self.addresses(of: members))
+                roster.update(members, removed: removed)
             }, pipeline: pipeline, transport: transport, outlet: outlet,
             flushThread: flushThread, board: port.board, metrics: port.metrics, logger: logger, quota: port.quota,
             autoCompaction: configuration.autoCompaction,
             boundsPlatformHistory: configuration.boundsPlatformHistory, fail: failure.fail)
         apply.progressInterval = Int64(configuration.watchProgressIntervalMilliseconds) * 1_000_000
-        threads = MemberThreads(pipeline: pipeline, flushThread: flushThread, storage: start.storage)
+        let threads = MemberThreads(pipeline: pipeline, flushThread: flushThread, storage: start.storage)
 
         do {
             try await transport.start(listen: configuration.listenPeerURLs.map { try PeerAddress($0.text) })
@@ -70,30 +80,38 @@ package final class LocalMember: Sendable {
             throw error
         }
         transport.refuseVersions(below: start.machine.clusterVersion.rawValue)
-        transport.setPeers(Self.addresses(of: start.machine.members))
+        roster.update(start.machine.members, removed: start.machine.removedMembers)
         threads.start(consensus: consensus, log: log, apply: apply)
         publisher.start()
+        let survey = PeerSurvey(port: port, transport: transport, delegate: delegate, roster: roster, loop: peerLoop)
+        let surveying = Task { [failure] in
+            do { try await survey.run() } catch { failure.fail(error) }
+        }
+        running.withLock { $0 = Running(transport: transport, threads: threads, survey: surveying) }
     }
 
     /// Returns true when the member has published itself through the log, and false if it stops before that.
     package func whenReady() async -> Bool { await publisher.whenPublished() }
 
-    /// Returns the reason when a thread has failed.
-    package func whenFailed() async -> String { await failure.reason() }
+    /// Returns when the member was removed or has failed.
+    package func whenEnded() async -> MemberEnd { await failure.wait() }
 
     /// Whether the consensus stage answers within a second.
-    package func isResponsive() async -> Bool { await threads.isResponsive() }
+    package func isResponsive() async -> Bool { await threads?.isResponsive() ?? false }
 
     /// Hands the lead over. This is the first step of a stop; clients are still served meanwhile.
     package func stepDown() async {
         publisher.stop()
-        await threads.handOverLeadership(within: port.configuration.electionTimeoutMilliseconds, board: port.board)
+        await threads?.handOverLeadership(within: port.configuration.electionTimeoutMilliseconds, board: port.board)
     }
 
-    /// Closes the peer connections, finishes the writes under way and ends the threads.
+    /// Closes the peer connections, finishes the writes under way, ends the threads and lets the directory go.
     package func stop() async {
-        await transport.shutdown()
-        await threads.stop()
+        guard let parts = running.withLock({ $0.take() }) else { return }
+        parts.survey.cancel()
+        await parts.survey.value
+        await parts.transport.shutdown()
+        await parts.threads.stop()
     }
 
     private static func consensusConfiguration(
@@ -107,14 +125,8 @@ package final class LocalMember: Sendable {
                 heartbeatTicks: 1, randomSeed: state.id.rawValue ^ seed))
         consensus.clusterVersion = state.clusterVersion
         consensus.snapshotCount = UInt64(configuration.snapshotCount)
+        consensus.membershipRules = MembershipRules(
+            isStrict: configuration.membership.isStrict, maxLearners: configuration.membership.maxLearners)
         return consensus
     }
-
-    private static func addresses(of members: [MemberAttributes]) -> [MemberID: [PeerAddress]] {
-        Dictionary(
-            uniqueKeysWithValues: members.map { member in
-                (member.id, member.peerURLs.compactMap { try? PeerAddress($0) })
-            })
-    }
-
 }

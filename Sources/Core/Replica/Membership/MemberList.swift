@@ -24,6 +24,11 @@ struct MemberList: Sendable {
         configuration = ConfState(voters: members.map(\.id))
     }
 
+    /// Records the members of a running cluster. The configuration stays empty, so consensus asks for a snapshot.
+    mutating func join(_ known: [MemberAttributes], _ history: inout some HistoryLog) {
+        for member in known { record(member, &history) }
+    }
+
     /// Records a member's name, client URLs and protocol version. Ignores a member that is not in the configuration.
     /// - Returns: whether the member is in the configuration.
     mutating func publish(_ member: MemberAttributes, _ history: inout some HistoryLog) -> Bool {
@@ -111,6 +116,8 @@ struct MemberList: Sendable {
             guard let position = position(id) else { return absence(of: id) }
             if isTaken(peerURLs, except: id) { return .peerURLExists }
             list[position].peerURLs = peerURLs
+        case .refusal(let error):
+            return error
         }
         return nil
     }
@@ -185,7 +192,7 @@ public enum StateNoteError: Error, Equatable, CustomStringConvertible {
         switch self {
         case .unreadable(let note):
             "the state's note of \(note) is damaged or of a format that this version does not know; run the version that "
-                + "wrote it, or leave this member stopped: members cannot be replaced yet (see \"A lost machine\" in operating.md)"
+                + "wrote it, or remove this member and add it again with an empty data directory (see members.md)"
         }
     }
 }

@@ -4,13 +4,15 @@ import ByteCoding
 public enum MemberListChange: Sendable, Equatable {
     /// Adds a member with an unused id. Its attributes say whether it is a learner or a voter.
     case add(MemberAttributes)
-    /// A learner becomes a voter. To be proposed on the leader, which alone knows whether it has caught up.
+    /// A learner becomes a voter.
     case promote(MemberID)
     /// A voter becomes a learner.
     case demote(MemberID)
     /// Removes a member for good: its id is never used again.
     case remove(MemberID)
     case update(MemberID, peerURLs: [String])
+    /// Changes nothing. The leader puts it into the log in place of a change that breaks the ``MembershipRules``.
+    case refusal(MembershipError)
 }
 
 /// A proposed change of the members. The log holds it as the context of a configuration change: consensus reads that
@@ -31,11 +33,6 @@ public struct MembershipProposal: Sendable, Equatable {
         self.changes = changes
     }
 
-    /// The learners that are to become voters.
-    var promoted: [MemberID] {
-        changes.compactMap { if case .promote(let member) = $0 { member } else { nil } }
-    }
-
     /// Returns the configuration change that carries this proposal.
     func confChange(origin: MemberID) -> ConfChangeV2 {
         let proposal = Proposal(
@@ -45,7 +42,8 @@ public struct MembershipProposal: Sendable, Equatable {
 }
 
 /// Why a change of the members changed nothing. `message` is etcd's text on the wire where etcd has the case.
-public enum MembershipError: Error, Sendable, Equatable, Hashable {
+/// The log holds the raw values, so they never change.
+public enum MembershipError: String, Error, Sendable, Equatable, Hashable {
     case memberExists
     case memberNotFound
     /// Its id was removed once; a member that comes back does so under a new one.
@@ -58,6 +56,13 @@ public enum MembershipError: Error, Sendable, Equatable, Hashable {
     case noVoters
     /// A change of several members is not finished yet.
     case inTransition
+    /// The learner does not answer, or lacks committed entries.
+    case learnerNotReady
+    case tooManyLearners
+    /// Too few voters answer the leader.
+    case unhealthy
+    /// Too few voters have ever started.
+    case notEnoughStarted
 
     public var message: String {
         switch self {
@@ -67,7 +72,10 @@ public enum MembershipError: Error, Sendable, Equatable, Hashable {
         case .peerURLExists: "etcdserver: Peer URLs already exists"
         case .notLearner: "etcdserver: can only promote a learner member"
         case .notVoter: "etcdserver: can only demote a voting member"
-        case .noVoters: "etcdserver: re-configuration failed due to not enough started members"
+        case .noVoters, .notEnoughStarted: "etcdserver: re-configuration failed due to not enough started members"
+        case .learnerNotReady: "etcdserver: can only promote a learner member which is in sync with leader"
+        case .tooManyLearners: "etcdserver: too many learner members in cluster"
+        case .unhealthy: "etcdserver: unhealthy cluster"
         case .inTransition: "etcdserver: another change of the members is not finished"
         }
     }
@@ -82,6 +90,7 @@ extension MemberListChange {
         case .demote(let id): MemberChange(.addLearner, id)
         case .remove(let id): MemberChange(.remove, id)
         case .update(let id, _): MemberChange(.update, id)
+        case .refusal: MemberChange(.update, .none)
         }
     }
 
@@ -91,6 +100,8 @@ extension MemberListChange {
     }
 
     /// Kind (1), then the member's attributes, or its id (8) and for an update the list of URLs.
+    ///
+    /// A refusal is written as an update of member 0, so a program that knows no refusals changes nothing either.
     func encode(into out: inout [UInt8]) {
         func begin(_ kind: Kind, _ id: MemberID) {
             out.append(kind.rawValue)
@@ -106,6 +117,9 @@ extension MemberListChange {
         case .update(let id, let peerURLs):
             begin(.update, id)
             out.appendTexts(peerURLs)
+        case .refusal(let error):
+            begin(.update, .none)
+            out.appendTexts([error.rawValue])
         }
     }
 
@@ -116,7 +130,10 @@ extension MemberListChange {
         case .promote: self = .promote(MemberID(try reader.integer(UInt64.self)))
         case .demote: self = .demote(MemberID(try reader.integer(UInt64.self)))
         case .remove: self = .remove(MemberID(try reader.integer(UInt64.self)))
-        case .update: self = .update(MemberID(try reader.integer(UInt64.self)), peerURLs: try reader.texts())
+        case .update:
+            let (id, texts) = (MemberID(try reader.integer(UInt64.self)), try reader.texts())
+            let error = id == .none ? texts.first.flatMap(MembershipError.init(rawValue:)) : nil
+            self = error.map { .refusal($0) } ?? .update(id, peerURLs: texts)
         case nil: throw ProposalError.unknownCommand(byte)
         }
     }

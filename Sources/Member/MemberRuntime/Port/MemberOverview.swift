@@ -1,0 +1,12 @@
+import Replica
+
+/// A member's view of its cluster, at most one heartbeat old.
+public struct MemberOverview: Sendable {
+    public var isLeader = false
+    public var term: UInt64 = 0
+    /// The members as last applied here, sorted by id.
+    public var members: [MemberAttributes] = []
+    /// The time since each other member last answered a heartbeat; empty unless this member leads. It counts at most
+    /// from when this leadership began or that member was added, and leaves out times in which this process stood still.
+    public var silence: [MemberID: Duration] = [:]
+}
