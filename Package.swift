@@ -247,7 +247,8 @@ addWing(
         .target(
             name: "GulpctlCommands",
             dependencies: [
-                "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlChecks", "GulpctlFlags", "GulpctlInvocation",
+                "Discovery", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlChecks", "GulpctlFlags",
+                "GulpctlInvocation",
                 "GulpctlOutput",
             ]),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),

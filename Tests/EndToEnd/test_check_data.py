@@ -86,7 +86,7 @@ def test_a_damaged_member_is_refused_by_the_files_name(stopped, check):
     before = everything(stopped.data)
     code, out, error = check(stopped.data)
     assert (code, out) == (1, "")
-    assert error.startswith(f"Error: {path} is damaged") and "leave this member stopped" in error, error
+    assert error.startswith(f"Error: {path} is damaged") and "remove this member and add it again" in error, error
     assert everything(stopped.data) == before
 
 

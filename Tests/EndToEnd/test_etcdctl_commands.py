@@ -11,7 +11,7 @@ import subprocess
 import pytest
 from command_line import Client
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, in_venv, wait_until
+from harness import Cluster, free_ports, in_venv, wait_until
 from test_etcdctl_parity import DEBIAN_ETCDCTL, after, script
 
 PROGRAMS = {"3.4.23": DEBIAN_ETCDCTL, "3.5.1": in_venv("etcdctl")}
@@ -19,7 +19,6 @@ PROGRAMS = {"3.4.23": DEBIAN_ETCDCTL, "3.5.1": in_venv("etcdctl")}
 # Commands of what is not served yet, and those that ask no server.
 LATER = {
     "auth": "users and roles", "role": "users and roles", "user": "users and roles",
-    "member add": "members", "member promote": "members", "member remove": "members", "member update": "members",
     "snapshot": "snapshots", "completion": "asks no server", "help": "asks no server", "migrate": "asks no server",
     "version": "asks no server",
 }  # fmt: skip
@@ -83,6 +82,16 @@ def move_leader(etcdctl, cluster, start):
     wait_until(lambda: cluster.leader() is other, 20, f"{other.name} to lead")
 
 
+def change_members(etcdctl: Client, cluster: Cluster, start: object) -> None:
+    first, second = (f"--peer-urls=http://127.0.0.1:{port}" for port in free_ports(2))
+    # etcd refuses for five seconds after its members have met.
+    added = wait_until(lambda: etcdctl.run("member", "add", "new", "--learner", first)[0], 30, "the addition")
+    member = added.split()[1].decode()
+    assert "in sync with leader" in etcdctl.run("member", "promote", member)[1][0]
+    assert b" updated in cluster " in etcdctl.run("member", "update", member, second)[0]
+    assert b" removed from cluster " in etcdctl.run("member", "remove", member)[0]
+
+
 def lock(etcdctl, cluster, start):
     first = start(etcdctl, "lock", "l").wait_for(b"\n")
     second = start(etcdctl, "lock", "l", "--", "sh", "-c", "echo $ETCD_LOCK_KEY; exit 3")
@@ -124,6 +133,7 @@ def check_data_scale(etcdctl, cluster, start):
 CALLS = {
     "alarm disarm": alarms, "alarm list": alarms, "defrag": defragment, "move-leader": move_leader, "lock": lock, "elect": elect,
     "make-mirror": make_mirror, "check datascale": check_data_scale,
+    "member add": change_members, "member promote": change_members, "member remove": change_members, "member update": change_members,
 }  # fmt: skip
 
 

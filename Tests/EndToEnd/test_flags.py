@@ -125,7 +125,6 @@ def test_a_log_of_another_member_is_refused_before_anything_is_written(make_clus
         ("pre-vote", "false"),
         ("client-cert-auth", "true"),
         ("discovery", "http://127.0.0.1:1/token"),
-        ("force-new-cluster", "true"),
         ("experimental-enable-lease-checkpoint", "true"),
     ],
 )
@@ -211,7 +210,7 @@ def test_a_member_starts_with_its_data_at_another_peer_address(make_cluster):
 
 
 @pytest.mark.parametrize(
-    "flag", ["strict-reconfig-check=false", "experimental-initial-corrupt-check=true", "experimental-corrupt-check-time=1h"]
+    "flag", ["experimental-initial-corrupt-check=true", "experimental-corrupt-check-time=1h"]
 )
 def test_a_flag_that_changes_nothing_here_is_taken(make_cluster, flag):
     member = make_cluster(1, flags=[f"--{flag}"]).start().members[0]

@@ -135,8 +135,7 @@ public enum Gulpctl {
 
     /// Commands of etcdctl that gulpctl does not have.
     private static let notServed: [String: Set<String>] = [
-        "gulpctl": ["auth", "role", "snapshot", "user"],
-        "gulpctl member": ["add", "promote", "remove", "update"],
+        "gulpctl": ["auth", "role", "snapshot", "user"]
     ]
 
     private static func unknown(_ name: String, of parent: String) -> UsageFailure {

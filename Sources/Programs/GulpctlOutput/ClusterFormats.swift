@@ -2,7 +2,7 @@ import EtcdAPI
 import GoValues
 
 /// The part of a format that shows members and endpoints.
-package protocol ClusterFormat: Sendable {
+package protocol ClusterFormat: MemberChangeFormat {
     func bytes(_ response: Etcdserverpb_MemberListResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ statuses: [EndpointStatus]) throws(CommandFailure) -> [UInt8]
     func bytes(_ hashes: [EndpointHash]) throws(CommandFailure) -> [UInt8]
@@ -188,15 +188,7 @@ extension JSONFormat {
         if isHex { return hexBytes(response) }
         var object = JSONObject()
         if response.hasHeader { object.add("header", response.header.json) }
-        let members = response.members.map { member in
-            var object = JSONObject()
-            object.add("ID", member.id)
-            object.add("name", text: member.name)
-            if !member.peerUrls.isEmpty { object.add("peerURLs", JSONObject.array(of: member.peerUrls)) }
-            if !member.clientUrls.isEmpty { object.add("clientURLs", JSONObject.array(of: member.clientUrls)) }
-            if member.isLearner { object.add("isLearner", "true") }
-            return object.text
-        }
+        let members = response.members.map(\.json)
         if !members.isEmpty { object.add("members", JSONObject.array(members)) }
         return object.line
     }

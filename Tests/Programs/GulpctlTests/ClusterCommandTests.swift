@@ -132,7 +132,6 @@ struct ClusterCommandTests {
 
     @Test(arguments: [
         (["lease", "foo"], "unknown command \"foo\" for \"gulpctl lease\""),
-        (["member", "remove", "1"], "gulpctl member remove is not served by this version of gulpctl"),
         (["snapshot", "save", "x"], "gulpctl snapshot is not served by this version of gulpctl"),
         (["help", "foo"], "unknown command \"foo\" for \"gulpctl\""),
         (["help", "lease", "foo"], "unknown command \"foo\" for \"gulpctl lease\""),
