@@ -5,7 +5,9 @@
  * While the directory REFUSING has a file of one of these names,
  *   links    no file gets a second name (EPERM), as on exFAT
  *   tables   no table of a database is made (ENOSPC), as on a full disk
+ *   room     no byte is written to a file of the state (ENOSPC)
  *   sync     the next sync of a file of the log fails (EIO). The file is removed with that: the disk fails once.
+ *   haste    every sync takes 300 ms longer
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -16,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static int path_of(const char *name, char *path) {
@@ -61,16 +64,24 @@ static int opened(const char *function, const char *path, int flags, mode_t mode
 OPEN(open)
 OPEN(open64)
 
+static int lies_in(const char *folder, int fd) {
+    char link[64], path[PATH_MAX];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    ssize_t length = readlink(link, path, sizeof path - 1);
+    path[length > 0 ? length : 0] = 0;
+    return strstr(path, folder) != NULL;
+}
+
+ssize_t write(int fd, const void *bytes, size_t count) {
+    return refuses("room") && lies_in("/member/state/", fd) ? failed(ENOSPC) : syscall(SYS_write, fd, bytes, count);
+}
+
 static int synced(const char *function, int fd) {
     int (*real)(int) = dlsym(RTLD_NEXT, function);
-    char link[64], path[PATH_MAX], order[PATH_MAX];
-    if (refuses("sync")) {
-        snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-        ssize_t length = readlink(link, path, sizeof path - 1);
-        path[length > 0 ? length : 0] = 0;
-        /* Whoever removes the order carries it out. */
-        if (strstr(path, "/log/records/") && path_of("sync", order) && unlink(order) == 0) return failed(EIO);
-    }
+    char order[PATH_MAX];
+    if (refuses("haste")) usleep(300000);
+    /* The thread that removes the order carries it out. */
+    if (refuses("sync") && lies_in("/log/records/", fd) && path_of("sync", order) && unlink(order) == 0) return failed(EIO);
     return real(fd);
 }
 int fsync(int fd) { return synced("fsync", fd); }

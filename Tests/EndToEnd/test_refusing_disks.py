@@ -56,6 +56,21 @@ def test_a_member_whose_log_could_not_be_synced_ends_and_comes_back(refuse):
         assert_nothing_lost(cluster, writers.acknowledged)
 
 
+def test_a_member_whose_disk_is_full_ends_with_the_error_and_comes_back(refuse):
+    """RocksDB would abort the process if it tried to note the error in a log of its own on that disk."""
+    cluster = refuse(1)
+    member = cluster.members[0]
+    member.flags += ["--snapshot-count", "200"]
+    with Writers(cluster.start(), prefix="full") as writers:
+        wait_until(lambda: writers.count >= 100, 30, "100 acknowledged puts")
+        (member.orders / "room").touch()
+        assert member.wait_end(60) == 1
+    assert "No space left on device" in member.log
+    assert member.start().wait_end() == 1
+    (member.orders / "room").unlink()
+    assert_nothing_lost(cluster.start(), writers.acknowledged)
+
+
 def test_a_defragmentation_that_finds_no_room_says_so(refuse):
     member = refuse(1).start().members[0]
     gateway = Gateway(member)

@@ -11,9 +11,12 @@ public final class StateFiles: Sendable {
 
     /// Compaction keeps up with one writer on few cores; the write buffer bounds memory and the flush's burst. It grows in small blocks, so that
     /// `size` does not count a megabyte for a few records.
+    ///
+    /// RocksDB logs nothing: Debian builds it with assertions, and one aborts the process when a full disk has refused a line.
+    /// Its errors reach the member's log through the calls that fail.
     private static let settings = """
         compression=kNoCompression;allow_concurrent_memtable_write=false;write_buffer_size=33554432;arena_block_size=65536;\
-        max_write_buffer_number=4;keep_log_file_num=4;info_log_level=WARN_LEVEL;paranoid_checks=true;\
+        max_write_buffer_number=4;keep_log_file_num=4;info_log_level=HEADER_LEVEL;paranoid_checks=true;\
         memtable_insert_with_hint_prefix_extractor=fixed:1;level0_file_num_compaction_trigger=8;\
         max_background_jobs=2;bytes_per_sync=1048576;target_file_size_base=67108864;\
         block_based_table_factory={block_cache=16777216;block_size=8192;format_version=5}
