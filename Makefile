@@ -2,7 +2,7 @@
 
 SWIFT ?= swift
 RUN_PRODUCTS = gulpd gulp-guard megamd megam gulpctl
-RELEASE_PRODUCTS = $(RUN_PRODUCTS) simulate bench gulpd-unsynced index-memory
+RELEASE_PRODUCTS = $(RUN_PRODUCTS) simulate judge-history bench gulpd-unsynced index-memory
 SEEDS ?= 500
 FRESH_SEEDS ?= 100
 FUZZ_SECONDS ?= 60
@@ -13,7 +13,7 @@ PYTHON = .venv/bin/python
 # the others and not beside them. What is not named here counts as one of the others.
 COMPUTING_SUITES = ^(Fuzz|Raft|Store|StoreWire|ByteCoding|GoValues|Replica|Simulation|Linearizability|Storage|Discovery|Configuration|Gulpctl|LaunchModel|AssemblyFile)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests|^EngineTests\.(Simulation|Planner|Placement|ClusterView|StepBook)Tests
 
-TEST_PARTS = lint layout build unit simulate crash-points counts end-to-end conformance packages
+TEST_PARTS = lint layout build unit simulate crash-points counts end-to-end conformance chaos packages
 
 # Nobody debugs a build that CI throws away. The index store must stay, because SwiftPM finds the tests in it.
 DEBUG_FLAGS = $(if $(CI),-debug-info-format none)
@@ -86,6 +86,25 @@ test-conformance: release deps-test
 test-packages: release-run
 	@bash cluster/install-deps.sh packages
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 $(PYTHON) -m pytest -p no:cacheprovider Tests/Packages
+
+.PHONY: chaos test-chaos chaos-planted release-chaos
+
+# Real processes under faults, judged by what their clients saw: see docs/chaos.md. Needs root.
+chaos: release-chaos deps-test
+	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %)
+
+# The judge on histories that are right and wrong, and three rounds of three faults.
+test-chaos: release-chaos deps-test
+	$(PYTHON) -m pytest chaos
+	$(PYTHON) chaos/run.py --may-skip --seed 1 --rounds 3 --together 3 \
+		--faults kill,freeze,isolate,split,full-disk,power-loss,bystander,replace,restore
+
+# Deliberate mistakes in a copy of gulpd, each of which chaos must find: see chaos/planted.py.
+chaos-planted: release-chaos deps-test
+	SWIFT="$(SWIFT)" $(PYTHON) chaos/planted.py
+
+release-chaos: release-run
+	@[ -n "$(GULP_BUILT)" ] || $(SWIFT) build -c release --product judge-history
 
 # Mixed load with kills for half an hour, after which nothing may have grown: see Tests/Soak/soak.py.
 soak: release-run deps-test
@@ -169,4 +188,4 @@ lint test-lint: deps-test
 	.venv/bin/ruff check --quiet
 
 clean:
-	rm -rf .build .build-packages .venv bench-out
+	rm -rf .build .build-packages .build-planted .venv bench-out

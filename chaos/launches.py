@@ -1,0 +1,64 @@
+"""The launches of a run: one lasts, and each round launches another and destroys that of the round before."""
+
+from etcd3.etcdrpc import rpc_pb2
+from launch_harness import Site, live_runs
+from testbed import Testbed, require
+from timeline import Finding
+
+IDLE = "exec sleep infinity"
+# A run holds its instance's lock for as long as it lives, so a second run notices the first.
+EXCLUSIVE = f'exec 9>>"$LOCKS/$MEGAM_INSTANCE"; flock -n 9 || echo "$MEGAM_INSTANCE on $MEGAM_NODE" >>"$LOCKS/twice"; {IDLE}'
+
+
+class Launches(Site):
+    """Looks at launches as the end-to-end tests do, on the testbed's machines instead of a site's own."""
+
+    def __init__(self, bed: Testbed) -> None:
+        self.bed, self.processes, self.tag = bed, bed.own_host.processes, "chaos"
+        self._locks = bed.own_host.directory
+        self._wanted: list[str] = []
+
+    @property
+    def live_nodes(self) -> set[str]:
+        return {agent.name for agent in self.bed.agents}
+
+    def ask(self, request: rpc_pb2.RangeRequest) -> rpc_pb2.RangeResponse:
+        return self.bed.leader.kv.Range(request, 10)
+
+    async def add(self, word: str) -> None:
+        """Launches an assembly, and does not wait for it to run."""
+        name = self.name(word)
+        single = self.shell("single", EXCLUSIVE, count=2, on_disconnect="stop", env={"LOCKS": str(self._locks)})
+        file = self.write({"name": name, "components": [single, self.shell("kept", IDLE)]})
+        await self.bed.until(f"the launch of {name}", lambda: self._exists(name) or self._megam("launch", str(file)))
+        file.unlink()
+        self._wanted.append(name)
+
+    async def destroy_passing(self) -> None:
+        """Destroys all assemblies but the first, and does not wait for them to go."""
+        while len(self._wanted) > 1:
+            name = self._wanted.pop()
+            await self.bed.until(f"the end of {name}", lambda: self._exists(name) and self._megam("destroy", name))
+
+    async def check(self) -> None:
+        """Waits until every wanted instance runs once and nothing else runs."""
+        await self.bed.until("every launched instance to run once", self._require_settled)
+        if (twice := self._locks / "twice").exists():
+            raise Finding(f"an instance with `on-disconnect: stop` ran twice at once: {twice.read_text().strip()}")
+
+    def _require_settled(self) -> None:
+        keys = self.keys("/megam/agents/")
+        for agent in self.bed.agents:
+            presence = keys.get(f"/megam/agents/{agent.name}/alive")
+            require(presence and presence.value["pid"] == agent.process.pid, f"{agent.name} is not registered")
+        for name in self._wanted:
+            complaint = self.unsettled(name)
+            require(not complaint, f"{name}: {complaint}")
+        strays = [instance for instance in live_runs(self.tag) if instance.partition(".")[0] not in self._wanted]
+        require(not strays, f"{strays} run, and were destroyed")
+
+    def _exists(self, name: str) -> bool:
+        return bool(self.keys(f"/megam/assemblies/{name}/spec"))
+
+    def _megam(self, *arguments: str) -> str:
+        return self.bed.command("megam", "--endpoints", self.bed.endpoints, *arguments)

@@ -1,0 +1,98 @@
+"""The machines of a run. Each is a host with one program: a member, a proxy, an agent or an engine."""
+
+import subprocess
+from pathlib import Path
+
+import grpc
+from disks import Disk
+from etcd3.etcdrpc import rpc_pb2_grpc
+from hosts import Host
+
+# These exist only in the run's mount namespace.
+SITE, PROGRAMS, DISKS = Path("/run/site"), Path("/run/programs"), Path("/run/disks")
+CHANNEL_OPTIONS = [
+    ("grpc.initial_reconnect_backoff_ms", 200),
+    ("grpc.max_reconnect_backoff_ms", 500),
+    ("grpc.max_receive_message_length", -1),
+]
+
+
+class Machine:
+    def __init__(self, name: str, host: Host, command: list[str | Path]) -> None:
+        self.name, self.host, self.command = name, host, command
+        self.process: subprocess.Popen | None = None
+        # A fault has this machine, and no other fault may take it.
+        self.is_taken = False
+        # A fault gives the program a reason to end by itself. It never has a reason to crash.
+        self.may_end = False
+        self._log = SITE / f"{name}.log"
+        self._log.touch()
+        self._read_bytes = 0
+
+    @property
+    def is_running(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    def argv(self) -> list[str | Path]:
+        return self.command
+
+    def start(self) -> None:
+        """Starts the program unless it runs. A session of its own keeps Ctrl-C from it."""
+        if not self.is_running:
+            self.process = self.host.start(self.name, "setsid", *self.argv())
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+        self.process = None
+
+    def new_lines(self) -> list[str]:
+        """The whole lines that the program has logged since the last call."""
+        if self._log.stat().st_size == self._read_bytes:
+            return []
+        with open(self._log, "rb") as file:
+            file.seek(self._read_bytes)
+            text = file.read()
+        text = text[: text.rfind(b"\n") + 1]
+        self._read_bytes += len(text)
+        return text.decode(errors="replace").splitlines()
+
+    def unexpected_end(self) -> str:
+        """Says so if the program has ended without a reason; empty otherwise."""
+        if self.process is None or self.is_running or (self.may_end and self.process.returncode >= 0):
+            return ""
+        last = "\n".join(line[:500] for line in self._log.read_text(errors="replace").splitlines()[-5:])
+        return f"{self.name} ended by itself with status {self.process.returncode}:\n{last}"
+
+
+class Server(Machine):
+    """A machine that serves etcd's API."""
+
+    def __init__(self, name: str, host: Host, command: list[str | Path]) -> None:
+        super().__init__(name, host, command)
+        self.endpoint = f"{host.address}:2379"
+        channel = grpc.insecure_channel(self.endpoint, CHANNEL_OPTIONS)
+        self.kv = rpc_pb2_grpc.KVStub(channel)
+        self.watch = rpc_pb2_grpc.WatchStub(channel)
+        self.maintenance = rpc_pb2_grpc.MaintenanceStub(channel)
+
+
+class Member(Server):
+    def __init__(self, name: str, host: Host, libraries: list[Path], flags: list[str]) -> None:
+        self.disk = Disk(DISKS / name, libraries)
+        self.peer_url, client_url = f"http://{host.address}:2380", f"http://{host.address}:2379"
+        # None until the cluster has listed the member. A fault that gives it a new id sets this back.
+        self.id: int | None = None
+        # The flags by which it founds or joins the cluster.
+        self.cluster_flags: list[str] = []
+        self.own_flags = ["--name", name, "--data-dir", str(self.disk.data), "--initial-advertise-peer-urls", self.peer_url]
+        command = [
+            "env", *(f"{variable}={value}" for variable, value in self.disk.environment.items()),
+            PROGRAMS / "member", *self.own_flags, "--listen-peer-urls", self.peer_url,
+            "--listen-client-urls", client_url, "--advertise-client-urls", client_url, *flags,
+        ]  # fmt: skip
+        super().__init__(name, host, command)
+
+    def argv(self) -> list[str | Path]:
+        return [*self.command, *self.cluster_flags]

@@ -1,0 +1,56 @@
+"""The table of faults, and the rounds that a seed draws from it."""
+
+import random
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import dataclass
+
+import faults
+import repairs
+
+
+@dataclass(frozen=True)
+class Fault:
+    inflict: Callable[[faults.Strike], Awaitable[None]]
+    # It needs a library in the member's process, or a feature that etcd lacks.
+    needs_gulpd: bool = False
+    # It directs all members, so it has its round to itself.
+    is_alone: bool = False
+    # etcd 3.5.1 is known to fail under it, which would end every comparison early. It runs there only if it is named.
+    breaks_etcd: bool = False
+
+
+FAULTS = {
+    "kill": Fault(faults.kill),
+    "restart": Fault(faults.restart),
+    "freeze": Fault(faults.freeze),
+    "isolate": Fault(faults.isolate),
+    "split": Fault(faults.split),
+    "bridge": Fault(faults.bridge),
+    "far-behind": Fault(faults.far_behind, breaks_etcd=True),
+    "bystander": Fault(faults.bystander),
+    "full-disk": Fault(faults.full_disk),
+    "slow-disk": Fault(faults.slow_disk, needs_gulpd=True),
+    "power-loss": Fault(faults.power_loss, needs_gulpd=True),
+    "blackout": Fault(faults.blackout, needs_gulpd=True, is_alone=True),
+    "election": Fault(faults.election, needs_gulpd=True, is_alone=True),
+    "replace": Fault(repairs.replace),
+    "restore": Fault(repairs.save_snapshot),
+}
+
+
+def plan(seed: int, names: list[str], together: int | None) -> Iterator[list[str]]:
+    """The faults of each round. They are dealt like cards, so every kind comes once before any comes again."""
+    rng, kinds = random.Random(seed), sorted(set(names))
+    while True:
+        deck = rng.sample(kinds, len(kinds))
+        while deck:
+            hand, size = [deck[0]], together or rng.randint(1, 3)
+            for name in deck[1:]:
+                if len(hand) < size and go_together([*hand, name]):
+                    hand.append(name)
+            deck = [name for name in deck if name not in hand]
+            yield hand
+
+
+def go_together(names: list[str]) -> bool:
+    return not any(FAULTS[name].is_alone for name in names)
