@@ -87,6 +87,8 @@ addWing(
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CLinux"),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
+        .systemLibrary(name: "CResolver"),
+        .target(name: "ServiceRecords", dependencies: ["CResolver"]),
         .target(name: "CChecksum"),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "GoValues"),
@@ -121,6 +123,8 @@ addWing(
         .target(name: "HTTPWire", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GzipCoding", dependencies: ["CZlib", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire"] + nio),
+        .target(name: "TLS", dependencies: ["COpenSSL", .product(name: "NIOCore", package: "swift-nio")]),
+        .target(name: "WebClient", dependencies: ["TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
         .testTarget(name: "HTTPWireTests", dependencies: ["HTTPWire"]),
         .testTarget(
@@ -134,6 +138,13 @@ addWing(
         .target(name: "Storage", dependencies: ["ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot),
         .target(name: "Transport", dependencies: ["Retry", "ByteCoding", "Raft", logging] + nio),
         .target(name: "Discovery", dependencies: ["COpenSSL", "Raft"]),
+        .target(name: "DiscoveryProtocol", dependencies: ["Discovery"]),
+        .target(
+            name: "DiscoveryClient",
+            dependencies: [
+                "Configuration", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry", "ServiceRecords",
+                "TLS", "Transport", "WebClient", logging,
+            ] + nio),
         .target(name: "Configuration", dependencies: ["GoValues", "Discovery", "TextFile", yams]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
@@ -149,6 +160,7 @@ addWing(
         .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "Transport"]),
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime"] + nio),
+        .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),
         .testTarget(name: "DiscoveryTests", dependencies: ["Discovery"]),
         .testTarget(name: "ConfigurationTests", dependencies: ["Configuration"]),
     ])
@@ -159,8 +171,12 @@ addWing(
         .target(
             name: "Server",
             dependencies: [
-                "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "Discovery", "EtcdAPI", logging,
+                "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "Discovery", "DiscoveryService", "EtcdAPI",
+                logging,
             ] + nio, swiftSettings: hot),
+        .target(
+            name: "DiscoveryService", dependencies: ["Configuration", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
+        .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .testTarget(name: "ServerTests", dependencies: ["FreePorts", "SeededRandom", "Server", "EtcdAPI"] + nio),
     ])
 
@@ -222,7 +238,9 @@ addWing(
             name: "gulpd",
             dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard"] + (hasJemalloc ? ["CJemalloc"] : []),
             linkerSettings: staticSwift),
-        .target(name: "MemberProcess", dependencies: ["Server", "StandardLog", "Storage", "CSystemd", logging]),
+        .target(
+            name: "MemberProcess",
+            dependencies: ["DiscoveryClient", "Server", "StandardLog", "Storage", "CSystemd", logging]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
         .executableTarget(
             name: "megamd", dependencies: ["GoValues", "Engine", "StandardLog", argumentParser],
@@ -234,6 +252,7 @@ addWing(
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Retry", argumentParser, yams,
             ] + nio),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
+        .target(name: "GulpctlDiscovery", dependencies: ["DiscoveryProtocol", "GulpctlInvocation", "WebClient"]),
         .target(name: "GulpctlFlags", dependencies: ["GoValues"]),
         .target(name: "GulpctlOutput", dependencies: ["EtcdAPI", "EtcdClient", "GRPC", "GoValues"]),
         .target(
@@ -248,9 +267,8 @@ addWing(
         .target(
             name: "GulpctlCommands",
             dependencies: [
-                "Discovery", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlChecks", "GulpctlFlags",
-                "GulpctlInvocation",
-                "GulpctlOutput",
+                "Discovery", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlChecks", "GulpctlDiscovery",
+                "GulpctlFlags", "GulpctlInvocation", "GulpctlOutput",
             ]),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),

@@ -17,7 +17,7 @@ level=${1:-run}
 packages=(git ca-certificates pkg-config librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
-test_packages=(make curl valgrind etcd-client nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
+test_packages=(make curl valgrind etcd-client etcd-discovery openssl nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
 deb_packages=(dpkg-dev)
 case $level in
 run) ;;
@@ -66,6 +66,10 @@ install_packages() {
     as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
         --no-install-recommends "${missing[@]}" </dev/null >/dev/null ||
         die "apt-get could not install: ${missing[*]}"
+    # The package starts a service on all addresses. The tests start their own on loopback.
+    if [[ " ${missing[*]} " = *" etcd-discovery "* ]] && [ -d /run/systemd/system ]; then
+        as_root systemctl --quiet disable --now etcd-discovery || true
+    fi
 }
 
 # install_venv DIRECTORY REQUIREMENTS: the stamp is a copy of the requirements the environment was made from; it is
@@ -85,7 +89,7 @@ install_venv() {
 # the list that it was made from; it is written last.
 install_debian() {
     local root=.build-packages/bookworm
-    local list=adduser,python3,libjemalloc2,libnghttp2-14,librocksdb7.8,libssl3,libsystemd0
+    local list=adduser,iproute2,python3,libjemalloc2,libnghttp2-14,librocksdb7.8,libssl3,libsystemd0
     [ "$(cat $root.list 2>/dev/null)" != $list ] || return 0
     echo "making a bare Debian in $root"
     mkdir -p .build-packages

@@ -124,7 +124,6 @@ def test_a_log_of_another_member_is_refused_before_anything_is_written(make_clus
     [
         ("pre-vote", "false"),
         ("client-cert-auth", "true"),
-        ("discovery", "http://127.0.0.1:1/token"),
         ("experimental-enable-lease-checkpoint", "true"),
     ],
 )

@@ -4,7 +4,7 @@ extension Flag {
     /// Names, kinds and defaults are facts of etcd's interface (its `--help` and configuration documentation).
     static let all: [Flag] = served + idle + unserved
 
-    static let served: [Flag] = member + MembershipSettings.flags + AgentSettings.flags
+    static let served: [Flag] = member + DiscoverySettings.flags + MembershipSettings.flags + AgentSettings.flags
 
     static let member: [Flag] = [
         Flag("name", .text, "default", "The member's name, unique in the cluster; --initial-cluster lists it."),
@@ -100,11 +100,6 @@ extension Flag {
         Flag("raft-write-timeout", .duration, "5s"),
         Flag("listen-client-http-urls", .text, ""),
         // The cluster.
-        Flag("discovery", .text, ""),
-        Flag("discovery-fallback", .choice(["proxy", "exit"]), "proxy"),
-        Flag("discovery-proxy", .text, ""),
-        Flag("discovery-srv", .text, ""),
-        Flag("discovery-srv-name", .text, ""),
         Flag("pre-vote", .boolean, "true"),
         Flag("v2-deprecation", .choice(["not-yet", "write-only", "write-only-drop-data", "gone"]), "not-yet"),
         // Security.

@@ -27,6 +27,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     var initialClusterMistake: ConfigurationError?
     public var initialClusterState: ClusterState
     public var initialClusterToken: String
+    /// The other ways to find the founders.
+    public var discovery = DiscoverySettings()
 
     public var membership = MembershipSettings()
 

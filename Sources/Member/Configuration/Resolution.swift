@@ -108,6 +108,7 @@ extension MemberConfiguration {
             maxTransactionOperations: try settings.integer("max-txn-ops"),
             logLevel: try settings.choice("log-level"), agent: try AgentSettings(settings))
         initialClusterMistake = mistake
+        discovery = try DiscoverySettings(settings)
         isNamed = settings["name"] != nil
         // 0 stands for the default, as it does for etcd: a snapshot after every entry is of no use.
         if snapshotCount == 0 { snapshotCount = MemberConfiguration().snapshotCount }

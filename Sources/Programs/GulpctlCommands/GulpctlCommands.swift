@@ -1,5 +1,6 @@
 import Foundation
 import GulpctlChecks
+import GulpctlDiscovery
 import GulpctlFlags
 import GulpctlInvocation
 import GulpctlOutput
@@ -70,7 +71,7 @@ public enum Gulpctl {
         WatchCommand.command, LeaseCommands.command, LockCommand.command, ElectCommand.command,
         MemberCommands.command, EndpointCommands.command, CompactionCommand.command, DefragmentCommand.command,
         AlarmCommands.command, MoveLeaderCommand.command, MirrorCommand.command, CheckCommands.command,
-        CompletionCommand.command, VersionCommand.command,
+        DiscoveryCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 
     private static func dispatch(

@@ -1,3 +1,4 @@
+import DiscoveryClient
 import Dispatch
 import Foundation
 import Logging
@@ -88,8 +89,19 @@ public enum MemberProgram {
         var links = DirectoryLinks()
         if configuration.runsMember {
             do {
-                member = try await Member.start(
-                    links.resolve(configuration), durability: durability, logger: logger)
+                var own = try links.resolve(configuration)
+                if own.discovery.source != nil,
+                    try MemberStorage.storedIdentity(dataDirectory: own.dataDirectory) == nil
+                {
+                    // The search writes no file, so a signal may end the process at once.
+                    for source in signals { source.setEventHandler { _exit(0) } }
+                    switch try await ClusterSearch.run(own, logger: logger) {
+                    case .member(let founder): own = founder
+                    case .proxy(let peers): throw ConfigurationError("the cluster at \(peers) is full")
+                    }
+                    for source in signals { source.setEventHandler { continuation.yield(.signal("signal")) } }
+                }
+                member = try await Member.start(own, durability: durability, logger: logger)
             } catch MemberError.removed {
                 printError("\(MemberError.removed)")
                 return 0

@@ -1,7 +1,8 @@
+import DiscoveryService
 import GRPC
 import NIOCore
 
-/// Serves HTTP/1.1 on the client port: the health pages, `/version`, `/metrics` and the JSON API (``GatewayRoute``).
+/// Serves HTTP/1.1 on the client port: the health pages, `/version`, `/metrics`, discovery and the JSON API (``GatewayRoute``).
 extension CallRouter {
     func handleHTTP(_ exchange: HTTPExchange) {
         let parts = exchange.uri.split(separator: "?", maxSplits: 1)
@@ -12,6 +13,7 @@ extension CallRouter {
             return
         }
         if GatewayRoute.isGateway(path) { return handleGateway(exchange, path: path) }
+        if DiscoveryService.handle(exchange, path: path, calls.member.configuration) { return }
         let isHealth = ["/health", "/livez", "/readyz"].contains { path == $0 || path.hasPrefix($0 + "/") }
         guard isHealth || ["/version", "/metrics"].contains(path) else { return notFound(exchange) }
         guard exchange.method == "GET" || exchange.method == "HEAD" else {

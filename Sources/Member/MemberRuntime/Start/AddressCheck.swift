@@ -8,9 +8,9 @@ import Transport
 
 /// Tries the addresses on which a new member and its agent are to listen, before anything is written: a mistake in them
 /// must not leave a data directory behind. The sockets are bound and let go, so that nobody can connect to them.
-enum AddressCheck {
+package enum AddressCheck {
     /// Throws the error that listening would end in.
-    static func refuseUnusable(in configuration: MemberConfiguration) throws {
+    package static func refuseUnusable(in configuration: MemberConfiguration) throws {
         var taken: Set<HostAndPort> = []
         func reason(_ host: String, _ port: Int) -> String? {
             guard port != 0 else { return nil }

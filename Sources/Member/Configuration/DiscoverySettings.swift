@@ -1,0 +1,172 @@
+import Discovery
+
+/// How a gulpd without data finds the other founders, and whether it hands out tokens itself.
+public struct DiscoverySettings: Hashable, Sendable {
+    /// The place where the founders meet.
+    public enum Source: Hashable, Sendable {
+        /// etcd's v2 protocol. The URL is the cluster's token too, so it is kept as it was written.
+        case url(String)
+        /// etcd's v3 protocol, on any running store.
+        case store(token: String, endpoints: [MemberURL])
+        /// DNS SRV records. `suffix` tells the clusters of one domain apart, and may be empty.
+        case dns(domain: String, suffix: String)
+    }
+
+    /// The choice of a gulpd that finds the cluster full.
+    public enum Fallback: String, Sendable { case proxy, exit }
+
+    /// nil if `--initial-cluster` lists the founders.
+    public var source: Source?
+    public var fallback = Fallback.proxy
+    /// Caps the size of a token.
+    public var maxVoters = 5
+    /// Whether `GET /new` on the client port makes tokens.
+    public var servesNewTokens = false
+    /// The URL of the HTTP proxy for ``Source/url(_:)``; empty for none.
+    public var proxy = ""
+
+    /// Paths of PEM files; empty for none.
+    public var authoritiesFile = ""
+    public var certificateFile = ""
+    public var keyFile = ""
+    public var verifiesServer = true
+    /// The login at a store; empty for none.
+    public var user = ""
+    public var password = ""
+
+    public var dialTimeoutNanoseconds: Int64 = 2_000_000_000
+    public var requestTimeoutNanoseconds: Int64 = 5_000_000_000
+    public var keepaliveTimeNanoseconds: Int64 = 2_000_000_000
+    public var keepaliveTimeoutNanoseconds: Int64 = 6_000_000_000
+
+    /// No discovery.
+    public init() {}
+
+    static let flags: [Flag] = [
+        Flag(
+            "discovery", .text, "", "The discovery URL at which the founders meet. A member with data goes by its data."
+        ),
+        Flag(
+            "discovery-fallback", .choice(["proxy", "exit"]), "proxy",
+            "'proxy' or 'exit', if the cluster is full already."),
+        Flag("discovery-proxy", .text, "", "The HTTP proxy through which --discovery is reached."),
+        Flag("max-voters", .unsigned, "5", "Caps the size of a discovery token. The first founder's value counts."),
+        Flag("discovery-serve", .boolean, "false", "Hand out discovery URLs at /new?size=N on the client URLs."),
+        Flag("discovery-srv", .text, "", "The DNS domain whose _etcd-server._tcp SRV records list the founders."),
+        Flag("discovery-srv-name", .text, "", "Look up _etcd-server-NAME._tcp instead."),
+        Flag("discovery-token", .text, "", "The token under which the founders meet at --discovery-endpoints."),
+        Flag("discovery-endpoints", .text, "", "Client URLs of the etcd or gulpd that has --discovery-token."),
+        Flag("discovery-dial-timeout", .duration, "2s", "How long connecting to the discovery service may take."),
+        Flag("discovery-request-timeout", .duration, "5s", "How long a request to the discovery service may take."),
+        Flag(
+            "discovery-keepalive-time", .duration, "2s",
+            "After how long a silent endpoint is pinged; less than 10s counts as that."),
+        Flag("discovery-keepalive-timeout", .duration, "6s", "How long the endpoint may take to answer a ping."),
+        Flag(
+            "discovery-insecure-transport", .boolean, "true",
+            "Set it to false for TLS to endpoints that are written without a scheme."),
+        Flag(
+            "discovery-insecure-skip-tls-verify", .boolean, "false", "Accept any certificate of the discovery service."),
+        Flag(
+            "discovery-cacert", .text, "",
+            "The authorities that sign the discovery service's certificate. Default: the system's."),
+        Flag("discovery-cert", .text, "", "The certificate that is shown to the discovery service."),
+        Flag("discovery-key", .text, "", "The key of --discovery-cert."),
+        Flag("discovery-user", .text, "", "NAME or NAME:PASSWORD of a user at --discovery-endpoints."),
+        Flag("discovery-password", .text, "", "The password of --discovery-user."),
+    ]
+
+    /// Each first flag is of no use without the second.
+    private static let needs = [
+        ("discovery-token", "discovery-endpoints"), ("discovery-endpoints", "discovery-token"),
+        ("discovery-cert", "discovery-key"), ("discovery-key", "discovery-cert"),
+        ("discovery-user", "discovery-endpoints"), ("discovery-password", "discovery-user"),
+        ("discovery-proxy", "discovery"), ("discovery-srv-name", "discovery-srv"),
+    ]
+
+    init(_ settings: Settings) throws(ConfigurationError) {
+        try Self.checkCombination(settings)
+        fallback = try settings.choice("discovery-fallback")
+        maxVoters = try settings.integer("max-voters")
+        guard maxVoters > 0 else { throw ConfigurationError("--max-voters must be at least 1; 3 and 5 are usual") }
+        servesNewTokens = settings.isOn("discovery-serve")
+        proxy = settings.text("discovery-proxy")
+        authoritiesFile = settings.text("discovery-cacert")
+        certificateFile = settings.text("discovery-cert")
+        keyFile = settings.text("discovery-key")
+        verifiesServer = !settings.isOn("discovery-insecure-skip-tls-verify")
+        (user, password) = (settings.text("discovery-user"), settings.text("discovery-password"))
+        if password.isEmpty, !user.isEmpty {
+            guard let colon = user.firstIndex(of: ":") else {
+                throw ConfigurationError("--discovery-user needs --discovery-password, or the form NAME:PASSWORD")
+            }
+            (user, password) = (String(user[..<colon]), String(user[colon...].dropFirst()))
+        }
+        func time(_ name: String) throws(ConfigurationError) -> Int64 {
+            guard (1...3_600_000_000_000).contains(settings.duration(name)) else {
+                throw ConfigurationError("--\(name) must be more than 0s and at most 1h")
+            }
+            return settings.duration(name)
+        }
+        dialTimeoutNanoseconds = try time("discovery-dial-timeout")
+        requestTimeoutNanoseconds = try time("discovery-request-timeout")
+        keepaliveTimeNanoseconds = try time("discovery-keepalive-time")
+        keepaliveTimeoutNanoseconds = try time("discovery-keepalive-timeout")
+
+        if case let url = settings.text("discovery"), !url.isEmpty {
+            source = .url(url)
+        } else if case let token = settings.text("discovery-token"), !token.isEmpty {
+            source = .store(token: token, endpoints: try endpoints(settings))
+        } else if case let domain = settings.text("discovery-srv"), !domain.isEmpty {
+            source = .dns(domain: domain, suffix: settings.text("discovery-srv-name"))
+        }
+    }
+
+    private static func checkCombination(_ settings: Settings) throws(ConfigurationError) {
+        func isGiven(_ name: String) -> Bool { settings[name]?.text.isEmpty == false }
+        let ways = ["initial-cluster", "discovery", "discovery-endpoints", "discovery-srv", "agent-endpoints"].filter(
+            isGiven)
+        guard ways.count <= 1 else {
+            throw ConfigurationError(
+                "multiple discovery or bootstrap flags are set; choose one of --\(ways.joined(separator: ", --"))")
+        }
+        for (flag, needed) in needs where isGiven(flag) && !isGiven(needed) {
+            throw ConfigurationError("--\(flag) needs --\(needed); add that, or remove this")
+        }
+        if settings.isOn("discovery-serve"), isGiven("agent-endpoints") {
+            throw ConfigurationError(
+                "--discovery-serve is for a member, and with --agent-endpoints this gulpd runs none")
+        }
+    }
+
+    /// As in etcd, an endpoint without a scheme gets TLS if any flag of TLS is set.
+    private func endpoints(_ settings: Settings) throws(ConfigurationError) -> [MemberURL] {
+        let isPlain =
+            settings.isOn("discovery-insecure-transport") && verifiesServer && authoritiesFile.isEmpty
+            && keyFile.isEmpty
+        var urls: [MemberURL] = []
+        for text in settings.text("discovery-endpoints").split(separator: ",", omittingEmptySubsequences: false) {
+            guard
+                let url = try? MemberURL(
+                    text.contains("://") ? String(text) : "\(isPlain ? "http" : "https")://\(text)"),
+                !url.scheme.isLocalSocket, !url.host.isEmpty
+            else {
+                throw ConfigurationError(
+                    "--discovery-endpoints: write \"\(text)\" as HOST:PORT, with or without http:// or https://")
+            }
+            urls.append(url)
+        }
+        return urls
+    }
+}
+
+extension MemberConfiguration {
+    /// Returns the configuration with the founders that discovery has found, as if the flags had listed them.
+    public func founding(_ cluster: InitialCluster, token: String) -> MemberConfiguration {
+        var configuration = self
+        configuration.initialCluster = cluster
+        configuration.initialClusterToken = token
+        configuration.initialClusterMistake = nil
+        return configuration
+    }
+}
