@@ -5,7 +5,7 @@ StateDirectory, KillMode and LimitNOFILE. `systemctl` on the host is this file a
 call it. `start` and `restart` return at once.
 
     python3 service_manager.py                       as process 1
-    systemctl start|stop|restart|is-active UNIT …
+    systemctl start|stop|restart|enable|disable|is-active UNIT …
 """
 
 import os
@@ -131,6 +131,12 @@ def answer(units, words):
     if action == "is-enabled":
         return 0 if all(Path("/etc/systemd/system/multi-user.target.wants", name).exists() for name in names) else 1
     for name in names:
+        link = Path("/etc/systemd/system/multi-user.target.wants", name)
+        if action in ("enable", "disable"):
+            link.unlink(missing_ok=True)
+        if action == "enable":
+            link.parent.mkdir(parents=True, exist_ok=True)
+            link.symlink_to(f"/lib/systemd/system/{name}")
         unit = units.setdefault(name, Unit(name))
         if action == "is-active" and not unit.is_active():
             return 3

@@ -32,6 +32,7 @@ def test_systemd_understands_the_units(tmp_path, unit):
     result = subprocess.run(["systemd-analyze", "verify", "--man=no", tmp_path / unit], capture_output=True, text=True)
     assert (result.returncode, result.stdout + result.stderr) == (0, "")
     assert "StartLimitIntervalSec=0" in lines, "five quick failures would leave the unit dead"
+    assert "gulpd" not in unit or "RestartPreventExitStatus=0" in lines, "a removed member would be restarted for ever"
     assert "TasksMax=infinity" in lines and any(line.startswith("LimitNOFILE=") for line in lines)
 
 
@@ -59,7 +60,7 @@ def test_installing_starts_nothing(installed):
 
 
 def test_there_are_manual_pages_and_completions(installed):
-    for page in ("man8/gulpd.8", "man8/gulp-guard.8", "man1/gulpctl.1", "man8/megamd.8", "man1/megam.1"):
+    for page in ("man8/gulpd.8", "man8/gulp-join.8", "man8/gulp-guard.8", "man1/gulpctl.1", "man8/megamd.8", "man1/megam.1"):
         assert (installed.layer / f"usr/share/man/{page}.gz").stat().st_size > 200
     for program in ("gulpctl", "megam"):
         installed.run("bash", "-n", f"/usr/share/bash-completion/completions/{program}")

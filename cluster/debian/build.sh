@@ -124,10 +124,13 @@ mkdir -p "$packages"
 program gulp gulpd 8 "member of an etcd-compatible store, and agent that runs components"
 program gulp gulp-guard 8 "holds one component for gulpd"
 program gulp gulpctl 1 "command line of the store" $("$programs/gulpctl" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z -]*[a-z]\)   .*/\1/p' | tr ' ' +)
+install -m 755 cluster/gulp-join "$work/gulp/usr/bin/"
+python3 $source/manual.py "$work/gulp/usr/bin/gulp-join" 8 "$version" "joins this machine to the cluster of a discovery URL" |
+    gzip -9n >"$work/gulp/usr/share/man/man8/gulp-join.8.gz"
 completion gulp gulpctl "completion SHELL"
 unit gulp gulpd.service
 unit gulp gulpd-member.service
-documents gulp docs/operating.md
+documents gulp docs/operating.md docs/discovery.md cluster/cloud-init.yaml
 pack gulp
 
 program megam megamd 8 "places components on the nodes of a gulp cluster"
