@@ -177,6 +177,8 @@ addWing(
         .target(
             name: "DiscoveryService", dependencies: ["Configuration", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
+        .target(name: "Proxy", dependencies: ["Server", "EtcdClient", "EtcdAPI", "GRPC", "Retry", logging] + nio),
+        .testTarget(name: "ProxyTests", dependencies: ["Proxy", "SeededRandom"] + nio),
         .testTarget(name: "ServerTests", dependencies: ["FreePorts", "SeededRandom", "Server", "EtcdAPI"] + nio),
     ])
 
@@ -236,7 +238,8 @@ addWing(
     [
         .executableTarget(
             name: "gulpd",
-            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard"] + (hasJemalloc ? ["CJemalloc"] : []),
+            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy"]
+                + (hasJemalloc ? ["CJemalloc"] : []),
             linkerSettings: staticSwift),
         .target(
             name: "MemberProcess",

@@ -4,7 +4,7 @@ import GRPC
 /// The one table of all methods. The gRPC server, the JSON paths, `/metrics` and ``Admission`` read it.
 ///
 /// To add a method, add a line to its service's `methods`. To add a service, name it here.
-enum APITable {
+package enum APITable {
     static var services: [any APIService.Type] {
         [
             KVService.self, RangeStreamService.self, WatchService.self, LeaseService.self, ClusterService.self,
@@ -13,11 +13,11 @@ enum APITable {
     }
 
     /// All methods, in the order of `services`. `RPCCall.method` is an index into this list.
-    static let methods: [APIMethod] = services.flatMap { $0.descriptions }
+    package static let methods: [APIMethod] = services.flatMap { $0.descriptions }
 }
 
 /// Describes a method of the API. It is a class so that passing it along with a call copies nothing.
-final class APIMethod: Sendable {
+package final class APIMethod: Sendable {
     enum Shape {
         case unary
         /// The client sends one request and gets any number of answers.
@@ -44,5 +44,7 @@ final class APIMethod: Sendable {
 
     var isClientStream: Bool { shape == .bidirectional }
     var isServerStream: Bool { shape != .unary }
-    var rpc: RPCMethod { RPCMethod(path: path, clientStreaming: isClientStream, serverStreaming: isServerStream) }
+    package var rpc: RPCMethod {
+        RPCMethod(path: path, clientStreaming: isClientStream, serverStreaming: isServerStream)
+    }
 }

@@ -26,5 +26,5 @@ enum Admission {
 
 extension RPCCall {
     /// Whether the client wants an error, not a wait, while the member has no leader.
-    var requiresLeader: Bool { header("hasleader") == "true" }
+    package var requiresLeader: Bool { header("hasleader") == "true" }
 }

@@ -92,7 +92,7 @@ public final class Member: Sendable {
         try? await group.shutdownGracefully()
     }
 
-    private static func serverOptions(_ configuration: MemberConfiguration) -> RPCServerOptions {
+    package static func serverOptions(_ configuration: MemberConfiguration) -> RPCServerOptions {
         var options = RPCServerOptions()
         options.maxReceiveBytes = configuration.maxReceiveBytes
         options.maxConcurrentStreams = configuration.maxConcurrentStreams
@@ -105,7 +105,7 @@ public final class Member: Sendable {
         return options
     }
 
-    private static func listen(_ server: RPCServer, _ urls: [MemberURL]) async throws -> [SocketAddress] {
+    package static func listen(_ server: RPCServer, _ urls: [MemberURL]) async throws -> [SocketAddress] {
         var addresses: [SocketAddress] = []
         for url in urls {
             do {

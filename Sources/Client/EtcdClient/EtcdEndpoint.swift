@@ -30,7 +30,7 @@ public struct EtcdEndpoint: Sendable, Hashable, CustomStringConvertible {
     }
 
     /// It is this machine's, whichever that is.
-    var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
+    package var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
 
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 }

@@ -27,6 +27,8 @@ struct Flag: Sendable {
     var equivalents: [String] = []
     /// Why any value may be taken though it changes nothing here; the log says so. nil when it is served or refused.
     var idleReason: String?
+    /// Whether the values of a repeated flag are joined by commas. Otherwise the last value counts.
+    var accumulates = false
 
     var isServed: Bool { help != nil }
 

@@ -30,7 +30,8 @@ struct Settings {
         if let complaint = flag.complaint(about: text) {
             throw Self.invalid(flag.name, text, source, complaint)
         }
-        values[flag.name] = Value(text: text, source: source)
+        let earlier = flag.accumulates ? values[flag.name].map { $0.text + "," } : nil
+        values[flag.name] = Value(text: (earlier ?? "") + text, source: source)
     }
 
     static func invalid(_ name: String, _ text: String, _ source: Source, _ complaint: String) -> ConfigurationError {
@@ -49,7 +50,9 @@ struct Settings {
     /// Reads flags as Go does: `-name value`, `--name value`, `--name=value`; a boolean's value only after `=`.
     ///
     /// Flags end at `--` or at the first argument that is none; that argument is returned if there is one.
-    mutating func readArguments(_ arguments: some Sequence<String>) throws(ConfigurationError) -> String? {
+    mutating func readArguments(
+        _ arguments: some Sequence<String>, of command: String = "gulpd", flagNamed: (String) -> Flag? = Flag.named
+    ) throws(ConfigurationError) -> String? {
         var rest = Array(arguments)[...]
         while let argument = rest.popFirst() {
             if argument == "--" { return rest.first }
@@ -64,9 +67,9 @@ struct Settings {
                 values["help"] = Value(text: "true", source: .flag)
                 continue
             }
-            guard let flag = Flag.named(name) else {
+            guard let flag = flagNamed(name) else {
                 throw ConfigurationError(
-                    "flag provided but not defined: -\(name); gulpd --help lists the flags", exitCode: 2)
+                    "flag provided but not defined: -\(name); \(command) --help lists the flags", exitCode: 2)
             }
             if let equals {
                 try set(flag, String(body[body.index(after: equals)...]), from: .flag)

@@ -4,6 +4,8 @@ enum Usage {
         var lines = [
             "Usage:", "", "  gulpd [flags]",
             "    Start a member of the store, an agent that runs components (--agent), or both.", "",
+            "  gulpd grpc-proxy start [flags]", "  gulpd gateway start [flags]",
+            "    Start a proxy of the v3 API, or of TCP connections. Each has its own --help.", "",
             "Every flag may also be given as an environment variable: --data-dir as GULPD_DATA_DIR or ETCD_DATA_DIR.",
             "A flag wins over GULPD_…, and that over ETCD_…", "", "Flags:",
         ]

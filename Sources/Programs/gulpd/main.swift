@@ -7,6 +7,7 @@ ServiceProcess.prepare()
 // A client's connection is an open file, and so is each table of the store. Without more than was given it serves fewer.
 _ = cguard_raise_open_files()
 Task.detached {
+    if let code = await ProxyProgram.main() { exit(code) }
     exit(await MemberProgram.main(check: AgentProgram.check) { try await AgentProgram.run($0, logger: $1) })
 }
 // An asynchronous `main` would end this thread, and valgrind, which counts for Tests/Counts, cannot follow that.

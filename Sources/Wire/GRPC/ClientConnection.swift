@@ -7,6 +7,10 @@ final class ClientStream: HTTP2Stream {
     var timeout: Scheduled<Void>?
     /// The caller has been told how the call ended.
     var hasEnded = false
+    /// Set for an ``RPCRelayStream``, whose messages do not go through `call`.
+    var receiver: ((RPCRelayStream.Event) -> Void)?
+    /// While the receiver pauses, the bytes by which the window has not been opened again.
+    var withheldBytes: Int?
 
     init(id: Int32, call: RPCClientStream, response: ResponseReader) {
         self.call = call
@@ -165,6 +169,30 @@ final class ClientConnection: HTTP2Connection {
         needsDrain()
     }
 
+    /// Hands the call's messages and its end to `receiver`. Returns false if the call is not open.
+    func setReceiver(of call: RPCClientStream, _ receiver: @escaping (RPCRelayStream.Event) -> Void) -> Bool {
+        guard let stream = calls[ObjectIdentifier(call)] else { return false }
+        stream.receiver = receiver
+        return true
+    }
+
+    func setPaused(_ call: RPCClientStream, _ isPaused: Bool) {
+        guard let stream = calls[ObjectIdentifier(call)] else { return }
+        if isPaused {
+            stream.withheldBytes = stream.withheldBytes ?? 0
+        } else if let bytes = stream.withheldBytes.take() {
+            openWindow(of: call, bytes: bytes)
+        }
+    }
+
+    private func consume(_ bytes: Int, of stream: ClientStream) {
+        if let withheld = stream.withheldBytes {
+            stream.withheldBytes = withheld + bytes
+        } else {
+            session?.consumeStream(stream.id, bytes: bytes)
+        }
+    }
+
     /// The call's stream, if it may still send.
     private func openStream(of call: RPCClientStream) -> ClientStream? {
         guard let stream = calls[ObjectIdentifier(call)], !stream.hasEnded, stream.outgoing.end == nil else {
@@ -197,6 +225,7 @@ final class ClientConnection: HTTP2Connection {
         stream.outgoing.discard()
         calls[ObjectIdentifier(stream.call)] = nil
         stream.call.deliverEnd(error)
+        stream.receiver.take()?(.end(error))
     }
 
     /// One drain for all that the loop does before it looks at its sockets again.
@@ -236,11 +265,16 @@ final class ClientConnection: HTTP2Connection {
             let windowBytes = chunk.readerIndex - before
             switch element {
             case .message(let message):
-                stream.call.deliver(message, windowBytes: windowBytes)
+                if let receiver = stream.receiver {
+                    consume(windowBytes, of: stream)
+                    receiver(.message(message))
+                } else {
+                    stream.call.deliver(message, windowBytes: windowBytes)
+                }
             case .needsMore:
                 // The window opens at once for the part of a message: one that is larger than the window
                 // could not become whole otherwise, and `maxReceiveBytes` bounds it.
-                session?.consumeStream(id, bytes: windowBytes)
+                consume(windowBytes, of: stream)
                 return
             case .failure(let status):
                 abandon(stream, RPCError(status))

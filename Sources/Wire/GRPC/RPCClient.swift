@@ -143,6 +143,16 @@ public final class RPCClient: Sendable {
         return Array(answer.readableBytesView)
     }
 
+    /// Opens a call for a caller on the connection's event loop. `receiver` is never called before this returns.
+    /// - Returns: nil if the connection takes no more calls. Nothing was sent then.
+    package func relay(
+        path: String, metadata: Metadata, receiver: @escaping (RPCRelayStream.Event) -> Void
+    ) -> RPCRelayStream? {
+        let call = RPCClientStream(connection: connection, windowBytes: windowBytes)
+        connection.value.open(call, path: path, metadata: metadata, timeout: nil)
+        return RPCRelayStream(call, on: connection.value, receiver: receiver)
+    }
+
     /// Opens a stream of messages both ways.
     public func stream(path: String, metadata: Metadata = [], timeout: TimeAmount? = nil) -> RPCClientStream {
         let stream = RPCClientStream(connection: connection, windowBytes: windowBytes)

@@ -43,13 +43,13 @@ extension CallRouter {
 
 extension HTTPExchange {
     /// The headers that etcd sends with every answer. They let pages of any origin call.
-    static let commonHeaders = [
+    package static let commonHeaders = [
         ("Access-Control-Allow-Headers", "accept, content-type, authorization"),
         ("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"),
         ("Access-Control-Allow-Origin", "*"),
     ]
 
-    func respond(_ status: Int, _ contentType: String, _ text: String, _ headers: [(String, String)] = []) {
+    package func respond(_ status: Int, _ contentType: String, _ text: String, _ headers: [(String, String)] = []) {
         respond(
             status: status, headers: headers + [("Content-Type", contentType)] + HTTPExchange.commonHeaders,
             body: ByteBuffer(string: text))

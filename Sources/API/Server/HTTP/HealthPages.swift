@@ -3,21 +3,21 @@ import NIOCore
 import Replica
 
 /// The checks of one request to a health page, and their results so far.
-struct HealthProbe {
-    enum Check: String, CaseIterable {
+package struct HealthProbe {
+    package enum Check: String, CaseIterable {
         case dataCorruption = "data_corruption"
         case serializableRead = "serializable_read"
         case linearizableRead = "linearizable_read"
         case nonLearner = "non_learner"
     }
     /// The page that was requested.
-    enum Page: Equatable {
+    package enum Page: Equatable {
         /// `/health`: JSON with one reason.
         case health
         /// `/livez` and `/readyz`: text, with a line for each check if the request is verbose or a check failed.
         case checks(isVerbose: Bool)
     }
-    let page: Page
+    package let page: Page
     /// The checks that are not done yet, in order.
     private(set) var waiting: [Check]
     private var lines = ""
@@ -28,10 +28,31 @@ struct HealthProbe {
         waiting = checks
     }
 
-    var next: Check? { waiting.first }
+    /// Returns nil if the path is not that of a health page.
+    package init?(path: Substring, query: QueryItems) {
+        let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
+        var checks: [Check]
+        switch parts.first {
+        case "health" where parts.count == 1:
+            self.init(.health, [query.first("serializable") == "true" ? .serializableRead : .linearizableRead])
+            return
+        case "livez": checks = [.serializableRead]
+        case "readyz": checks = Check.allCases
+        default: return nil
+        }
+        if parts.count == 1 {
+            checks.removeAll { query.all("exclude").contains($0.rawValue) }
+        } else {
+            checks.removeAll { $0.rawValue != parts.last.map(String.init) }
+            guard parts.count == 2, !checks.isEmpty else { return nil }
+        }
+        self.init(.checks(isVerbose: query.contains("verbose")), checks)
+    }
+
+    package var next: Check? { waiting.first }
 
     /// - Parameter trouble: why the next check failed; nil if it did not.
-    mutating func finishCheck(_ trouble: String?) {
+    package mutating func finishCheck(_ trouble: String?) {
         guard !waiting.isEmpty else { return }
         let check = waiting.removeFirst()
         hasFailed = hasFailed || trouble != nil
@@ -43,7 +64,7 @@ struct HealthProbe {
     }
 
     /// The HTTP status and the text, when nothing waits any more.
-    var answer: (status: Int, text: String) {
+    package var answer: (status: Int, text: String) {
         switch page {
         case .health:
             let text = #"{"health":"\#(!hasFailed)","reason":\#(jsonString(lines))}"#
@@ -70,33 +91,15 @@ final class HealthPages {
 
     /// - Returns: false if the path is none of these.
     func handle(_ exchange: HTTPExchange, path: Substring, query: QueryItems) -> Bool {
-        let excluded = query.all("exclude")
-        let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropFirst()
-        let checks: [HealthProbe.Check]
-        switch parts.first {
-        case "health" where parts.count == 1:
-            let isLocal = query.first("serializable") == "true"
-            var probe = HealthProbe(.health, [isLocal ? .serializableRead : .linearizableRead])
+        guard var probe = HealthProbe(path: path, query: query) else { return false }
+        if probe.page == .health {
+            let excluded = query.all("exclude")
             if let alarm = calls.member.status.alarms.first(where: { !excluded.contains($0.kind.etcdName) }) {
                 probe.finishCheck("ALARM \(alarm.kind.etcdName)")
-            } else if !isLocal, calls.leadership.leader == .none {
+            } else if probe.next == .linearizableRead, calls.leadership.leader == .none {
                 probe.finishCheck("RAFT NO LEADER")
             }
-            proceed(WaitingProbe(probe: probe, exchange: exchange, startedAt: monotonicNanoseconds()))
-            return true
-        case "livez": checks = [.serializableRead]
-        case "readyz": checks = HealthProbe.Check.allCases
-        default: return false
         }
-        let chosen: [HealthProbe.Check]
-        switch parts.count {
-        case 1: chosen = checks.filter { !excluded.contains($0.rawValue) }
-        case 2:
-            guard let one = checks.first(where: { $0.rawValue == parts.last.map(String.init) }) else { return false }
-            chosen = [one]
-        default: return false
-        }
-        let probe = HealthProbe(.checks(isVerbose: query.contains("verbose")), chosen)
         proceed(WaitingProbe(probe: probe, exchange: exchange, startedAt: monotonicNanoseconds()))
         return true
     }
@@ -164,10 +167,10 @@ final class HealthPages {
 }
 
 /// A URL's query, as far as etcd's pages use one: names and values without escapes.
-struct QueryItems {
+package struct QueryItems {
     private let items: [(name: Substring, value: Substring)]
 
-    init(_ query: Substring) {
+    package init(_ query: Substring) {
         items = query.split(separator: "&").map { item in
             let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             return (parts[0], parts.count > 1 ? parts[1] : "")
@@ -176,7 +179,7 @@ struct QueryItems {
 
     func contains(_ name: String) -> Bool { items.contains { $0.name == name } }
     func first(_ name: String) -> String? { items.first { $0.name == name }.map { String($0.value) } }
-    func all(_ name: String) -> Set<String> { Set(items.filter { $0.name == name }.map { String($0.value) }) }
+    package func all(_ name: String) -> Set<String> { Set(items.filter { $0.name == name }.map { String($0.value) }) }
 }
 
 extension Alarm.Kind {

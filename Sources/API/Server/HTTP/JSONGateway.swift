@@ -4,8 +4,19 @@ import NIOCore
 /// etcd's JSON gateway, for clients without gRPC such as `curl`. A POST to a method's path carries its request as
 /// proto3 JSON, and a stream answers with one object a line. Each request becomes an ordinary call of the method, so it
 /// behaves as it does over gRPC.
-extension CallRouter {
-    func handleGateway(_ exchange: HTTPExchange, path: Substring) {
+package protocol JSONGateway: RPCLoopService {
+    /// The limit on a request in its protobuf form.
+    var maxReceiveBytes: Int { get }
+}
+
+extension CallRouter: JSONGateway {
+    var maxReceiveBytes: Int { calls.member.configuration.maxReceiveBytes }
+}
+
+extension JSONGateway {
+    package func isGateway(_ path: Substring) -> Bool { GatewayRoute.isGateway(path) }
+
+    package func handleGateway(_ exchange: HTTPExchange, path: Substring) {
         guard let route = GatewayRoute.at(path) else {
             exchange.respond(404, "text/plain; charset=utf-8", "Not Found\n")
             return
@@ -42,8 +53,7 @@ extension CallRouter {
             guard call.isOpen, !hasBegun || route.method.isClientStream else { return }
             do throws(GRPCStatus) {
                 var objects = JSONObjects(message)
-                let event = carrier.event(
-                    of: try route.message(of: objects.next() ?? [], limit: calls.member.configuration.maxReceiveBytes))
+                let event = carrier.event(of: try route.message(of: objects.next() ?? [], limit: maxReceiveBytes))
                 hasBegun = true
                 handle([event])
             } catch {
@@ -54,10 +64,10 @@ extension CallRouter {
     }
 
     /// The limit on requests in one body. They are all decoded at once, and a request can be as short as two bytes.
-    private static let mostStreamedObjects = 1000
+    private static var mostStreamedObjects: Int { 1000 }
 
     private func gatewayMessages(_ body: ByteBuffer, _ route: GatewayRoute) throws(GRPCStatus) -> [ByteBuffer] {
-        let limit = calls.member.configuration.maxReceiveBytes
+        let limit = maxReceiveBytes
         var objects = JSONObjects(body)
         guard route.method.isClientStream else {
             // Read one message, which is empty if there is no body. As in etcd, ignore the rest.

@@ -178,7 +178,7 @@ extension Metrics {
     }
 
     /// The counters of Go's gRPC middleware, which etcd's dashboards read.
-    private func addCalls(to page: inout MetricsPage) {
+    package func addCalls(to page: inout MetricsPage) {
         typealias Sample = ([(String, String)], UInt64)
         var (started, handled, received, sent) = ([Sample](), [Sample](), [Sample](), [Sample]())
         let loops = calls
@@ -228,7 +228,7 @@ extension Metrics {
             "The total number of client requests per client version.", samples)
     }
 
-    private func addProcess(to page: inout MetricsPage) {
+    package func addProcess(to page: inout MetricsPage) {
         page.add(
             "process_cpu_seconds_total", .counter, "Total user and system CPU time spent in seconds.",
             ProcessFacts.processorSeconds)

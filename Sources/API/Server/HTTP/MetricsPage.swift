@@ -1,15 +1,17 @@
 /// A page in the Prometheus text format (version 0.0.4).
-struct MetricsPage {
-    private(set) var text = ""
+package struct MetricsPage {
+    package private(set) var text = ""
 
-    enum Kind: String { case counter, gauge, histogram }
+    package init() {}
+
+    package enum Kind: String { case counter, gauge, histogram }
 
     /// Adds a metric without labels.
-    mutating func add(_ name: String, _ kind: Kind, _ help: String, _ value: some CustomStringConvertible) {
+    package mutating func add(_ name: String, _ kind: Kind, _ help: String, _ value: some CustomStringConvertible) {
         add(name, kind, help, [([], value)])
     }
 
-    mutating func add(
+    package mutating func add(
         _ name: String, _ kind: Kind, _ help: String, _ samples: [([(String, String)], some CustomStringConvertible)]
     ) {
         guard !samples.isEmpty else { return }

@@ -1,0 +1,18 @@
+/// Serves etcd's v3 API without a vote or data, over one connection to one voter.
+///
+/// ```
+///                              ┌─► CachedReads ─┐
+///   gRPC, JSON ─► ProxyRouter ─┼─► KeepAlives ──┼─► Upstream ─► MemberLink ─► a voter
+///                              ├─► other calls ─┘                 ▲   ▲
+///                              └─► WatchRelay ────────────────────┘   └─ MemberMonitor chooses it
+/// ```
+///
+/// A client gets the promises of a member:
+/// - A write is sent at most once. If its answer is lost, the client is told that the outcome is unknown.
+/// - A linearizable read or a keep-alive is answered only from a request that left after it arrived (``Rounds``).
+/// - A watch gets each event once and in order, also when the member changes (``WatchCoalescer``).
+///
+/// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the way in from other threads.
+/// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them.
+
+@_exported import Server

@@ -1,0 +1,96 @@
+import EtcdAPI
+import GRPC
+import NIOCore
+
+/// A part of the proxy that has figures for `/metrics`.
+protocol MetricsSource {
+    func addMetrics(to page: inout MetricsPage)
+}
+
+/// Serves `/version`, `/metrics` and the health pages, on the client port and on `--metrics-addr`.
+final class ProxyPages: RPCLoopService {
+    private static let plainText = "text/plain; charset=utf-8"
+
+    private let upstream: Upstream
+    private let metrics: Metrics
+    private let sources: [any MetricsSource]
+
+    init(_ upstream: Upstream, _ metrics: Metrics, sources: [any MetricsSource]) {
+        self.upstream = upstream
+        self.metrics = metrics
+        self.sources = sources
+    }
+
+    /// The server of `--metrics-addr` has no methods, so no call comes.
+    func handle(_ batch: [RPCEvent]) {}
+
+    func handleHTTP(_ exchange: HTTPExchange) {
+        if exchange.method == "OPTIONS" { return exchange.respond(status: 200, headers: HTTPExchange.commonHeaders) }
+        var path = exchange.uri.prefix { $0 != "?" }
+        let query = QueryItems(exchange.uri[path.endIndex...].dropFirst())
+        // etcd's proxy has its own pages under these names.
+        if path == "/proxy/health" || path == "/proxy/metrics" { path = path.dropFirst("/proxy".count) }
+        let probe = HealthProbe(path: path, query: query)
+        guard probe != nil || path == "/version" || path == "/metrics" else {
+            return exchange.respond(404, Self.plainText, "404 page not found\n")
+        }
+        guard exchange.method == "GET" || exchange.method == "HEAD" else {
+            return exchange.respond(405, Self.plainText, "Method Not Allowed\n", [("Allow", "GET")])
+        }
+        if let probe {
+            proceed(probe, exchange, excluded: query.all("exclude"), asksMember: !path.hasPrefix("/livez"))
+        } else if path == "/version" {
+            exchange.respond(
+                200, "application/json",
+                #"{"etcdserver":"\#(VersionText.etcd)","etcdcluster":"\#(VersionText.cluster)"}"#)
+        } else {
+            var page = MetricsPage()
+            for source in sources { source.addMetrics(to: &page) }
+            metrics.addCalls(to: &page)
+            metrics.addProcess(to: &page)
+            exchange.respond(200, "text/plain; version=0.0.4; charset=utf-8", page.text)
+        }
+    }
+
+    /// - Parameter asksMember: false for `/livez`, because restarting the proxy would not bring a member back.
+    private func proceed(_ probe: HealthProbe, _ exchange: HTTPExchange, excluded: Set<String>, asksMember: Bool) {
+        guard let check = probe.next else {
+            return exchange.respond(probe.answer.status, Self.plainText, probe.answer.text)
+        }
+        let finish = { [self] (trouble: String?) in
+            var probe = probe
+            probe.finishCheck(trouble)
+            proceed(probe, exchange, excluded: excluded, asksMember: asksMember)
+        }
+        guard asksMember, check != .nonLearner else { return finish(nil) }
+        guard upstream.monitor.link != nil else { return finish(GRPCStatus.noMember.message) }
+        if check == .dataCorruption {
+            return readAlarms { finish($0.contains("CORRUPT") ? "alarm activated: CORRUPT" : nil) }
+        }
+        guard probe.page == .health else { return read(check) { finish($0?.message) } }
+        readAlarms { [self] alarms in
+            if let alarm = alarms.first(where: { !excluded.contains($0) }) { return finish("ALARM \(alarm)") }
+            read(check) { finish($0.map { $0 == .noLeader ? "RAFT NO LEADER" : "RANGE ERROR:\($0.message)" }) }
+        }
+    }
+
+    /// Takes the alarms from the member's status, which needs no quorum.
+    private func readAlarms(_ completion: @escaping ([String]) -> Void) {
+        upstream.ask(.status, ByteBuffer(), CallMetadata()) { outcome in
+            let errors = (try? decode(Etcdserverpb_StatusResponse.self, outcome.get()))?.errors ?? []
+            completion(["NOSPACE", "CORRUPT"].filter { name in errors.contains { $0.contains("alarm:\(name)") } })
+        }
+    }
+
+    private func read(_ check: HealthProbe.Check, _ completion: @escaping (GRPCStatus?) -> Void) {
+        var request = CachedReads.revisionRequest
+        request.serializable = check == .serializableRead
+        upstream.ask(.range, ByteBuffer(encoding: request), CallMetadata(requiresLeader: !request.serializable)) {
+            // A member that asks for a login has done the read.
+            guard case .failure(let status) = $0, status.message != "etcdserver: user name is empty" else {
+                return completion(nil)
+            }
+            completion(status)
+        }
+    }
+}

@@ -1,0 +1,153 @@
+import GRPC
+import NIOCore
+
+/// Routes the calls of a proxy's clients to its services, and passes the other calls on as they are.
+final class ProxyRouter: JSONGateway {
+    let maxReceiveBytes: Int
+    let monitor: MemberMonitor
+    let pages: ProxyPages
+
+    private let upstream: Upstream
+    private let reads: CachedReads
+    private let watches: WatchRelay
+    private let keepAlives: KeepAlives
+    private let directory: ProxyDirectory?
+    private var forwarded: [RPCCall: UpstreamCall] = [:]
+    private var loopCalls: RPCLoopCalls?
+    private var timer: Scheduled<Void>?
+    private var isStopping = false
+
+    /// Bytes of a stream that may wait for its client before the member is made to wait.
+    private static let largestBacklog = 1 << 20
+
+    init(_ configuration: MemberConfiguration, _ options: ProxyOptions, _ monitor: MemberMonitor, _ metrics: Metrics) {
+        self.monitor = monitor
+        maxReceiveBytes = configuration.maxReceiveBytes
+        directory = options.directory
+        upstream = Upstream(
+            monitor, namespace: options.namespace,
+            patience: .milliseconds(Int64(configuration.requestTimeoutMilliseconds)))
+        reads = CachedReads(upstream)
+        watches = WatchRelay(upstream, fragmentBytes: maxReceiveBytes)
+        keepAlives = KeepAlives(upstream)
+        pages = ProxyPages(upstream, metrics, sources: [monitor, reads, watches, keepAlives])
+    }
+
+    func start(endpoints: [String]) {
+        monitor.onLinkChanged = { [self] in
+            reads.linkChanged()
+            watches.linkChanged()
+            upstream.linkChanged()
+        }
+        monitor.suggest(endpoints)
+        tick()
+    }
+
+    private func tick() {
+        let now = NIODeadline.now()
+        monitor.tick(now)
+        upstream.tick(now)
+        watches.tick(now)
+        if monitor.isLeaderless(now) {
+            loopCalls?.endSilent(
+                withHeader: "hasleader", "true", code: GRPCStatus.noLeader.code, message: GRPCStatus.noLeader.message)
+            for call in watches.calls + keepAlives.calls where call.requiresLeader { end(call, .noLeader) }
+        }
+        timer = monitor.loop.assumeIsolated().scheduleTask(in: .milliseconds(500)) { self.tick() }
+    }
+
+    /// Ends the calls that would not end soon by themselves.
+    func beginStop() {
+        isStopping = true
+        let long = forwarded.filter { $0.value.method.isLong }.map(\.key)
+        for call in watches.calls + keepAlives.calls + long { end(call, .serverStopped) }
+        upstream.refuseCalls()
+    }
+
+    func finishStop() {
+        timer.take()?.cancel()
+        watches.stop()
+        monitor.stop()
+    }
+
+    // MARK: From the connections
+
+    func began(on calls: RPCLoopCalls) { loopCalls = calls }
+
+    func handleHTTP(_ exchange: HTTPExchange) {
+        let path = exchange.uri.prefix { $0 != "?" }
+        if isGateway(path), exchange.method != "OPTIONS" {
+            handleGateway(exchange, path: path)
+        } else {
+            pages.handleHTTP(exchange)
+        }
+    }
+
+    func handle(_ batch: [RPCEvent]) {
+        for event in batch {
+            switch event {
+            case .message(let call, let message):
+                // An ended call has lost its metadata, and must not start anything.
+                guard call.isOpen else { continue }
+                do { try route(message, of: call) } catch { end(call, error) }
+            case .requestEnd(let call):
+                if ProxyMethod.all[call.method].role == .keepAlive { keepAlives.requestsEnded(call) }
+            case .cancelled(let call): end(call, nil)
+            }
+        }
+    }
+
+    private func route(_ message: ByteBuffer, of call: RPCCall) throws(GRPCStatus) {
+        if isStopping { throw .serverStopped }
+        let method = ProxyMethod.all[call.method]
+        let metadata = try CallMetadata(call)
+        if metadata.requiresLeader, monitor.isLeaderless(.now()) { throw .noLeader }
+        switch method.role {
+        case .watch: return try watches.handle(message, of: call, metadata)
+        case .keepAlive: return try keepAlives.handle(message, of: call, metadata)
+        case .range: if try reads.accepts(message, of: call, metadata) { return }
+        case .status: try monitor.probe.refuseLoop(call)
+        case .memberList:
+            if let directory, call.header(MemberProbe.header) == nil {
+                return directory.list(for: call, metadata, upstream)
+            }
+        case .other: break
+        }
+        forward(message, of: call, method, metadata)
+    }
+
+    private func forward(_ message: ByteBuffer, of call: RPCCall, _ method: ProxyMethod, _ metadata: CallMetadata) {
+        let relayed = UpstreamCall(method, message, metadata) { [self] result in
+            forwarded[call] = nil
+            if method.rpc.serverStreaming, case .success = result { call.finish(.ok) } else { call.respond(result) }
+        }
+        if method.rpc.serverStreaming {
+            relayed.onMessage = { message, stream in
+                call.send { $0.writeImmutableBuffer(message) }
+                guard call.bufferedBytes > Self.largestBacklog else { return }
+                stream.setPaused(true)
+                call.whenDrained { stream.setPaused(false) }
+            }
+        }
+        forwarded[call] = relayed
+        upstream.submit(relayed)
+    }
+
+    /// - Parameter status: nil if the client has ended the call already.
+    private func end(_ call: RPCCall, _ status: GRPCStatus?) {
+        if let relayed = forwarded.removeValue(forKey: call) { upstream.withdraw(relayed) }
+        watches.forget(call)
+        keepAlives.forget(call)
+        if let status { call.finish(status) }
+    }
+}
+
+extension RPCCall {
+    /// Ends the call with a member's answer or error.
+    func respond(_ outcome: Outcome) {
+        switch outcome {
+        case .success(let answer): respond { $0.writeImmutableBuffer(answer) }
+        case .failure(let status): finish(status)
+        }
+    }
+}

@@ -1,0 +1,97 @@
+import EtcdClient
+import GRPC
+import Logging
+import NIOConcurrencyHelpers
+import NIOCore
+import NIOPosix
+
+/// A running proxy, from `start` until ``stop()``.
+public final class ProxyServer: Sendable {
+    /// The addresses on which clients are served, with the ports that were bound.
+    public let clientAddresses: [SocketAddress]
+
+    /// The loop outlives its proxies, so that a stop need not wait for attempts to connect, which cannot be cancelled.
+    private static let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+
+    private let router: NIOLoopBound<ProxyRouter>
+    private let servers: [RPCServer]
+    private let lastMembers = NIOLockedValueBox<[ClusterMember]>([])
+    private let readiness: EventLoopPromise<Bool>
+    private let registration: Task<Void, Never>?
+
+    /// Listens on the configuration's client URLs at once, and looks for a voter in the background.
+    /// - Parameters:
+    ///   - endpoints: client URLs of members. A URL that cannot be used is logged and left out.
+    ///   - clusterID: the only cluster that is served; 0 for that of the first member that is used.
+    /// - Throws: `MemberError` if an address cannot be bound.
+    public static func start(
+        _ configuration: MemberConfiguration, endpoints: [String], clusterID: UInt64, logger: Logger
+    ) async throws -> ProxyServer {
+        try await ProxyServer(configuration, ProxyOptions(), endpoints: endpoints, clusterID: clusterID, logger: logger)
+    }
+
+    /// Starts the proxy of `gulpd grpc-proxy start`.
+    public static func start(_ command: ProxyCommand, endpoints: [String], logger: Logger) async throws -> ProxyServer {
+        try await ProxyServer(command.server, ProxyOptions(command), endpoints: endpoints, clusterID: 0, logger: logger)
+    }
+
+    private init(
+        _ configuration: MemberConfiguration, _ options: ProxyOptions, endpoints: [String], clusterID: UInt64,
+        logger: Logger
+    ) async throws {
+        let loop = Self.group.next()
+        let metrics = Metrics()
+        let router = try await loop.submit {
+            let monitor = MemberMonitor(options, clusterID: clusterID, loop: loop, logger: logger)
+            return NIOLoopBound(ProxyRouter(configuration, options, monitor, metrics), eventLoop: loop)
+        }.get()
+        let server = try await RPCServer(
+            group: Self.group, methods: ProxyMethod.all.map(\.rpc), options: Member.serverOptions(configuration)
+        ) { _ in router.value }
+        metrics.setSource(calls: server.counters)
+        var servers = [server]
+        do {
+            clientAddresses = try await Member.listen(server, configuration.listenClientURLs)
+            if let url = options.metricsURL {
+                let pages = try await RPCServer(group: Self.group, methods: []) { _ in router.value.pages }
+                servers.append(pages)
+                _ = try await Member.listen(pages, [url])
+            }
+        } catch {
+            await server.shutdown(deadline: .zero)
+            throw error
+        }
+        self.router = router
+        self.servers = servers
+        readiness = loop.makePromise()
+        registration = options.directory?.register(through: clientAddresses, on: loop, logger: logger)
+        loop.execute { [lastMembers, readiness] in
+            router.value.monitor.onConfirmed = { members in
+                lastMembers.withLockedValue { $0 = members }
+                readiness.succeed(true)
+            }
+            router.value.start(endpoints: endpoints)
+        }
+    }
+
+    /// True once a voter with a leader has answered; false if the proxy was stopped before that.
+    public func whenReady() async -> Bool { (try? await readiness.futureResult.get()) ?? false }
+
+    /// The last list of members that a quorum has confirmed. It is read every five seconds, and is empty until ready.
+    public var members: [ClusterMember] { lastMembers.withLockedValue { $0 } }
+
+    /// Adds client URLs to try when a member is needed.
+    public func suggest(endpoints: [String]) {
+        router.eventLoop.execute { [router] in router.value.monitor.suggest(endpoints) }
+    }
+
+    /// Ends the streams, gives other calls two seconds to finish, and frees the ports.
+    public func stop() async {
+        registration?.cancel()
+        await registration?.value
+        readiness.succeed(false)
+        try? await router.eventLoop.submit { [router] in router.value.beginStop() }.get()
+        for server in servers { await server.shutdown(deadline: .seconds(2)) }
+        try? await router.eventLoop.submit { [router] in router.value.finishStop() }.get()
+    }
+}

@@ -1,0 +1,161 @@
+import EtcdAPI
+import GRPC
+import NIOCore
+
+/// Connects the clients' watch streams and the member to ``WatchCoalescer``s. Each login has a coalescer and a stream
+/// of its own, so nobody gets events that were permitted to somebody else.
+final class WatchRelay: MetricsSource {
+    /// Bytes that may wait for one client's stream, and for all streams together, before watches pause.
+    private static let largestBacklog = 4 << 20
+    private static let largestBacklogOfAll = 64 << 20
+    private static let progressInterval = TimeAmount.seconds(5)
+    /// After so many dropped progress requests, a new stream costs less than the round trips to make up for them.
+    private static let mostUnansweredProgress = 16
+
+    private final class Login {
+        let coalescer: WatchCoalescer<RPCCall>
+        let credentials: CallMetadata
+        var stream: RPCRelayStream?
+        var feedAwaitedAtLastTick: Int64?
+
+        init(_ coalescer: WatchCoalescer<RPCCall>, _ credentials: CallMetadata) {
+            self.coalescer = coalescer
+            self.credentials = credentials
+        }
+
+        func disconnect() {
+            stream.take()?.cancel()
+            coalescer.disconnect()
+        }
+    }
+
+    private let upstream: Upstream
+    private let fragmentBytes: Int
+    private var logins: [CallMetadata: Login] = [:]
+    private var loginsByCall: [RPCCall: Login] = [:]
+    private var progressAskedAt = NIODeadline.now()
+    private var eventsReceived = 0
+    private var eventsSent = 0
+
+    init(_ upstream: Upstream, fragmentBytes: Int) {
+        self.upstream = upstream
+        self.fragmentBytes = fragmentBytes
+    }
+
+    var calls: [RPCCall] { Array(loginsByCall.keys) }
+
+    func handle(_ message: ByteBuffer, of call: RPCCall, _ metadata: CallMetadata) throws(GRPCStatus) {
+        var request = try decode(Etcdserverpb_WatchRequest.self, message)
+        if case .createRequest = request.requestUnion { upstream.namespace?.enter(&request.createRequest) }
+        // Every member takes this much. A larger request could make it end the stream that all clients share.
+        guard ByteBuffer(encoding: request).readableBytes <= 500 << 10 else { throw .requestTooLarge }
+        let login = loginsByCall[call] ?? login(of: metadata.credentials)
+        loginsByCall[call] = login
+        if let link = upstream.monitor.link { login.coalescer.header = link.header }
+        login.coalescer.handle(request, from: call)
+        call.weigh(bytes: login.coalescer.bytes(of: call))
+    }
+
+    func forget(_ call: RPCCall) { loginsByCall.removeValue(forKey: call)?.coalescer.remove(call) }
+
+    func linkChanged() {
+        for login in logins.values {
+            login.disconnect()
+            connect(login)
+        }
+    }
+
+    func tick(_ now: NIODeadline) {
+        let isProgressDue = now - progressAskedAt >= Self.progressInterval
+        if isProgressDue { progressAskedAt = now }
+        for login in logins.values {
+            let coalescer = login.coalescer
+            guard !coalescer.clients.isEmpty else {
+                logins.removeValue(forKey: login.credentials)?.disconnect()
+                continue
+            }
+            if let feed = coalescer.awaitedFeed, feed == login.feedAwaitedAtLastTick { upstream.monitor.check() }
+            login.feedAwaitedAtLastTick = coalescer.awaitedFeed
+            if coalescer.progress.unanswered > Self.mostUnansweredProgress { login.disconnect() }
+            if login.stream == nil { connect(login) }
+            if isProgressDue { coalescer.refreshProgress() }
+        }
+    }
+
+    func stop() {
+        for login in logins.values { login.disconnect() }
+        logins = [:]
+    }
+
+    func addMetrics(to page: inout MetricsPage) {
+        let feeds = logins.values.reduce(0) { $0 + $1.coalescer.feedCount }
+        let watches = logins.values.reduce(0) { $0 + $1.coalescer.watchCount }
+        page.add("gulpd_proxy_member_watches", .gauge, "Watches that the proxy holds on its member.", feeds)
+        page.add(
+            "etcd_grpc_proxy_watchers_coalescing_total", .gauge, "Watches that need none of their own on the member.",
+            watches - feeds)
+        page.add("gulpd_proxy_events_received_total", .counter, "Events that came from members.", eventsReceived)
+        page.add("gulpd_proxy_events_sent_total", .counter, "Events that were sent to clients.", eventsSent)
+    }
+
+    private func login(of credentials: CallMetadata) -> Login {
+        if let known = logins[credentials] { return known }
+        let login = Login(WatchCoalescer { self.send($1, to: $0) }, credentials)
+        logins[credentials] = login
+        connect(login)
+        return login
+    }
+
+    private func connect(_ login: Login) {
+        guard let link = upstream.monitor.link else { return }
+        login.stream = link.client.relay(path: ProxyMethod.watchPath, metadata: login.credentials.fields) { event in
+            switch event {
+            case .message(let message): self.receive(message, of: login, on: link)
+            case .end(let error): self.streamEnded(of: login, on: link, error)
+            }
+        }
+        guard let stream = login.stream else { return upstream.monitor.lose(link) }
+        login.coalescer.connect(trustsProgress: link.hasReliableProgress) { stream.send(ByteBuffer(encoding: $0)) }
+    }
+
+    private func receive(_ message: ByteBuffer, of login: Login, on link: MemberLink) {
+        guard var answer = try? decode(Etcdserverpb_WatchResponse.self, message) else { return end(login, .badAnswer) }
+        upstream.namespace?.leave(&answer)
+        link.recordRevision(answer.header.revision)
+        eventsReceived += answer.events.count
+        login.coalescer.header = link.header
+        login.coalescer.receive(answer)
+    }
+
+    private func streamEnded(of login: Login, on link: MemberLink, _ error: RPCError?) {
+        // The next link or the next tick connects again.
+        login.disconnect()
+        guard let error else { return }
+        if error.isLossOfMember { upstream.monitor.lose(link) }
+        if error.code != .unavailable, error.code != .cancelled { end(login, GRPCStatus(error.code, error.message)) }
+    }
+
+    private func end(_ login: Login, _ status: GRPCStatus) {
+        login.disconnect()
+        for call in Array(login.coalescer.clients) {
+            forget(call)
+            call.finish(status)
+        }
+    }
+
+    /// Returns false if the client has too much to read.
+    private func send(_ notice: WatchNotice, to call: RPCCall) -> Bool {
+        var notice = notice
+        eventsSent += notice.events.count
+        repeat {
+            call.send { notice.writeNext(into: &$0, fragmentBytes: fragmentBytes) }
+        } while call.isOpen && !notice.events.isEmpty
+        let share = Self.largestBacklogOfAll / max(1, loginsByCall.count)
+        guard call.bufferedBytes > min(max(share, 64 << 10), Self.largestBacklog) else { return true }
+        call.whenDrained { [self] in
+            // An HTTP client can drain during a send, while the coalescer is at work.
+            call.eventLoop.assumeIsolated().execute { self.loginsByCall[call]?.coalescer.resume(call) }
+        }
+        return false
+    }
+}

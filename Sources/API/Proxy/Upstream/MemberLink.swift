@@ -1,0 +1,28 @@
+import EtcdAPI
+import EtcdClient
+import GRPC
+
+/// A connection to a voter of the right cluster.
+final class MemberLink {
+    let endpoint: EtcdEndpoint
+    let client: RPCClient
+    /// Whether an answer to a progress request proves that all earlier events were sent.
+    let hasReliableProgress: Bool
+    /// The member's header, with the newest revision that it has shown.
+    private(set) var header: Etcdserverpb_ResponseHeader
+    /// The calls of ``Upstream`` that run on this link. A replaced link stays open for them.
+    var openCalls = 0
+
+    init(_ endpoint: EtcdEndpoint, _ client: RPCClient, _ status: Etcdserverpb_StatusResponse) {
+        self.endpoint = endpoint
+        self.client = client
+        header = status.header
+        // Before 3.5.13, etcd could answer a progress request ahead of events.
+        let version = status.version.split(separator: ".").map { Int($0.prefix(while: \.isNumber)) ?? 0 }
+        hasReliableProgress = !version.lexicographicallyPrecedes([3, 5, 13])
+    }
+
+    func recordRevision(_ revision: Int64) { header.revision = max(header.revision, revision) }
+
+    func close() { Task { [client] in await client.close() } }
+}

@@ -1,0 +1,220 @@
+import EtcdClient
+import GRPC
+import Logging
+import NIOCore
+import Retry
+
+/// Chooses the member that a proxy uses, and replaces it when another member does better.
+///
+/// The member is checked every five seconds, and whenever an answer is late. While a check is late or has failed, the
+/// other endpoints are probed. A member without a quorum is kept until one with a quorum is found, because it still
+/// serves watches and serializable reads.
+final class MemberMonitor: MetricsSource {
+    /// The time after which an answer counts as late.
+    static let lateAfter = TimeAmount.milliseconds(500)
+    private static let checkInterval = TimeAmount.seconds(5)
+    /// The head start of a probe over the next, which bounds the delay that a silent endpoint causes.
+    private static let stagger = TimeAmount.milliseconds(250)
+
+    let loop: any EventLoop
+    private(set) var probe: MemberProbe
+    private(set) var link: MemberLink?
+    var onLinkChanged: () -> Void = {}
+    /// Gets each list of members that a quorum has confirmed.
+    var onConfirmed: ([ClusterMember]) -> Void = { _ in }
+
+    private let logger: Logger
+    private let ordersReads: Bool
+    private var book: EndpointBook
+    private var retired: [MemberLink] = []
+    private var linkCount = 0
+    private var revisionOfLastLink: Int64 = 0
+    private var isStopped = false
+
+    /// Since when no quorum is known to be in reach; nil while all is well.
+    private var troubleSince: NIODeadline? = .now()
+    private var isChecking = false
+    private var checkedAt = NIODeadline.now()
+
+    private var untried: [EtcdEndpoint] = []
+    private var probed: Set<EtcdEndpoint> = []
+    private var nextProbe: Scheduled<Void>?
+    private var pauses = BackOff(first: .milliseconds(100), longest: .seconds(1))
+    /// A voter without a quorum is accepted only after all endpoints had their turn.
+    private var hasTriedAll = false
+    private var loggedReasons: [EtcdEndpoint: String] = [:]
+
+    init(_ options: ProxyOptions, clusterID: UInt64, loop: any EventLoop, logger: Logger) {
+        self.loop = loop
+        self.logger = logger
+        ordersReads = options.ordersReads
+        probe = MemberProbe(options, clusterID: clusterID, loop: loop)
+        book = EndpointBook(options)
+    }
+
+    func suggest(_ urls: [String]) {
+        for url in urls {
+            do { book.add([try EtcdEndpoint(url)]) } catch { logger.warning("\(error.message)") }
+        }
+        if link == nil { beginSearch() }
+    }
+
+    /// Whether the trouble has outlasted an ordinary election, so that calls that require a leader are to end.
+    func isLeaderless(_ now: NIODeadline) -> Bool { troubleSince.map { now - $0 > .seconds(3) } ?? false }
+
+    func tick(_ now: NIODeadline) {
+        if troubleSince != nil || now - checkedAt >= Self.checkInterval { check() }
+    }
+
+    func stop() {
+        isStopped = true
+        onLinkChanged = {}
+        nextProbe.take()?.cancel()
+        link.take()?.close()
+        for link in retired { link.close() }
+    }
+
+    func addMetrics(to page: inout MetricsPage) {
+        page.add(
+            "etcd_server_has_leader", .gauge, "Whether the proxy reaches a member that has a leader.",
+            troubleSince == nil ? 1 : 0)
+        page.add(
+            "gulpd_proxy_member", .gauge, "1 for the endpoint that the proxy uses.",
+            link.map { [([("endpoint", $0.endpoint.description)], 1)] } ?? [])
+        page.add("gulpd_proxy_member_changes_total", .counter, "How often a member was chosen.", linkCount)
+    }
+
+    // MARK: The current member
+
+    /// Asks the current member for a sign of a quorum, unless that is under way.
+    func check() {
+        guard let asked = link, !isChecking else { return }
+        isChecking = true
+        let alarm = loop.assumeIsolated().scheduleTask(in: Self.lateAfter) { [self] in
+            if asked === link { beginSearch() }
+        }
+        readMembers(by: asked) { [self] members in
+            alarm.cancel()
+            guard asked === link else { return }
+            isChecking = false
+            if let members { confirm(members, from: asked.endpoint) } else { beginSearch() }
+        }
+    }
+
+    /// Stops using a link whose connection has failed.
+    func lose(_ lost: MemberLink) {
+        guard lost === link else { return }
+        logger.warning("the proxy has lost its member", metadata: ["endpoint": "\(lost.endpoint)"])
+        replaceLink(by: nil)
+        beginSearch()
+    }
+
+    private func readMembers(by link: MemberLink, _ completion: @escaping ([ClusterMember]?) -> Void) {
+        loop.makeFutureWithTask { [probe, client = link.client] in try await probe.members(by: client) }
+            .assumeIsolated().whenComplete { completion(try? $0.get()) }
+    }
+
+    private func confirm(_ members: [ClusterMember], from endpoint: EtcdEndpoint) {
+        troubleSince = nil
+        checkedAt = .now()
+        nextProbe.take()?.cancel()
+        loggedReasons = [:]
+        book.follow(members, from: endpoint)
+        onConfirmed(members)
+    }
+
+    private func replaceLink(by new: MemberLink?) {
+        if let old = link {
+            revisionOfLastLink = old.header.revision
+            retired.append(old)
+            closeWhenDone(old)
+        }
+        link = new
+        isChecking = false
+        onLinkChanged()
+    }
+
+    /// Lets writes, locks and snapshots finish on a replaced link, as long as its member reaches a quorum.
+    private func closeWhenDone(_ old: MemberLink) {
+        let close = { [self] in
+            retired.removeAll { $0 === old }
+            old.close()
+        }
+        loop.assumeIsolated().scheduleTask(in: .seconds(2)) { [self] in
+            guard old.openCalls > 0 else { return close() }
+            readMembers(by: old) { [self] members in
+                if members == nil { close() } else { closeWhenDone(old) }
+            }
+        }
+    }
+
+    // MARK: The search for another
+
+    private func beginSearch() {
+        troubleSince = troubleSince ?? .now()
+        guard nextProbe == nil else { return }
+        pauses.reset()
+        hasTriedAll = false
+        untried = book.candidates()
+        probeNext()
+    }
+
+    private func probeNext() {
+        guard !isStopped else { return }
+        nextProbe?.cancel()
+        untried.removeAll { $0 == link?.endpoint || probed.contains($0) }
+        guard !untried.isEmpty else {
+            let pause = TimeAmount.milliseconds(
+                Int64(pauses.next() / .milliseconds(1) * Double.random(in: 0.75...1.25)))
+            nextProbe = loop.assumeIsolated().scheduleTask(in: pause) { [self] in
+                hasTriedAll = true
+                untried = book.candidates()
+                probeNext()
+            }
+            return
+        }
+        let endpoint = untried.removeFirst()
+        probed.insert(endpoint)
+        nextProbe = loop.assumeIsolated().scheduleTask(in: Self.stagger) { self.probeNext() }
+        loop.makeFutureWithTask { [probe] in await probe.examine(endpoint) }.assumeIsolated().whenSuccess {
+            self.probed.remove(endpoint)
+            self.weigh($0, of: endpoint)
+            if self.troubleSince != nil, !self.untried.isEmpty { self.probeNext() }
+        }
+    }
+
+    private func weigh(_ finding: MemberProbe.Finding, of endpoint: EtcdEndpoint) {
+        switch finding {
+        case .unusable(let reason): logRefusal(of: endpoint, reason)
+        case .foreign(let id):
+            let (found, own) = (String(id, radix: 16), String(probe.clusterID, radix: 16))
+            logRefusal(of: endpoint, "it belongs to cluster \(found), but this proxy serves cluster \(own)")
+        case .proxy(let members):
+            logRefusal(of: endpoint, "it is a proxy")
+            book.follow(members, from: endpoint)
+        case .voter(let client, let status, let members):
+            let found = MemberLink(endpoint, client, status)
+            let isBehind = ordersReads && status.header.revision < revisionOfLastLink
+            let isBetter = members != nil ? troubleSince != nil : link == nil && hasTriedAll && !isBehind
+            // The cluster id may have been settled while this probe was under way.
+            guard isBetter, !isStopped, !probe.isForeign(status.header.clusterID) else { return found.close() }
+            if let members { confirm(members, from: endpoint) }
+            adopt(found)
+        }
+    }
+
+    private func adopt(_ found: MemberLink) {
+        logger.info("the proxy uses a member", metadata: ["endpoint": "\(found.endpoint)"])
+        probe.clusterID = found.header.clusterID
+        linkCount += 1
+        replaceLink(by: found)
+        found.client.closed.assumeIsolated().whenComplete { _ in self.lose(found) }
+    }
+
+    private func logRefusal(of endpoint: EtcdEndpoint, _ reason: String) {
+        let isNews = loggedReasons.updateValue(reason, forKey: endpoint) != reason
+        logger.log(
+            level: isNews ? .warning : .debug, "the proxy cannot use an endpoint",
+            metadata: ["endpoint": "\(endpoint)", "reason": "\(reason)"])
+    }
+}

@@ -1,0 +1,183 @@
+import GRPC
+import NIOCore
+
+/// A member's answer, or why there is none.
+typealias Outcome = Result<ByteBuffer, GRPCStatus>
+
+/// A request on its way to a member.
+final class UpstreamCall {
+    let method: ProxyMethod
+    var isRepeatable: Bool
+    /// Receives the messages of a stream, whose outcome then has no bytes.
+    var onMessage: ((ByteBuffer, RPCRelayStream) -> Void)?
+
+    fileprivate var request: ByteBuffer
+    fileprivate let metadata: CallMetadata
+    fileprivate let completion: (Outcome) -> Void
+    fileprivate let startedAt = NIODeadline.now()
+    fileprivate var number = 0
+    /// Nil while the call waits for a member.
+    fileprivate var attempt: (link: MemberLink, stream: RPCRelayStream)?
+    fileprivate var answer: ByteBuffer?
+
+    init(
+        _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: CallMetadata, completion: @escaping (Outcome) -> Void
+    ) {
+        self.method = method
+        self.request = request
+        self.metadata = metadata
+        self.completion = completion
+        isRepeatable = method.isRepeatable
+    }
+
+    /// The request's bytes and an allowance for the call, which keeps the number of calls below a member's limit.
+    fileprivate var weight: Int { request.readableBytes + 2048 }
+}
+
+/// Sends requests to the current member. Reads move to the next member when that changes; writes never do.
+final class Upstream {
+    let monitor: MemberMonitor
+    let namespace: Namespace?
+
+    /// A member takes no more unfinished requests than this from one connection.
+    private static let maxHeldBytes = 64 << 20
+
+    private let patience: TimeAmount
+    private var calls: [Int: UpstreamCall] = [:]
+    private var lastNumber = 0
+    private var heldBytes = 0
+    private var isRefusing = false
+
+    /// - Parameter patience: how long a call may wait for a member.
+    init(_ monitor: MemberMonitor, namespace: Namespace?, patience: TimeAmount) {
+        self.monitor = monitor
+        self.namespace = namespace
+        self.patience = patience
+    }
+
+    func ask(
+        _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: CallMetadata, completion: @escaping (Outcome) -> Void
+    ) {
+        submit(UpstreamCall(method, request, metadata, completion: completion))
+    }
+
+    func submit(_ call: UpstreamCall) {
+        do throws(GRPCStatus) {
+            if isRefusing { throw .serverStopped }
+            if let namespace { call.request = try namespace.request(call.request, to: call.method.rpc.path) }
+            // Renewals have room of their own, so that a flood of writes does not cost anybody a lease.
+            let limit = Self.maxHeldBytes + (call.method.role == .keepAlive ? Self.maxHeldBytes / 4 : 0)
+            guard heldBytes + call.weight <= limit else { throw .tooManyRequests }
+        } catch {
+            return call.completion(.failure(error))
+        }
+        lastNumber += 1
+        call.number = lastNumber
+        calls[call.number] = call
+        heldBytes += call.weight
+        send(call)
+    }
+
+    /// Gives up a call whose client has gone. A short call runs on, because a member limits a connection's resets.
+    func withdraw(_ call: UpstreamCall) {
+        if call.attempt == nil || call.method.isLong { complete(call, .failure(GRPCStatus(.cancelled))) }
+    }
+
+    /// Fails the calls that wait for a member, and all later calls.
+    func refuseCalls() {
+        isRefusing = true
+        for call in calls.values where call.attempt == nil { complete(call, .failure(.serverStopped)) }
+    }
+
+    func linkChanged() {
+        let movable = calls.values.filter { $0.attempt == nil || $0.isRepeatable }.sorted { $0.number < $1.number }
+        for call in movable { endAttempt(of: call) }
+        for call in movable { send(call) }
+    }
+
+    func tick(_ now: NIODeadline) {
+        for call in calls.values {
+            let age = now - call.startedAt
+            if let attempt = call.attempt {
+                if !call.method.isLong, age > MemberMonitor.lateAfter, attempt.link === monitor.link { monitor.check() }
+            } else if call.metadata.requiresLeader, monitor.isLeaderless(now) {
+                complete(call, .failure(.noLeader))
+            } else if age > patience {
+                complete(call, .failure(.noMember))
+            }
+        }
+    }
+
+    private func send(_ call: UpstreamCall) {
+        guard let link = monitor.link else { return }
+        let stream = link.client.relay(path: call.method.rpc.path, metadata: call.metadata.fields) { [self] event in
+            switch event {
+            case .message(let message): receive(message, of: call)
+            case .end(let error): attemptEnded(call, on: link, error)
+            }
+        }
+        // Nothing has left without a stream, so even a write may wait for the next member.
+        guard let stream else { return monitor.lose(link) }
+        call.attempt = (link, stream)
+        link.openCalls += 1
+        stream.send(call.request)
+        stream.finish()
+    }
+
+    private func receive(_ message: ByteBuffer, of call: UpstreamCall) {
+        guard let attempt = call.attempt else { return }
+        do {
+            let message = try namespace?.answer(message, from: call.method.rpc.path) ?? message
+            if let onMessage = call.onMessage { return onMessage(message, attempt.stream) }
+            attempt.link.recordRevision(message.headerRevision)
+            call.answer = message
+        } catch {
+            complete(call, .failure(error))
+        }
+    }
+
+    private func attemptEnded(_ call: UpstreamCall, on link: MemberLink, _ error: RPCError?) {
+        guard let error else {
+            let answer = call.onMessage == nil ? call.answer : ByteBuffer()
+            return complete(call, answer.map { .success($0) } ?? .failure(.badAnswer))
+        }
+        let status = GRPCStatus(error.code, error.message)
+        guard error.isLossOfMember else {
+            if error.code == .unavailable { monitor.check() }
+            return complete(call, .failure(status))
+        }
+        monitor.lose(link)
+        if !call.isRepeatable || isRefusing || .now() - call.startedAt > patience {
+            complete(call, .failure(status == .serverStopped ? status : .connectionLost))
+        }
+    }
+
+    private func endAttempt(of call: UpstreamCall) {
+        guard let attempt = call.attempt.take() else { return }
+        attempt.stream.cancel()
+        attempt.link.openCalls -= 1
+        call.answer = nil
+    }
+
+    private func complete(_ call: UpstreamCall, _ outcome: Outcome) {
+        guard calls.removeValue(forKey: call.number) != nil else { return }
+        endAttempt(of: call)
+        heldBytes -= call.weight
+        call.completion(outcome)
+    }
+}
+
+extension GRPCStatus {
+    static let noMember = GRPCStatus(.unavailable, "gulpd proxy: no member of the cluster answers")
+    static let badAnswer = GRPCStatus(.internal, "gulpd proxy: the member's answer is not valid")
+    /// etcd's error for a request whose outcome is unknown. Its clients do not repeat a write after it.
+    static let connectionLost = GRPCStatus(
+        .unavailable, "etcdserver: request timed out, possibly due to connection lost")
+}
+
+extension RPCError {
+    /// Whether the connection has failed or its member is stopping.
+    var isLossOfMember: Bool {
+        code == .unavailable && (!message.hasPrefix("etcdserver:") || message == GRPCStatus.serverStopped.message)
+    }
+}

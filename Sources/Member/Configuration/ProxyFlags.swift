@@ -1,0 +1,81 @@
+/// The flags of `etcd gateway start` and `etcd grpc-proxy start`.
+extension ProxyCommand.Kind {
+    var flags: [Flag] { Self.commonFlags + (self == .gateway ? Self.gatewayFlags : Self.grpcProxyFlags) }
+
+    /// The text of `--help`.
+    public var usage: String {
+        let purpose =
+            self == .gateway
+            ? "Pass each TCP connection on to a member." : "Serve the v3 API for a cluster, without a vote or data."
+        var lines = ["Usage:", "", "  gulpd \(rawValue) start [flags]", "    \(purpose)", "", "Flags:"]
+        for flag in flags {
+            guard let help = flag.help else { continue }
+            lines += ["  --\(flag.name)" + (flag.kind == .boolean ? "" : " '\(flag.defaultText)'"), "    \(help)"]
+        }
+        lines += ["", "Flags of etcd that are taken and change nothing here:"]
+        lines += flags.compactMap { flag in flag.idleReason.map { "  --\(flag.name): \($0)" } }
+        lines += ["", "Flags of etcd that are known but not served yet; set away from its default, each is an error:"]
+        lines += flags.filter { !$0.isServed && $0.idleReason == nil }.map { "  --\($0.name) '\($0.defaultText)'" }
+        return lines.joined(separator: "\n") + "\n"
+    }
+
+    private static let commonFlags = [
+        Flag("listen-addr", .text, "127.0.0.1:23790", "HOST:PORT where clients connect."),
+        Flag(
+            name: "endpoints", kind: .text, defaultText: "127.0.0.1:2379",
+            help: "The members' client addresses, separated by commas.", accumulates: true),
+        Flag("discovery-srv", .text, "", "A domain whose _etcd-client._tcp SRV records name the members."),
+        Flag("discovery-srv-name", .text, "", "A suffix for that service: _etcd-client-NAME._tcp."),
+        Flag("insecure-discovery", .boolean, "false", idle: "SRV records without TLS are always accepted"),
+        Flag("trusted-ca-file", .path, ""),
+    ]
+
+    private static let gatewayFlags = [
+        Flag("retry-delay", .duration, "1m0s", "How long an endpoint that has failed is tried only after all others.")
+    ]
+
+    private static let alwaysChecked = "the proxy always checks its member, every 5 s and whenever an answer is late"
+
+    private static let grpcProxyFlags = [
+        Flag("namespace", .path, "", "A prefix that is put before all keys, and that clients do not see."),
+        Flag(
+            "advertise-client-url", .text, "",
+            "The address that the member list names. Default: --listen-addr. If empty, the members are listed."),
+        Flag("resolver-prefix", .text, "", "Register under this prefix, and list all proxies there as the members."),
+        Flag("resolver-ttl", .integer, "0", "Seconds for which the registration outlives a dead proxy."),
+        Flag("metrics-addr", .text, "", "A second HOST:PORT for /metrics and the health pages."),
+        Flag(
+            "endpoints-auto-sync-interval", .duration, "5s",
+            "0 keeps to --endpoints. With any other value the proxy follows the members, every 5 s."),
+        Flag("max-send-bytes", .integer, "1572864", "The members' --max-request-bytes."),
+        Flag("max-recv-bytes", .integer, "2147483647", "The largest answer that is taken from a member."),
+        Flag("max-concurrent-streams", .unsigned, "65536", "Calls that a client may have open on one connection."),
+        Flag("grpc-keepalive-min-time", .duration, "5s", "A client that pings more often is disconnected."),
+        Flag("grpc-keepalive-interval", .duration, "2h0m0s", "Silence after which a client is pinged; 0 for never."),
+        Flag("grpc-keepalive-timeout", .duration, "20s", "How long the answer to that ping may take."),
+        Flag(
+            "experimental-serializable-ordering", .boolean, "false",
+            "Never change to a member that is behind, so that serializable reads do not go back in time."),
+        Flag("debug", .boolean, "false", "Log each failed attempt to reach a member."),
+        Flag("data-dir", .path, "default.proxy", idle: "the proxy stores nothing"),
+        Flag("dial-keepalive-time", .duration, "0s", idle: alwaysChecked),
+        Flag("dial-keepalive-timeout", .duration, "20s", idle: alwaysChecked),
+        Flag("permit-without-stream", .boolean, "false", idle: alwaysChecked),
+        Flag("experimental-leasing-prefix", .text, ""),
+        Flag("experimental-enable-grpc-logging", .boolean, "false"),
+        Flag("enable-pprof", .boolean, "false"),
+        // TLS.
+        Flag("cert", .path, ""),
+        Flag("key", .path, ""),
+        Flag("cacert", .path, ""),
+        Flag("insecure-skip-tls-verify", .boolean, "false"),
+        Flag("cert-file", .path, ""),
+        Flag("key-file", .path, ""),
+        Flag("client-crl-file", .path, ""),
+        Flag("auto-tls", .boolean, "false"),
+        Flag("self-signed-cert-validity", .unsigned, "1"),
+        Flag("listen-cipher-suites", .text, ""),
+        Flag("tls-min-version", .text, "TLS1.2"),
+        Flag("tls-max-version", .text, ""),
+    ]
+}

@@ -1,0 +1,64 @@
+import Discovery
+import Foundation
+import Logging
+import MemberProcess
+import Proxy
+import StandardLog
+
+/// Runs `gulpd gateway start` and `gulpd grpc-proxy start` until SIGTERM or SIGINT arrives.
+enum ProxyProgram {
+    /// Returns the process's exit code, or nil if the arguments name neither command.
+    static func main() async -> Int32? {
+        let arguments = SystemText.arguments
+        guard let kind = arguments.first.flatMap(ProxyCommand.Kind.init) else { return nil }
+        do {
+            guard let command = try ProxyCommand(kind, arguments: Array(arguments.dropFirst())) else {
+                return ServiceProcess.show(kind.usage)
+            }
+            try await run(command)
+            return 0
+        } catch {
+            StandardLog.print(SystemText.bytes(of: "gulpd: \(error)"))
+            return (error as? ConfigurationError)?.exitCode ?? 1
+        }
+    }
+
+    private static func run(_ command: ProxyCommand) async throws {
+        let logger = StandardLog.logger(label: "gulpd", level: command.server.logLevel == .debug ? .debug : .info)
+        for warning in command.warnings { logger.warning("\(warning)") }
+        let endpoints = try await endpoints(of: command)
+        switch command.kind {
+        case .gateway:
+            let gateway = try await TCPGateway(command, endpoints: endpoints, logger: logger)
+            await waitForSignal(logger) { true }
+            await gateway.stop()
+        case .grpcProxy:
+            let proxy = try await ProxyServer.start(command, endpoints: endpoints.map(\.text), logger: logger)
+            await waitForSignal(logger) { await proxy.whenReady() }
+            await proxy.stop()
+        }
+        logger.info("stopped")
+    }
+
+    private static func endpoints(of command: ProxyCommand) async throws -> [MemberURL] {
+        if command.srvDomain != nil { throw ConfigurationError("--discovery-srv is not served yet; use --endpoints") }
+        return command.endpoints
+    }
+
+    private static func waitForSignal(_ logger: Logger, whenReady: @escaping @Sendable () async -> Bool) async {
+        let (signals, continuation) = AsyncStream.makeStream(of: Void.self)
+        let sources = [SIGTERM, SIGINT].map { number in
+            signal(number, SIG_IGN)
+            let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
+            source.setEventHandler { continuation.finish() }
+            source.resume()
+            return source
+        }
+        // As with etcd, the service counts as started once it listens, even if the cluster is away.
+        ServiceNotice.ready()
+        Task { if await whenReady() { logger.info("ready to serve client requests") } }
+        for await _ in signals {}
+        for source in sources { source.cancel() }
+        ServiceNotice.stopping()
+    }
+}
