@@ -238,7 +238,7 @@ addWing(
     [
         .executableTarget(
             name: "gulpd",
-            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy"]
+            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy", "ServiceRecords"]
                 + (hasJemalloc ? ["CJemalloc"] : []),
             linkerSettings: staticSwift),
         .target(

@@ -3,7 +3,7 @@
 Every case is a short script of calls with a sentence for its name. It runs over real gRPC against gulpd and against
 etcd 3.5.1 at once, and every answer must be equal: whole messages with their unknown fields, errors by code and text,
 trailers, and what watch and keep-alive streams bring, in order. Each case runs twice: against one member, and through a
-follower of three.
+follower of three. `test_proxied.py` runs them through a proxy, too.
 
     .venv/bin/python -m pytest Tests/Conformance                       # all of it, with a short run of the fuzzer
     .venv/bin/python -m pytest Tests/Conformance -k "lease and member"

@@ -17,6 +17,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 from gateway import Gateway, b64
 from harness import Cluster, Member, Processes, Server, clean_environment, free_ports, in_venv, wait_until
+from hosts import HostsImpossible, make_hosts
 from proxy_harness import Proxy, metric
 from web_socket import WebSocket
 
@@ -217,6 +218,33 @@ def test_another_cluster_at_the_same_address_is_refused(make_cluster: MakeCluste
     assert put(proxy, b"k") == 2
 
 
+def test_the_proxy_follows_when_every_member_is_replaced(member: Member, processes: Processes) -> None:
+    proxy = Proxy.before([member], "--advertise-client-url=").wait_ready()
+    stream, old_id = watch(proxy, b"k"), member.status().header.member_id
+    client, peer = free_ports(2)
+    url = f"http://127.0.0.1:{peer}"
+    new_id = post(proxy, "cluster/member/add", peerURLs=[url], isLearner=True)["member"]["ID"]
+    heir = Member(member.server, processes, "heir", client, peer, processes.directory / "heir", f"{member.cluster},heir={url}")
+    heir.flags.append("--initial-cluster-state=existing")
+    early = Proxy.before([heir.start().wait_ready()])
+    wait_until(lambda: "it is a learner" in early.log, WAIT, "the learner to be refused")
+    lists = 'grpc_server_handled_total{grpc_code="OK",grpc_method="MemberList"'
+    before = metric(member, lists)
+    wait_until(lambda: metric(member, lists) > before, WAIT, "the proxy to read the members again")
+    for change, subject in (("promote", new_id), ("remove", old_id)):
+        wait_until(lambda: Gateway(member).call(f"/v3/cluster/member/{change}", {"ID": str(subject)})[0] == 200, WAIT, change)
+    member.wait_end(WAIT)
+    revision = put(early.wait_ready(), b"k")
+    assert revisions(stream, revision) == [revision]
+    assert [entry["name"] for entry in post(proxy, "cluster/member/list")["members"]] == ["heir"]
+
+
+def test_a_proxy_is_an_endpoint_only_for_proxies_that_a_person_points_at_it(proxy: Proxy) -> None:
+    assert put(Proxy.before([proxy]).wait_ready(), b"k") == 2
+    with pytest.raises(grpc.RpcError, match="not a member"):
+        proxy.maintenance.Status(pb.StatusRequest(), timeout=WAIT, metadata=[("gulp-proxy", "members-only")])
+
+
 def test_the_platforms_mark_and_alarms_pass(member: Member, proxy: Proxy) -> None:
     post(proxy, "maintenance/alarm", action="ACTIVATE", alarm="NOSPACE", memberID=member.status().header.member_id)
     assert proxy.http("/health") == member.http("/health") and proxy.http("/health?exclude=NOSPACE")[0] == 200
@@ -237,9 +265,11 @@ def test_json_locks_and_elections_keep_to_the_namespace(member: Member) -> None:
         lock = post(proxy, "lock/lock", name=b64("lock"))["key"]
         assert page.receive()["result"]["events"][0]["kv"]["key"] == lock
     assert get(member, b"n/" + base64.b64decode(lock)).count == 1
-    with Gateway(proxy).stream("/v3/lock/lock", {"name": b64("lock")}):
+    with WebSocket(proxy.client_port, "/v3/lock/lock") as rival:
+        rival.send({"name": b64("lock")})
         wait_until(lambda: get(proxy, b"\0", b"\0").count == 2, WAIT, "the second caller to queue")
-    post(proxy, "lock/unlock", key=wait_until(lambda: get(proxy, b"\0", b"\0").count == 1 and lock, WAIT, "it to leave the queue"))
+    wait_until(lambda: get(proxy, b"\0", b"\0").count == 1, WAIT, "the second caller to leave the queue")
+    post(proxy, "lock/unlock", key=lock)
     leader = post(proxy, "election/campaign", name=b64("chair"), value=b64("1"))["leader"]
     with Gateway(proxy).stream("/v3/election/observe", {"name": b64("chair")}) as observed:
         assert observed.lines(1)[0]["result"]["kv"]["key"] == leader["key"]
@@ -264,7 +294,7 @@ def test_proxies_of_gulpd_and_etcd_list_each_other(member: Member, reference: Se
 
     wait_until(lambda: listed(ours) == listed(theirs) == {ours.endpoint, alias}, WAIT, "both to list both")
     assert ours.stop() == 0
-    wait_until(lambda: listed(theirs) == {alias}, WAIT, "the registration to go")
+    assert [record.key.decode() for record in get(member, b"p", b"q").kvs] == [f"proxies/{alias}"]
 
 
 def test_logins_of_etcd_pass_and_share_nothing(make_cluster: MakeCluster, server: Server, reference: Server) -> None:
@@ -300,6 +330,33 @@ def test_the_gateway_takes_turns_and_passes_over_a_dead_endpoint(three: Cluster)
         plain.sendall(b"GET /version HTTP/1.0\r\n\r\n")
         assert json.loads(plain.makefile().read().splitlines()[-1])["etcdserver"]
     assert gateway.stop() == 0
+
+
+@pytest.mark.needs_root("it runs a name server in a network namespace")
+@pytest.mark.parametrize("command", ["gateway", "grpc-proxy"])
+def test_srv_records_name_the_endpoints(server: Server, processes: Processes, request: pytest.FixtureRequest, command: str) -> None:
+    try:
+        (host,) = make_hosts(processes, 1)
+    except HostsImpossible as error:
+        pytest.skip(f"no hosts can be made here: {error}")
+    request.addfinalizer(host.end)
+    resolver = processes.directory / "resolv.conf"
+    resolver.write_text(f"nameserver {host.address}\n")
+    zone = {"m.gulp.test": host.address, "_etcd-client-blue._tcp.gulp.test": [["m.gulp.test", 4001]]}
+    name_server = [sys.executable, Path(__file__).with_name("name_server.py"), host.address, json.dumps(zone)]
+    processes.start(["nsenter", f"--target={host.holder.pid}", "--net", *name_server], "dns")
+    url = f"http://{host.address}:4001"
+    host.start("member", server.binary, f"--listen-client-urls={url}", f"--advertise-client-urls={url}")
+
+    def start(name: str) -> subprocess.Popen:
+        argv = host.inside([server.binary, command, "start", "--discovery-srv=gulp.test", f"--discovery-srv-name={name}"])
+        return processes.start(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolver, *argv], name)
+
+    log = processes.directory / "red.log"
+    wait_until(lambda: start("red").wait(WAIT) == 1 and "has no SRV records" in log.read_text(), WAIT, "the name server's no")
+    start("blue")
+    write = [in_venv("etcdctl"), "--endpoints=127.0.0.1:23790", "put", "k", "v"]
+    wait_until(lambda: host.run(*write).stdout == "OK\n", WAIT, "a write through the proxy")
 
 
 @pytest.mark.parametrize("command", ["gateway", "grpc-proxy"])

@@ -1,3 +1,4 @@
+import DiscoveryService
 import GRPC
 import NIOCore
 
@@ -7,6 +8,7 @@ final class ProxyRouter: JSONGateway {
     let monitor: MemberMonitor
     let pages: ProxyPages
 
+    private let configuration: MemberConfiguration
     private let upstream: Upstream
     private let reads: CachedReads
     private let watches: WatchRelay
@@ -21,6 +23,7 @@ final class ProxyRouter: JSONGateway {
     private static let largestBacklog = 1 << 20
 
     init(_ configuration: MemberConfiguration, _ options: ProxyOptions, _ monitor: MemberMonitor, _ metrics: Metrics) {
+        self.configuration = configuration
         self.monitor = monitor
         maxReceiveBytes = configuration.maxReceiveBytes
         directory = options.directory
@@ -76,11 +79,11 @@ final class ProxyRouter: JSONGateway {
 
     func handleHTTP(_ exchange: HTTPExchange) {
         let path = exchange.uri.prefix { $0 != "?" }
-        if isGateway(path), exchange.method != "OPTIONS" {
-            handleGateway(exchange, path: path)
-        } else {
-            pages.handleHTTP(exchange)
+        if exchange.method != "OPTIONS" {
+            if isGateway(path) { return handleGateway(exchange, path: path) }
+            if DiscoveryService.handle(exchange, path: path, configuration) { return }
         }
+        pages.handleHTTP(exchange)
     }
 
     func handle(_ batch: [RPCEvent]) {

@@ -10,14 +10,6 @@ public struct ClusterMember: Sendable, Hashable {
     public var peerURLs: [String]
     public var clientURLs: [String]
     public var isLearner: Bool
-
-    package init(id: UInt64, name: String, peerURLs: [String], clientURLs: [String], isLearner: Bool) {
-        self.id = id
-        self.name = name
-        self.peerURLs = peerURLs
-        self.clientURLs = clientURLs
-        self.isLearner = isLearner
-    }
 }
 
 /// What one member says of itself.

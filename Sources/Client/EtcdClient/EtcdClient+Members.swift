@@ -45,7 +45,7 @@ extension EtcdClient {
 }
 
 extension ClusterMember {
-    init(_ message: Etcdserverpb_Member) {
+    package init(_ message: Etcdserverpb_Member) {
         self.init(
             id: message.id, name: message.name, peerURLs: message.peerUrls, clientURLs: message.clientUrls,
             isLearner: message.isLearner)

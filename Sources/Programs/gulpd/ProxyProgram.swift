@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import MemberProcess
 import Proxy
+import ServiceRecords
 import StandardLog
 
 /// Runs `gulpd gateway start` and `gulpd grpc-proxy start` until SIGTERM or SIGINT arrives.
@@ -40,8 +41,20 @@ enum ProxyProgram {
         logger.info("stopped")
     }
 
+    /// As with etcd, SRV records win over `--endpoints`.
     private static func endpoints(of command: ProxyCommand) async throws -> [MemberURL] {
-        if command.srvDomain != nil { throw ConfigurationError("--discovery-srv is not served yet; use --endpoints") }
+        guard let domain = command.srvDomain else { return command.endpoints }
+        let suffix = (command.srvName.map { "-\($0)" } ?? "") + "._tcp.\(domain)"
+        var records = try await ServiceRecords.lookUp("_etcd-client" + suffix)
+        // Only the gateway can serve members that speak TLS, because it does not read what it passes on.
+        if records.isEmpty, command.kind == .gateway {
+            records = try await ServiceRecords.lookUp("_etcd-client-ssl" + suffix)
+        }
+        guard records.isEmpty else { return records.map { .http(host: $0.host, port: $0.port) } }
+        guard !command.endpoints.isEmpty else {
+            throw ConfigurationError(
+                "--discovery-srv: _etcd-client\(suffix) has no SRV records; add them, or give --endpoints")
+        }
         return command.endpoints
     }
 

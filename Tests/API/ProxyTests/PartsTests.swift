@@ -1,12 +1,13 @@
-import Discovery
 import EtcdAPI
-import EtcdClient
 import Foundation
 import Logging
 import NIOCore
 import SeededRandom
 import Testing
 
+import struct Discovery.MemberURL
+
+@testable import EtcdClient
 @testable import Proxy
 
 @Suite struct PartsTests {
@@ -33,13 +34,13 @@ import Testing
         #expect(cache[[0]] == nil)
     }
 
-    @Test func learnersAndTheLoopbackOfOtherMachinesAreNotFollowed() throws {
+    @Test func learnersComeLastAndTheLoopbackOfOtherMachinesIsLeftOut() throws {
         let members = [("10.0.0.1", false), ("10.0.0.2", true), ("localhost", false)].map {
             ClusterMember(id: 1, name: "", peerURLs: [], clientURLs: ["http://\($0):1"], isLearner: $1)
         }
         var book = EndpointBook(ProxyOptions())
         book.follow(members, from: try EtcdEndpoint("10.0.0.9:1"))
-        #expect(book.candidates().map(\.host) == ["10.0.0.1"])
+        #expect(book.candidates().map(\.host) == ["10.0.0.1", "10.0.0.2"])
     }
 
     @Test func theGatewayTriesAFailedEndpointLastUntilTheDelayIsOver() {

@@ -7,6 +7,7 @@ struct EndpointBook {
     private let options: ProxyOptions
     private var given: [EtcdEndpoint] = []
     private var announced: [EtcdEndpoint] = []
+    private var hints: [EtcdEndpoint] = []
 
     init(_ options: ProxyOptions) { self.options = options }
 
@@ -15,17 +16,28 @@ struct EndpointBook {
         given = Array((given.filter { !endpoints.contains($0) } + endpoints).suffix(Self.mostGiven))
     }
 
-    /// Replaces the announced addresses by those of the voters in a list that came from `source`.
+    /// Goes by a list that a quorum has confirmed. A learner is a hint, because it may be a voter by the time that it
+    /// is needed; the probe refuses it until then.
     mutating func follow(_ members: [ClusterMember], from source: EtcdEndpoint) {
-        guard options.followsMembers, !members.isEmpty else { return }
-        let urls = members.filter { !$0.isLearner }.flatMap(\.clientURLs)
+        announced = endpoints(of: members.filter { !$0.isLearner }, from: source)
+        hints = endpoints(of: members.filter(\.isLearner), from: source)
+    }
+
+    /// Adds the members of a list that may be out of date.
+    mutating func addHints(_ members: [ClusterMember], from source: EtcdEndpoint) {
+        hints += endpoints(of: members, from: source).filter { !hints.contains($0) }
+    }
+
+    private func endpoints(of members: [ClusterMember], from source: EtcdEndpoint) -> [EtcdEndpoint] {
+        guard options.followsMembers else { return [] }
+        let endpoints = members.flatMap(\.clientURLs).compactMap { try? EtcdEndpoint($0) }
         // The loopback address of another machine would lead to somebody else on this machine.
-        announced = urls.compactMap { try? EtcdEndpoint($0) }.filter { source.isLoopback || !$0.isLoopback }
+        return endpoints.filter { source.isLoopback || !$0.isLoopback }
     }
 
     /// Returns the order in which to try. It is random, so that many proxies spread over the voters.
     func candidates() -> [EtcdEndpoint] {
-        let groups = options.prefersGivenEndpoints ? [given, announced] : [announced, given]
+        let groups = options.prefersGivenEndpoints ? [given, announced, hints] : [announced, given, hints]
         var seen: Set<EtcdEndpoint> = []
         return groups.flatMap { $0.shuffled() }.filter { seen.insert($0).inserted }
     }

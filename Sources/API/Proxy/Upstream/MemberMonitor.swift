@@ -97,7 +97,10 @@ final class MemberMonitor: MetricsSource {
             alarm.cancel()
             guard asked === link else { return }
             isChecking = false
-            if let members { confirm(members, from: asked.endpoint) } else { beginSearch() }
+            if let members { return confirm(members, from: asked.endpoint) }
+            beginSearch()
+            // A member that was just removed has no quorum, but it knows its successors.
+            readMembers(by: asked, isLinearizable: false) { self.book.addHints($0 ?? [], from: asked.endpoint) }
         }
     }
 
@@ -109,9 +112,13 @@ final class MemberMonitor: MetricsSource {
         beginSearch()
     }
 
-    private func readMembers(by link: MemberLink, _ completion: @escaping ([ClusterMember]?) -> Void) {
-        loop.makeFutureWithTask { [probe, client = link.client] in try await probe.members(by: client) }
-            .assumeIsolated().whenComplete { completion(try? $0.get()) }
+    private func readMembers(
+        by link: MemberLink, isLinearizable: Bool = true, _ completion: @escaping ([ClusterMember]?) -> Void
+    ) {
+        loop.makeFutureWithTask { [probe, client = link.client] in
+            try await probe.members(by: client, isLinearizable: isLinearizable)
+        }
+        .assumeIsolated().whenComplete { completion(try? $0.get()) }
     }
 
     private func confirm(_ members: [ClusterMember], from endpoint: EtcdEndpoint) {
@@ -191,7 +198,7 @@ final class MemberMonitor: MetricsSource {
             logRefusal(of: endpoint, "it belongs to cluster \(found), but this proxy serves cluster \(own)")
         case .proxy(let members):
             logRefusal(of: endpoint, "it is a proxy")
-            book.follow(members, from: endpoint)
+            book.addHints(members, from: endpoint)
         case .voter(let client, let status, let members):
             let found = MemberLink(endpoint, client, status)
             let isBehind = ordersReads && status.header.revision < revisionOfLastLink

@@ -71,17 +71,15 @@ struct MemberProbe: Sendable {
         }
     }
 
-    /// Reads the members linearizably, which a frozen, cut-off or lagging member cannot do.
-    func members(by client: RPCClient) async throws -> [ClusterMember] {
+    /// Reads the members. A frozen, cut-off or lagging member cannot do that linearizably.
+    func members(by client: RPCClient, isLinearizable: Bool = true) async throws -> [ClusterMember] {
         var request = Etcdserverpb_MemberListRequest()
-        request.linearizable = true
-        let answer = try await ask(client, .memberList, ByteBuffer(encoding: request), [("hasleader", "true")])
+        request.linearizable = isLinearizable
+        let metadata = CallMetadata(requiresLeader: isLinearizable).fields
+        let answer = try await ask(client, .memberList, ByteBuffer(encoding: request), metadata)
         let list = try decode(Etcdserverpb_MemberListResponse.self, answer)
         if isForeign(list.header.clusterID) { throw GRPCStatus.badAnswer }
-        return list.members.map {
-            ClusterMember(
-                id: $0.id, name: $0.name, peerURLs: $0.peerUrls, clientURLs: $0.clientUrls, isLearner: $0.isLearner)
-        }
+        return list.members.map { ClusterMember($0) }
     }
 
     private func ask(
