@@ -20,7 +20,7 @@ from timeline import Finding, Timeline
 
 PREFIX, PREFIX_END = b"/chaos/", b"/chaos0"
 KEYS = 8
-CALLS_PER_SECOND = 70
+CALLS_PER_SECOND = 40
 TIMEOUT_SECONDS = 3
 WRITES = ("put", "put", "put", "swap", "swap", "delete")
 READS = ("get", "get", "get", "serializableGet")

@@ -1,5 +1,6 @@
 """A member's disk: a file system of its own in memory, which can be full, slow, or without power."""
 
+import os
 import random
 import shutil
 import subprocess
@@ -70,6 +71,14 @@ class Disk:
         """Takes all files for durable, after something other than the member has written them."""
         if self._lossy:
             self._lossy.begin()
+
+    def flip_byte(self, pattern: str, offset: int) -> None:
+        """Damages the files of the data directory that match."""
+        for path in self.data.glob(pattern):
+            with open(path, "r+b") as file:
+                byte = os.pread(file.fileno(), 1, offset)
+                os.pwrite(file.fileno(), bytes(value ^ 0xFF for value in byte), offset)
+        self.sync()
 
     def wipe(self) -> None:
         for folder in self.root.iterdir():

@@ -16,8 +16,8 @@ from etcd3.etcdrpc import rpc_pb2
 from machines import Machine, Member
 from testbed import Testbed, require
 
-# Both targets keep 5,000 entries for late followers, and cut their logs every 200.
-FLOOD_ENTRIES = 5_600
+# Both targets keep 5,000 entries for late followers, and cut their logs every 100.
+FLOOD_ENTRIES = 5_400
 Kind = TypeVar("Kind", bound=Machine)
 
 

@@ -2,12 +2,17 @@
 
 import asyncio
 import json
+import shutil
+from collections.abc import Coroutine
 
-from checks import current_revision
+from checks import current_revision, wait_serving
 from faults import Strike
+from identity import give_to_user
 from machines import Member
 from testbed import NotYet, Testbed, require
 from timeline import Finding
+
+NOTE = "cluster.json"
 
 
 async def replace(strike: Strike) -> None:
@@ -45,19 +50,92 @@ async def replace(strike: Strike) -> None:
     member.id = None
     await bed.until(f"{member.name} to be added", add)
     member.cluster_flags = [*bed.initial_cluster, "--initial-cluster-state", "existing"]
-    starter = asyncio.create_task(keep_starting(member))
-    try:
-        await bed.until(f"the promotion of {member.name}", promote)
-    finally:
-        starter.cancel()
+    await keep_starting(member, bed.until(f"the promotion of {member.name}", promote))
+
+
+async def keep_starting(member: Member, wait: Coroutine) -> None:
+    """Plays the service manager during a wait, because a member that joins may give up while it reaches no quorum."""
+    member.may_end = True
+    async with asyncio.TaskGroup() as group:
+        waiting = group.create_task(wait)
+        while not waiting.done():
+            if complaint := member.unexpected_end():
+                raise Finding(complaint)
+            member.start()
+            await asyncio.wait([waiting], timeout=2)
     member.may_end = False
 
 
-async def keep_starting(member: Member) -> None:
-    """A member that joins may give up while it reaches no peer."""
-    while True:
-        member.start()
-        await asyncio.sleep(2)
+async def damage(strike: Strike) -> None:
+    """Flips a byte in a member's log or in its state's manifest. It must rebuild itself, and keep the damaged files."""
+    bed = strike.bed
+    member = await strike.take(bed.members)
+    await wait_for_note(bed, member)
+    member.kill()
+    member.disk.flip_byte(*strike.rng.choice([("member/log/records/*.log", 70), ("member/state/0*/MANIFEST-*", 10)]))
+    old, member.id = member.id, None
+    await keep_starting(member, wait_for_succession(strike, old, member, bed.others(member)))
+    check_set_aside(member, old)
+
+
+async def dead_voter(strike: Strike) -> None:
+    """A voter stays dead until a spare proxy has its place. It returns as a proxy, and gets the place back when the spare dies."""
+    bed, spare = strike.bed, strike.bed.spare
+    member = await strike.take(bed.members)
+    survivors = bed.others(member)
+    note = await wait_for_note(bed, member)
+    # The spare starts with the note that discovery leaves to a proxy.
+    spare.disk.wipe()
+    spare.disk.data.mkdir(mode=0o700)
+    give_to_user(spare.disk.data)
+    (spare.disk.data / NOTE).write_text(json.dumps({"role": "proxy", "cluster": note["cluster"], "endpoints": note["endpoints"]}))
+    spare.start()
+    member.kill()
+    old, member.id = member.id, None
+    if strike.rng.random() < 0.5:
+        # The next leader must finish the repair.
+        await bed.until("a repair to begin", lambda: require(spare.peer_url in bed.member_list(survivors[0]), "the spare is no member"))
+        if (leader := bed.leader) in survivors:
+            leader.kill()
+            leader.start()
+    successor = await wait_for_succession(strike, old, spare, survivors)
+    member.start()
+    await wait_serving(bed, [member])
+    check_set_aside(member, old)
+    spare.kill()
+    await wait_for_succession(strike, successor, member, survivors)
+
+
+async def wait_for_note(bed: Testbed, member: Member) -> dict:
+    """Self-repair needs the note that a member writes soon after its start."""
+
+    def read() -> dict:
+        path = member.disk.data / NOTE
+        note = json.loads(path.read_text()) if path.exists() else {}
+        require(int(note.get("member", "0"), 16) == member.id and len(note["endpoints"]) == len(bed.members) - 1, f"it is {note}")
+        return note
+
+    return await bed.until(f"the {NOTE} of {member.name}", read)
+
+
+async def wait_for_succession(strike: Strike, old: int, successor: Member, witnesses: list[Member]) -> int:
+    """Waits until the id `old` is gone and the successor votes, and returns the successor's id."""
+
+    def look() -> int:
+        listed = strike.bed.member_list(strike.rng.choice(witnesses))
+        entry, is_gone = listed.get(successor.peer_url, {}), all(each["ID"] != old for each in listed.values())
+        require(is_gone and "name" in entry and not entry.get("isLearner"), f"the members are {listed}")
+        return entry["ID"]
+
+    return await strike.bed.until(f"self-repair to make {successor.name} a voter", look)
+
+
+def check_set_aside(member: Member, old: int) -> None:
+    """The old files must be kept. They are then deleted, as by an operator who needs the room."""
+    folder = member.disk.data / "set-aside"
+    if not any(folder.glob(f"*{old:x}/member/log/records/*.log")):
+        raise Finding(f"{member.name} has not kept the data of member {old:x} in set-aside")
+    shutil.rmtree(folder)
 
 
 async def save_snapshot(strike: Strike) -> None:

@@ -119,7 +119,8 @@ def run_enclosed(options: argparse.Namespace) -> int:
     furnish(options)
     title = f"chaos on {options.members} members of {options.target}, seed {options.seed}"
     print(f"{title}, in {options.out}")
-    bed = Testbed(options.members, options.proxies, options.target == "etcd", options.patience)
+    flags = ["--autopilot-dead-after", "10s"] if "dead-voter" in options.faults else []
+    bed = Testbed(options.members, options.proxies, options.target == "etcd", options.patience, flags)
     run = Run(bed, options.seed)
     status = 0
     try:

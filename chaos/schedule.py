@@ -1,5 +1,6 @@
 """The table of faults, and the rounds that a seed draws from it."""
 
+import itertools
 import random
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass
@@ -15,6 +16,10 @@ class Fault:
     needs_gulpd: bool = False
     # It directs all members, so it has its round to itself.
     is_alone: bool = False
+    # It takes a member's data for good. Two such faults at once could leave no majority to repair from.
+    takes_data: bool = False
+    # It takes much time or processor, so only every third deck has it.
+    is_rare: bool = False
     # etcd 3.5.1 is known to fail under it, which would end every comparison early. It runs there only if it is named.
     breaks_etcd: bool = False
 
@@ -26,14 +31,16 @@ FAULTS = {
     "isolate": Fault(faults.isolate),
     "split": Fault(faults.split),
     "bridge": Fault(faults.bridge),
-    "far-behind": Fault(faults.far_behind, breaks_etcd=True),
+    "far-behind": Fault(faults.far_behind, is_rare=True, breaks_etcd=True),
     "bystander": Fault(faults.bystander),
     "full-disk": Fault(faults.full_disk),
     "slow-disk": Fault(faults.slow_disk, needs_gulpd=True),
     "power-loss": Fault(faults.power_loss, needs_gulpd=True),
     "blackout": Fault(faults.blackout, needs_gulpd=True, is_alone=True),
     "election": Fault(faults.election, needs_gulpd=True, is_alone=True),
-    "replace": Fault(repairs.replace),
+    "replace": Fault(repairs.replace, takes_data=True),
+    "damage": Fault(repairs.damage, needs_gulpd=True, takes_data=True),
+    "dead-voter": Fault(repairs.dead_voter, needs_gulpd=True, is_alone=True, is_rare=True),
     "restore": Fault(repairs.save_snapshot),
 }
 
@@ -41,8 +48,8 @@ FAULTS = {
 def plan(seed: int, names: list[str], together: int | None) -> Iterator[list[str]]:
     """The faults of each round. They are dealt like cards, so every kind comes once before any comes again."""
     rng, kinds = random.Random(seed), sorted(set(names))
-    while True:
-        deck = rng.sample(kinds, len(kinds))
+    for number in itertools.count():
+        deck = [name for name in rng.sample(kinds, len(kinds)) if number % 3 == 0 or not FAULTS[name].is_rare]
         while deck:
             hand, size = [deck[0]], together or rng.randint(1, 3)
             for name in deck[1:]:
@@ -53,4 +60,4 @@ def plan(seed: int, names: list[str], together: int | None) -> Iterator[list[str
 
 
 def go_together(names: list[str]) -> bool:
-    return not any(FAULTS[name].is_alone for name in names)
+    return not any(FAULTS[name].is_alone for name in names) and sum(FAULTS[name].takes_data for name in names) < 2

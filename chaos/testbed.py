@@ -24,7 +24,7 @@ from timeline import Finding, Timeline
 
 AGENTS, ENGINES = 3, 2
 # Members flush and cut their logs often, so that faults meet that work. Only the rounds compact.
-MEMBER_FLAGS = ["--snapshot-count", "200", "--auto-compaction-retention", "0"]
+MEMBER_FLAGS = ["--snapshot-count", "100", "--auto-compaction-retention", "0"]
 Result = TypeVar("Result")
 
 
@@ -47,24 +47,27 @@ def enter(host: Host) -> None:
 class Testbed:
     """The clients have a host of their own that is never cut off, so they reach both sides of a partition."""
 
-    def __init__(self, members: int, proxies: int, is_etcd: bool, patience: float) -> None:
+    def __init__(self, members: int, proxies: int, is_etcd: bool, patience: float, flags: list[str]) -> None:
         self.is_etcd, self.patience = is_etcd, patience
         self.leadership = Leadership()
         self._cuts: Counter[frozenset[Host]] = Counter()
         self._foundings = 0
-        *others, self.own_host = make_hosts(Processes(SITE), members + proxies + AGENTS + ENGINES + 1)
+        *others, self.own_host = make_hosts(Processes(SITE), members + proxies + AGENTS + ENGINES + 2)
         enter(self.own_host)
         self.snapshot = self.own_host.directory / "snapshot.db"
         hosts = iter(others)
         libraries = [] if is_etcd else compile_libraries(PROGRAMS)
-        self.members = [Member(f"m{n + 1}", next(hosts), libraries, MEMBER_FLAGS) for n in range(members)]
+        flags = [*MEMBER_FLAGS, *flags]
+        self.members = [Member(f"m{n + 1}", next(hosts), libraries, flags) for n in range(members)]
+        # It runs only during the fault `dead-voter`, so self-repair cannot replace the victims of other faults.
+        self.spare = Member("spare", next(hosts), [], flags)
         self.endpoints = ",".join(f"http://{member.endpoint}" for member in self.members)
         self.proxies = [self._proxy(f"proxy{n + 1}", next(hosts)) for n in range(proxies)]
         self.agents = [self._agent(f"agent{n + 1}", next(hosts)) for n in range(AGENTS)]
         self.engines = [self._engine(f"engine{n + 1}", next(hosts)) for n in range(ENGINES)]
         self.servers: list[Server] = [*self.members, *self.proxies]
         self.bystanders: list[Machine] = [*self.proxies, *self.agents, *self.engines]
-        self.machines: list[Machine] = [*self.members, *self.bystanders]
+        self.machines: list[Machine] = [*self.members, self.spare, *self.bystanders]
         self.timeline = Timeline()
 
     def _proxy(self, name: str, host: Host) -> Server:
@@ -158,7 +161,7 @@ class Testbed:
             pause = min(1.0, pause * 1.5)
 
     def read_logs(self) -> None:
-        for member in self.members:
+        for member in [*self.members, self.spare]:
             for line in member.new_lines():
                 self.leadership.read(member.name, line, self.timeline.now())
             if not member.is_running:
