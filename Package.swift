@@ -136,6 +136,9 @@ addWing(
     [
         .target(name: "RocksDB", dependencies: ["CRocksDB"], swiftSettings: hot),
         .target(name: "Storage", dependencies: ["ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot),
+        .target(name: "Bolt", dependencies: ["ByteCoding"]),
+        .target(name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "COpenSSL", "Replica", "Storage"]),
+        .target(name: "Backups", dependencies: ["MemberRuntime", "Snapshots", logging]),
         .target(name: "Transport", dependencies: ["Retry", "ByteCoding", "Raft", logging] + nio),
         .target(name: "Discovery", dependencies: ["COpenSSL", "Raft"]),
         .target(name: "DiscoveryProtocol", dependencies: ["Discovery"]),
@@ -154,9 +157,11 @@ addWing(
             name: "MemberRuntime",
             dependencies: [
                 "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "Configuration", "StoreWire",
-                "MemberMetrics", "CLinux", logging,
+                "MemberMetrics", "CLinux", "Snapshots", logging,
             ] + nio, swiftSettings: hot),
         .testTarget(name: "StorageTests", dependencies: ["SeededRandom", "Storage", "storage-reader"]),
+        .testTarget(name: "SnapshotsTests", dependencies: ["SeededRandom", "Snapshots"]),
+        .testTarget(name: "BackupsTests", dependencies: ["Backups"]),
         .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "Transport"]),
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime"] + nio),
@@ -172,7 +177,7 @@ addWing(
             name: "Server",
             dependencies: [
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "Discovery", "DiscoveryService", "EtcdAPI",
-                logging,
+                "Backups", logging,
             ] + nio, swiftSettings: hot),
         .target(
             name: "DiscoveryService", dependencies: ["Configuration", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
@@ -268,10 +273,12 @@ addWing(
                 "Storage",
             ] + nio),
         .target(
+            name: "GulpctlSnapshots", dependencies: ["Configuration", "Discovery", "GulpctlInvocation", "Snapshots"]),
+        .target(
             name: "GulpctlCommands",
             dependencies: [
                 "Discovery", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlChecks", "GulpctlDiscovery",
-                "GulpctlFlags", "GulpctlInvocation", "GulpctlOutput",
+                "GulpctlFlags", "GulpctlInvocation", "GulpctlOutput", "GulpctlSnapshots",
             ]),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),

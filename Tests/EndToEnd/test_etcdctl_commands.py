@@ -7,6 +7,7 @@ until a signal, what changes the cluster, and what takes its time.
 import re
 import signal
 import subprocess
+import tempfile
 
 import pytest
 from command_line import Client
@@ -19,7 +20,7 @@ PROGRAMS = {"3.4.23": DEBIAN_ETCDCTL, "3.5.1": in_venv("etcdctl")}
 # Commands of what is not served yet, and those that ask no server.
 LATER = {
     "auth": "users and roles", "role": "users and roles", "user": "users and roles",
-    "snapshot": "snapshots", "completion": "asks no server", "help": "asks no server", "migrate": "asks no server",
+    "completion": "asks no server", "help": "asks no server", "migrate": "asks no server",
     "version": "asks no server",
 }  # fmt: skip
 
@@ -92,6 +93,14 @@ def change_members(etcdctl: Client, cluster: Cluster, start: object) -> None:
     assert b" removed from cluster " in etcdctl.run("member", "remove", member)[0]
 
 
+def snapshot(etcdctl: Client, cluster: Cluster, start: object) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        file, one = f"{folder}/saved.db", {"ETCDCTL_ENDPOINTS": cluster.members[0].endpoint}
+        assert etcdctl.run("snapshot", "save", file, env=one) == (f"Snapshot saved at {file}\n".encode(), [], 0)
+        assert etcdctl.run("snapshot", "status", file)[2] == 0
+        assert etcdctl.run("snapshot", "restore", file, "--data-dir", f"{folder}/etcd")[2] == 0
+
+
 def lock(etcdctl, cluster, start):
     first = start(etcdctl, "lock", "l").wait_for(b"\n")
     second = start(etcdctl, "lock", "l", "--", "sh", "-c", "echo $ETCD_LOCK_KEY; exit 3")
@@ -131,6 +140,7 @@ def check_data_scale(etcdctl, cluster, start):
 
 
 CALLS = {
+    "snapshot save": snapshot, "snapshot status": snapshot, "snapshot restore": snapshot,
     "alarm disarm": alarms, "alarm list": alarms, "defrag": defragment, "move-leader": move_leader, "lock": lock, "elect": elect,
     "make-mirror": make_mirror, "check datascale": check_data_scale,
     "member add": change_members, "member promote": change_members, "member remove": change_members, "member update": change_members,

@@ -164,9 +164,9 @@ def test_every_flag_of_etcdctl_is_known(gulpctl):
     etcdctl = in_venv("etcdctl")
     overview = printed(etcdctl, "help")
     commands = re.findall(r"^\t([a-z-]+(?: [a-z-]+)?)\t+[A-Z\[]", overview, re.MULTILINE)
-    later = ("auth", "role", "user", "snapshot", "help")
+    later = ("auth", "role", "user", "help")
     commands = [command for command in commands if not command.startswith(later)]
-    assert len(commands) >= 29, commands
+    assert len(commands) == 32, commands
     for command in commands:
         missing = options(printed(etcdctl, *command.split(), "--help")) - options(printed(gulpctl, *command.split(), "--help"))
         assert not missing, f"gulpctl {command} lacks {missing}"

@@ -8,7 +8,7 @@ package enum APITable {
     static var services: [any APIService.Type] {
         [
             KVService.self, RangeStreamService.self, WatchService.self, LeaseService.self, ClusterService.self,
-            MaintenanceService.self, AuthService.self, LockService.self, GRPCHealthService.self,
+            MaintenanceService.self, AuthService.self, LockService.self, GRPCHealthService.self, SnapshotService.self,
         ]
     }
 

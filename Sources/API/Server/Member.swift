@@ -1,3 +1,4 @@
+import Backups
 import Discovery
 import GRPC
 import Logging
@@ -20,6 +21,7 @@ public final class Member: Sendable {
     private let routers: LoopRouters
     private let local: LocalMember
     private let port: MemberPort
+    private let backups: Backups?
 
     /// Opens the data, joins the peers and listens. The member is ready once the cluster knows it: ``whenReady()``.
     /// - Throws: ``MemberError``, `StorageError` and others; each describes itself in one line for the operator.
@@ -67,6 +69,7 @@ public final class Member: Sendable {
             await server.shutdown(deadline: .milliseconds(0))
             throw error
         }
+        backups = Backups(of: local, port: port, logger: logger)
         routers.startSweeping()
     }
 
@@ -88,6 +91,7 @@ public final class Member: Sendable {
         await local.stepDown()
         await routers.finishAll(.serverStopped)
         await server.shutdown(deadline: .seconds(2))
+        await backups?.stop()
         await local.stop()
         try? await group.shutdownGracefully()
     }

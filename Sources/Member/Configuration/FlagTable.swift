@@ -4,7 +4,8 @@ extension Flag {
     /// Names, kinds and defaults are facts of etcd's interface (its `--help` and configuration documentation).
     static let all: [Flag] = served + idle + unserved
 
-    static let served: [Flag] = member + DiscoverySettings.flags + MembershipSettings.flags + AgentSettings.flags
+    static let served: [Flag] =
+        member + BackupSettings.flags + DiscoverySettings.flags + MembershipSettings.flags + AgentSettings.flags
 
     static let member: [Flag] = [
         Flag("name", .text, "default", "The member's name, unique in the cluster; --initial-cluster lists it."),

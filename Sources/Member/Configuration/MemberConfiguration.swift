@@ -48,6 +48,9 @@ public struct MemberConfiguration: Hashable, Sendable {
     /// for one that was switched off by hand.
     public var boundsPlatformHistory = true
 
+    /// The schedule of backups; nil for none.
+    public var backups: BackupSettings?
+
     /// Calls that a client may have open on one connection.
     public var maxConcurrentStreams: UInt32 = 65_536
     public var clientPings = ClientPings()

@@ -120,6 +120,7 @@ extension MemberConfiguration {
         }
 
         membership = try MembershipSettings(settings)
+        backups = try BackupSettings(settings, runsMember: runsMember)
         let quota = settings.signed("quota-backend-bytes")
         if quota != 0 { spaceQuotaBytes = quota > 0 ? quota : nil }
         autoCompaction = try AutoCompaction(

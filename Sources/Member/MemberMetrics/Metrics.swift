@@ -52,6 +52,7 @@ package final class Metrics: Sendable {
         ([], nil))
 
     package let roundTrips = RoundTrips()
+    package let snapshots = SnapshotMetrics()
 
     /// etcd warns of an entry that takes longer to apply.
     package static let slowApplyNanoseconds: Int64 = 100_000_000

@@ -1,8 +1,8 @@
 import Glibc
 
 /// The file system calls that storage needs, with errors that name the path.
-enum Files {
-    static func error(_ action: String, _ path: String, _ number: Int32 = errno) -> StorageError {
+package enum Files {
+    package static func error(_ action: String, _ path: String, _ number: Int32 = errno) -> StorageError {
         StorageError(.system, path, "could not \(action) \(path): \(String(cString: strerror(number)))")
     }
 
@@ -15,7 +15,7 @@ enum Files {
     }
 
     /// Makes a directory and those above it that are missing, readable by their owner alone, and syncs each parent.
-    static func makeDirectory(_ path: String) throws {
+    package static func makeDirectory(_ path: String) throws {
         guard !exists(path) else { return }
         let parent = parent(of: path)
         try makeDirectory(parent)
@@ -56,7 +56,7 @@ enum Files {
     }
 
     /// The names in a directory, sorted, without `.` and `..`.
-    static func list(_ directory: String) throws -> [String] {
+    package static func list(_ directory: String) throws -> [String] {
         guard let stream = opendir(directory) else { throw error("list", directory) }
         defer { closedir(stream) }
         var names: [String] = []
@@ -107,7 +107,7 @@ enum Files {
     }
 
     /// Writes all of the bytes over what the file has from `offset` on.
-    static func writeAll(
+    package static func writeAll(
         _ bytes: UnsafeRawBufferPointer, to descriptor: Int32, at offset: Int = 0, _ path: String
     ) throws {
         var done = 0
@@ -168,7 +168,7 @@ enum Files {
         guard fsync(to) == 0 else { throw error("sync", destination) }
     }
 
-    static func move(_ source: String, to destination: String) throws {
+    package static func move(_ source: String, to destination: String) throws {
         guard rename(source, destination) == 0 else { throw error("rename \(source) to", destination) }
         try sync(parent(of: destination))
     }

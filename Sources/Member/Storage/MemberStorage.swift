@@ -209,7 +209,7 @@ extension RecoveredLog {
     }
 
     /// The term of an entry, or of the base; nil for an index the log does not hold.
-    func term(at index: LogIndex) -> Term? {
+    package func term(at index: LogIndex) -> Term? {
         if index == base.index { return base.term }
         guard index > base.index, index <= last.index else { return nil }
         return entries[Int(index.rawValue - base.index.rawValue) - 1].term

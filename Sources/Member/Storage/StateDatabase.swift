@@ -42,7 +42,7 @@ public struct FlushPolicy: Sendable {
 /// The history comes first, so that a new table file, which holds the newest revisions and the marks, overlaps
 /// no older one but the last. Every value begins with a format byte that readers of this type do not see.
 /// Nothing is written to a log: a batch becomes durable with the next flush, whole, and in order.
-public final class StateDatabase: HistoryLog {
+public final class StateDatabase: HistoryLog, StoredState {
     /// The open files, shared with all readers.
     public let files: StateFiles
     /// The mark of the last commit.
@@ -235,7 +235,7 @@ public struct StateFlusher: Sendable {
 
 /// The state as it was committed when this was made, read from any thread. Keeps the files open, and what is removed meanwhile
 /// on the disk.
-public struct StateReader: HistoryReader {
+public struct StateReader: HistoryReader, StoredState {
     private let files: StateFiles
     private let snapshot: Snapshot
 
@@ -257,5 +257,9 @@ public struct StateReader: HistoryReader {
         _ body: (_ revision: Revision, _ tombstone: Bool, _ record: UnsafeRawBufferPointer) throws -> Bool
     ) throws {
         try files.scan(from: first, through: last, of: snapshot) { try body($0.revision, $0.tombstone, $1) }
+    }
+
+    package func scanNotes(prefix: [UInt8], _ body: (_ key: [UInt8], _ value: [UInt8]) throws -> Bool) throws {
+        try files.scanNotes(prefix: prefix, of: snapshot, body)
     }
 }

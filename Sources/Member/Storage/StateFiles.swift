@@ -146,9 +146,11 @@ public final class StateFiles: Sendable {
         }
     }
 
-    func scanNotes(prefix: [UInt8], _ body: (_ key: [UInt8], _ value: [UInt8]) throws -> Bool) throws {
+    func scanNotes(
+        prefix: [UInt8], of snapshot: Snapshot? = nil, _ body: (_ key: [UInt8], _ value: [UInt8]) throws -> Bool
+    ) throws {
         let prefix = StateFormat.noteKey(prefix)
-        var cursor = database.cursor(from: prefix, to: StateFormat.end(ofPrefix: prefix))
+        var cursor = database.cursor(from: prefix, to: StateFormat.end(ofPrefix: prefix), of: snapshot)
         while try reading({ try cursor.advance() }) {
             let goesOn = try cursor.withEntry { key, value in
                 try body([UInt8](key.dropFirst()), [UInt8](try content(value)))

@@ -39,10 +39,16 @@ package final class WorkerThread: Sendable {
         fclose(file)
     }
 
+    /// Lets the calling thread give way to those that serve writes. On Linux a priority belongs to one thread.
+    package static func lowerOwnPriority() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
+
     package func join() { pthread_join(handle, nil) }
+
+    /// Lets the thread end by itself. Call either this or ``join()``.
+    package func detach() { pthread_detach(handle) }
 
     /// Runs something that waits on a thread of its own, which nobody joins.
     package static func run(name: String, _ body: sending @escaping () -> Void) {
-        pthread_detach(WorkerThread(name: name, body).handle)
+        WorkerThread(name: name, body).detach()
     }
 }

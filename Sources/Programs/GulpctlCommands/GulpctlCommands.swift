@@ -4,6 +4,7 @@ import GulpctlDiscovery
 import GulpctlFlags
 import GulpctlInvocation
 import GulpctlOutput
+import GulpctlSnapshots
 
 /// `gulpctl`: the command line for an etcd-compatible store, call for call what etcdctl 3.5 is.
 ///
@@ -71,7 +72,7 @@ public enum Gulpctl {
         WatchCommand.command, LeaseCommands.command, LockCommand.command, ElectCommand.command,
         MemberCommands.command, EndpointCommands.command, CompactionCommand.command, DefragmentCommand.command,
         AlarmCommands.command, MoveLeaderCommand.command, MirrorCommand.command, CheckCommands.command,
-        DiscoveryCommands.command, CompletionCommand.command, VersionCommand.command,
+        DiscoveryCommands.command, SnapshotCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 
     private static func dispatch(
@@ -136,7 +137,7 @@ public enum Gulpctl {
 
     /// Commands of etcdctl that gulpctl does not have.
     private static let notServed: [String: Set<String>] = [
-        "gulpctl": ["auth", "role", "snapshot", "user"]
+        "gulpctl": ["auth", "role", "user"]
     ]
 
     private static func unknown(_ name: String, of parent: String) -> UsageFailure {

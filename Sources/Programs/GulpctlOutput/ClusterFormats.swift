@@ -49,7 +49,7 @@ package struct EndpointHealth: Sendable, Equatable {
 }
 
 /// What the simple format and the table show, cell by cell.
-private enum ClusterRows {
+package enum ClusterRows {
     static func of(_ response: Etcdserverpb_MemberListResponse) -> [[String]] {
         response.members.map { member in
             [
@@ -79,7 +79,7 @@ private enum ClusterRows {
     static func hex(_ id: UInt64) -> String { String(id, radix: 16) }
 
     /// Two digits, in powers of 1000: `9.5 kB`, `20 kB`.
-    static func size(_ bytes: Int64) -> String {
+    package static func size(_ bytes: Int64) -> String {
         guard bytes >= 10 else { return "\(max(bytes, 0)) B" }
         var scale: Int64 = 1
         var unit = 0

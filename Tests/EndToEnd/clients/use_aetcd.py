@@ -1,6 +1,8 @@
 """PyPI's aetcd (gRPC with asyncio), every method of it."""
 
 import asyncio
+import hashlib
+import io
 
 import aetcd
 from recording import begin
@@ -15,7 +17,6 @@ recording, host, port = begin(
         "Member.remove": MEMBERS,
         "Member.update": MEMBERS,
         "Member.active_alarms": "it awaits what is no awaitable, whatever the server",
-        "Client.snapshot": "no snapshot can be downloaded yet",
     },
 )
 raw = recording.raw
@@ -133,6 +134,8 @@ async def upkeep(client):
     assert status.version.startswith("3.5.") and status.leader.id == member.id and status.db_size > 0
     assert isinstance(await client.hash(), int)
     await client.defragment()
+    await client.snapshot(file := io.BytesIO())
+    assert hashlib.sha256(file.getvalue()[:-32]).digest() == file.getvalue()[-32:]
     assert raw(await client.create_alarm())[0].alarm_type == 1
     assert len(raw([alarm async for alarm in client.list_alarms()])) == 1
     await fails(Exception, client.put(b"/a", b"refused"))

@@ -1,5 +1,7 @@
 """PyPI's etcd3 (gRPC), every method of it."""
 
+import hashlib
+import io
 import threading
 from itertools import islice
 
@@ -16,7 +18,6 @@ recording, host, port = begin(
         "Etcd3Client.update_member": MEMBERS,
         "Member.remove": MEMBERS,
         "Member.update": MEMBERS,
-        "Etcd3Client.snapshot": "no snapshot can be downloaded yet",
     },
 )
 raw = recording.raw
@@ -137,6 +138,8 @@ def upkeep():
     assert status.version.startswith("3.5.") and status.leader.id == member.id and status.db_size > 0
     assert isinstance(client.hash(), int)
     client.defragment()
+    client.snapshot(file := io.BytesIO())
+    assert hashlib.sha256(file.getvalue()[:-32]).digest() == file.getvalue()[-32:]
     assert raw(client.create_alarm())[0].alarm_type == 1
     assert len(raw(list(client.list_alarms()))) == 1
     assert len(raw(list(member.active_alarms))) == 1

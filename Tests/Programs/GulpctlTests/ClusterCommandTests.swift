@@ -132,7 +132,7 @@ struct ClusterCommandTests {
 
     @Test(arguments: [
         (["lease", "foo"], "unknown command \"foo\" for \"gulpctl lease\""),
-        (["snapshot", "save", "x"], "gulpctl snapshot is not served by this version of gulpctl"),
+        (["role", "list"], "gulpctl role is not served by this version of gulpctl"),
         (["help", "foo"], "unknown command \"foo\" for \"gulpctl\""),
         (["help", "lease", "foo"], "unknown command \"foo\" for \"gulpctl lease\""),
     ])

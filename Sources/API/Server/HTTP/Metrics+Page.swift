@@ -8,6 +8,7 @@ extension Metrics {
         addServer(to: &page, status, memberID: memberID, quota: quota)
         addStore(to: &page, status)
         addDisk(to: &page)
+        addSnapshots(to: &page)
         addNetwork(to: &page)
         addCalls(to: &page)
         addProcess(to: &page)
@@ -83,6 +84,22 @@ extension Metrics {
         page.add(
             "gulpd_alarm", .gauge, "An active alarm: 1 for each member and kind, which stand in the labels.",
             status.alarms.map { ([("member", MemberID($0.member).hexText), ("alarm", $0.kind.etcdName)], 1) })
+    }
+
+    private func addSnapshots(to page: inout MetricsPage) {
+        page.add(
+            "gulpd_snapshot_streams", .gauge, "The snapshots that are being sent to clients.",
+            snapshots.streams.load(ordering: .relaxed))
+        guard snapshots.makesBackups.load(ordering: .relaxed) else { return }
+        page.add(
+            "gulpd_backups_total", .counter, "The backups that were written and read back.",
+            snapshots.backups.load(ordering: .relaxed))
+        page.add(
+            "gulpd_backup_failures_total", .counter, "The failed attempts to write a backup or to delete an old one.",
+            snapshots.backupFailures.load(ordering: .relaxed))
+        page.add(
+            "gulpd_backup_last_success_timestamp_seconds", .gauge, "The time of the newest backup; 0 for none.",
+            snapshots.lastBackupTime.load(ordering: .relaxed))
     }
 
     private func addStore(to page: inout MetricsPage, _ status: MemberStatus) {

@@ -2,6 +2,7 @@ import Discovery
 import GRPC
 import Logging
 import Replica
+import Snapshots
 import Storage
 import Transport
 
@@ -18,6 +19,8 @@ enum ApplyEvent: Sendable {
     /// A reader thread has read a part of the history for watches that are far behind.
     case historyRead(WatchCatchUpPart)
     case largeReadDone
+    /// Asks for a view of the whole state. The answer is nil if there is no state yet, or after a failure.
+    case snapshotSource(Mailbox<SnapshotSource<StateReader>?>)
     /// An event loop has worked off its backlog of watch events.
     case trafficEased
     case leadership(LeaderView)
@@ -214,6 +217,7 @@ final class ApplyDriver: TurnWorker {
     private func refuse(_ events: [ApplyEvent]) -> Int64? {
         for event in events {
             if case .install(_, _, let completion) = event { completion.finish(false) }
+            if case .snapshotSource(let reply) = event { reply.enqueue(nil) }
             if case .stop = event { return nil }
         }
         return .max
@@ -237,6 +241,8 @@ final class ApplyDriver: TurnWorker {
             answerProgress()
         case .largeReadDone:
             largeReadsUnderWay -= 1
+        case .snapshotSource(let reply):
+            reply.enqueue(machine.applied == .zero ? nil : SnapshotSource(machine.store.history.reader(), of: machine))
         case .trafficEased:
             break
         case .leadership(let leadership):

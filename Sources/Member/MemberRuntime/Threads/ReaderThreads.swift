@@ -1,8 +1,5 @@
 import NIOPosix
-
-#if canImport(Glibc)
-    import Glibc
-#endif
+import Storage
 
 /// Threads for reads that would hold the apply thread up: large ranges, hashes, the history for watches far behind.
 /// They read views of the store, and give way to the threads that serve writes.
@@ -32,8 +29,7 @@ final class ReaderThreads: Sendable {
     private func run(on pool: NIOThreadPool, _ work: @escaping @Sendable () -> Void) {
         pool.submit { state in
             guard state == .active else { return }
-            // On Linux this lowers the priority of the calling thread only.
-            setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10)
+            WorkerThread.lowerOwnPriority()
             work()
         }
     }

@@ -1,0 +1,123 @@
+import Dispatch
+import EtcdAPI
+import GRPC
+import NIOCore
+import Snapshots
+import Storage
+import Synchronization
+
+/// `etcdserverpb.Maintenance/Snapshot`. Each call has a thread that reads a view of the state, and makes the next part
+/// when the client has taken the last.
+final class SnapshotService: APIService {
+    static var methods: [ServiceMethod<SnapshotService>] {
+        [
+            .init(
+                "/etcdserverpb.Maintenance/Snapshot", snapshot, .serverStream,
+                json: (["maintenance/snapshot"], Etcdserverpb_SnapshotRequest.self, Etcdserverpb_SnapshotResponse.self))
+        ]
+    }
+
+    /// The limit for the whole member.
+    private static let maximumStreams = 8
+
+    private let calls: PendingCalls
+    /// A call stays here until its thread has ended.
+    private var streams: [RPCCall: (stream: SnapshotStream, thread: WorkerThread)] = [:]
+    private var isStopped = false
+    private var metrics: SnapshotMetrics { calls.member.metrics.snapshots }
+
+    init(_ calls: PendingCalls) { self.calls = calls }
+
+    private func snapshot(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
+        _ = try decode(Etcdserverpb_SnapshotRequest.self, message)
+        guard !isStopped else { throw .serverStopped }
+        // A WebSocket can repeat its request.
+        guard streams[call] == nil else { return }
+        guard metrics.streams.add(1, ordering: .relaxed).newValue <= Self.maximumStreams else {
+            metrics.streams.subtract(1, ordering: .relaxed)
+            throw .tooManyRequests
+        }
+        let stream = SnapshotStream(call)
+        let service = NIOLoopBound(self, eventLoop: call.eventLoop)
+        let (member, header) = (calls.member, calls.header(revision: 0))
+        let thread = WorkerThread(name: "snapshot") { @Sendable in
+            WorkerThread.lowerOwnPriority()
+            let status = stream.sendSnapshot(of: member, header)
+            service.eventLoop.execute { service.value.finish(call, status) }
+        }
+        streams[call] = (stream, thread)
+    }
+
+    private func finish(_ call: RPCCall, _ status: GRPCStatus) {
+        guard let entry = streams.removeValue(forKey: call) else { return }
+        entry.thread.detach()
+        metrics.streams.subtract(1, ordering: .relaxed)
+        call.finish(status)
+    }
+
+    func end(_ call: RPCCall, _ status: GRPCStatus?) {
+        streams[call]?.stream.cancel()
+        if let status { call.finish(status) }
+    }
+
+    /// Waits for the threads, because the state's files cannot close before they release their views.
+    func endAll(_ status: GRPCStatus) {
+        isStopped = true
+        for call in streams.keys { end(call, status) }
+        for entry in exchange(&streams, with: [:]).values { entry.thread.join() }
+    }
+}
+
+/// Carries the parts of one snapshot from its thread to its call, at the client's pace.
+private final class SnapshotStream: Sendable {
+    /// A view keeps compacted records on the disk, so a client that reads nothing for so long loses its call.
+    private static let longestStallSeconds = 120
+
+    private let call: RPCCall
+    private let eventLoop: any EventLoop
+    private let drained = DispatchSemaphore(value: 0)
+    private let isCancelled = Atomic(false)
+
+    init(_ call: RPCCall) {
+        self.call = call
+        eventLoop = call.eventLoop
+        drained.signal()
+    }
+
+    func cancel() {
+        isCancelled.store(true, ordering: .relaxed)
+        drained.signal()
+    }
+
+    /// Returns the status with which the call ends. The view is released by then.
+    func sendSnapshot(of member: MemberPort, _ header: ResponseHeader) -> GRPCStatus {
+        do {
+            let source = try member.snapshotSource()
+            var header = header
+            header.revision = source.revision
+            try source.write(checkCancellation: checkCancellation) { try send($0, remainingBytes: $1, header) }
+            return .ok
+        } catch {
+            return error as? GRPCStatus ?? GRPCStatus(error is SnapshotError ? .unavailable : .internal, "\(error)")
+        }
+    }
+
+    private func checkCancellation() throws {
+        if isCancelled.load(ordering: .relaxed) { throw CancellationError() }
+    }
+
+    private func send(_ part: [UInt8], remainingBytes: Int, _ header: ResponseHeader) throws {
+        // SnapshotResponse { header 1, remaining_bytes 2, blob 3 }
+        let message = BulkMessage { buffer in
+            if remainingBytes > 0 { buffer.writeVarintField(2, UInt64(remainingBytes)) }
+            buffer.writeBytesField(3, part)
+        }
+        guard drained.wait(timeout: .now() + .seconds(Self.longestStallSeconds)) == .success else {
+            throw GRPCStatus(.aborted, "the client took no part of the snapshot for \(Self.longestStallSeconds) s")
+        }
+        eventLoop.execute { [call, drained] in
+            call.send(message) { header.write(into: &$0) }
+            call.whenDrained { drained.signal() }
+        }
+    }
+}

@@ -1,0 +1,58 @@
+import Glibc
+import Snapshots
+import Storage
+
+/// The backups of one member in a folder, which may hold any other files.
+struct BackupFolder {
+    /// The room that a backup leaves on the member's own disk, because a full disk stops the member.
+    private static let reservedBytes = 256 << 20
+
+    let path: String
+    let dataDirectory: String
+    /// The beginning of the names of this member's files.
+    let prefix: String
+
+    func path(of backup: Backup) -> String { path + "/" + prefix + backup.name }
+
+    func list() throws -> [Backup] {
+        try Files.makeDirectory(path)
+        return try Files.list(path).filter { $0.hasPrefix(prefix) }
+            .compactMap { Backup(name: $0.dropFirst(prefix.count)) }
+    }
+
+    /// Writes a backup and reads it back with all checks of a restore.
+    func write(
+        _ source: SnapshotSource<StateReader>, time: Int, checkCancellation: @escaping () throws -> Void
+    ) throws -> Backup {
+        let backup = Backup(time: time, revision: source.revision)
+        let file = try PartialSnapshot(at: path + "/" + prefix + "next.part", for: path(of: backup))
+        try source.write(checkCancellation: checkCancellation) { part, remainingBytes in
+            if file.writtenBytes == 0 { try checkRoom(for: part.count + remainingBytes) }
+            try file.append(part)
+        }
+        try file.publish { path in
+            let written = try SnapshotFile(path, checkCancellation: checkCancellation)
+            guard written.hasChecksum, try max(1, written.check().revision) == source.revision else {
+                throw SnapshotError("\(path) does not hold what was written; check its disk")
+            }
+        }
+        return backup
+    }
+
+    func delete(_ backup: Backup) throws {
+        let file = path(of: backup)
+        guard unlink(file) == 0 || errno == ENOENT else { throw Files.error("delete the old backup", file) }
+    }
+
+    private func checkRoom(for bytes: Int) throws {
+        var (folder, data, disk) = (stat(), stat(), statvfs())
+        guard stat(path, &folder) == 0, stat(dataDirectory, &data) == 0, folder.st_dev == data.st_dev,
+            statvfs(path, &disk) == 0, disk.f_blocks > 0
+        else { return }
+        let free = Int(clamping: disk.f_bavail &* disk.f_frsize)
+        guard free < bytes + Self.reservedBytes else { return }
+        throw SnapshotError(
+            "the member's own disk has \(free) bytes free, the backup takes \(bytes), and \(Self.reservedBytes) must "
+                + "stay for the member; make room, or put --backup-dir on another disk")
+    }
+}

@@ -1,0 +1,98 @@
+import ByteCoding
+import Replica
+import Storage
+
+/// Makes the data directory of one founder of a new cluster from a snapshot.
+package struct Restoration {
+    /// The restored state stands for the log up to here. Those entries do not exist, so a leader must send its state to
+    /// a member that joins later. All founders must use the same position.
+    private static let start = (index: LogIndex(1000), term: Term(1))
+    private static let batchBytes = 1 << 20
+
+    private let member: MemberID
+    private let founders: [MemberAttributes]
+    package var skipsChecksum = false
+    /// Accepts a store that had authentication on, which opens it to everybody.
+    package var dropsAuth = false
+    /// If positive, it is added to the revision, and the store is compacted at the sum.
+    package var revisionBump: Int64 = 0
+
+    /// - Parameter founders: sorted by id; `member` is among them.
+    package init(member: MemberID, founders: [MemberAttributes]) {
+        self.member = member
+        self.founders = founders
+    }
+
+    /// Checks the directories and the whole file, and only then writes. A failure leaves nothing behind.
+    /// - Returns: the snapshot's figures, and the id and the revision of the new cluster.
+    package func run(
+        from file: SnapshotFile, dataDirectory: String, walDirectory: String?
+    ) throws -> (summary: SnapshotSummary, clusterID: UInt64, revision: Int64) {
+        let stage = try StagedMember(dataDirectory: dataDirectory, walDirectory: walDirectory)
+        let summary = try check(file)
+        let revision = max(1, summary.revision) + revisionBump
+        let compacted = revisionBump > 0 ? revision : summary.compactedRevision
+        let identity = MemberIdentity(clusterID: clusterID(summary, compacted: compacted), memberID: member)
+        try stage.create(identity) { storage in
+            guard try fill(storage, from: file, compacted: compacted) == summary else {
+                throw SnapshotError("\(file.path) changed while it was read; restore from a copy that nothing writes")
+            }
+        }
+        return (summary, identity.clusterID, revision)
+    }
+
+    private func check(_ file: SnapshotFile) throws -> SnapshotSummary {
+        let summary = try file.check(skippingChecksum: skipsChecksum)
+        guard file.hasChecksum || skipsChecksum else {
+            throw SnapshotError(
+                "\(file.path) has no SHA-256 at its end; if it is a copy of etcd's member/snap/db, add --skip-hash-check"
+            )
+        }
+        guard !summary.hasAuthOn || dropsAuth else {
+            throw SnapshotError(
+                "\(file.path) is of a store with authentication on, and gulpd has no logins: everybody who reaches it "
+                    + "could read and write every key; add --without-auth to accept that")
+        }
+        let room = Revision.highestRestored.main - max(1, summary.revision)
+        guard 0...room ~= revisionBump else { throw SnapshotError("--bump-revision must be between 0 and \(room)") }
+        return summary
+    }
+
+    /// The id depends on the content, so that peers refuse a founder that has another snapshot or none, and a survivor
+    /// of the old cluster. Raft alone would take their different states for equal.
+    private func clusterID(_ summary: SnapshotSummary, compacted: Int64) -> UInt64 {
+        var bytes: [UInt8] = []
+        for founder in founders { bytes.appendBigEndian(founder.id.rawValue) }
+        for figure in [Int64(summary.itemsHash), summary.revision, compacted] { bytes.appendBigEndian(figure) }
+        var hash = SHA256()
+        hash.add(bytes)
+        return hash.finish().prefix(8).reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    private func fill(_ storage: MemberStorage, from file: SnapshotFile, compacted: Int64) throws -> SnapshotSummary {
+        var state = try StateDatabase(storage.states.files)
+        var machine = try ApplyMachine(
+            id: member, history: state, applied: .zero, term: .zero, configuration: ConfState())
+        machine.bootstrap(founders)
+        let (index, term) = Self.start
+        var waitingBytes = 0
+        let summary = try file.readItems { item in
+            switch item {
+            case .event(let revision, let tombstone, let record):
+                state.append(revision, tombstone: tombstone, record: Array(record))
+                waitingBytes += record.count
+            case .lease(let lease): state.restoreLease(lease)
+            }
+            waitingBytes += MemoryLayout.size(ofValue: item)
+            guard waitingBytes >= Self.batchBytes else { return }
+            try state.commit(applied: index, term: term, configuration: machine.configuration)
+            waitingBytes = 0
+        }
+        if compacted >= 0 { state.restoreCompaction(at: compacted) }
+        try state.commit(applied: index, term: term, configuration: machine.configuration)
+        try state.flush()
+        try storage.log.reset(toSnapshot: index, term: term)
+        try storage.log.append(hardState: HardState(term: term, commit: index), entries: [])
+        return summary
+    }
+}
