@@ -169,6 +169,8 @@ public final class HTTPCall: @unchecked Sendable {
                     self.isForming = false
                     self.write((try? outcome.get()) ?? .failure(GRPCStatus(.unavailable)), of: message)
                     self.advance()
+                    // The socket may have drained while this message was formed, and it says so only once.
+                    if let action = self.drainAction { self.whenDrained(action) }
                 }
             }
         }
