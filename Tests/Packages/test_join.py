@@ -38,6 +38,9 @@ def test_hosts_join_by_one_url_and_again_is_harmless(hosts: list[Host]) -> None:
     assert "unknown discovery token" in refusal(a, url[:-32] + "0" * 32)
     a.write("/etc/default/gulpd", f"GULPD_INITIAL_CLUSTER=a=http://{a.address}:2380\n")
     assert "GULPD_INITIAL_CLUSTER" in refusal(a, url)
+    a.write("/etc/default/gulpd", "GULPD_DATA_DIR=/srv\n")
+    a.write("/srv/cluster.json", "{}")
+    assert "has joined with another" in refusal(a, url), "a proxy has only this file"
     a.write("/etc/default/gulpd", "")
 
     service.run("systemctl", "stop", "gulpd-member.service")

@@ -80,7 +80,7 @@ pack() {
     local package=$1 root=$work/$1 libraries
     mkdir -p "$root/DEBIAN" "$work/debian"
     echo "Source: gulp" >"$work/debian/control" # dpkg-shlibdeps wants to see one
-    libraries=$(cd "$work" && dpkg-shlibdeps --warnings=0 -O "$root"/usr/bin/* | sed 's/^shlibs:Depends=//')
+    libraries=$(cd "$work" && find "$root/usr/bin" -type f ! -name gulp-join -exec dpkg-shlibdeps --warnings=0 -O {} + | sed 's/^shlibs:Depends=//')
     fill() { sed "s|@VERSION@|$version|; s|@MAINTAINER@|$maintainer|; s|@ARCHITECTURE@|$architecture|; s|@LIBRARIES@|$libraries|; s|@SIZE@|$(du -k -s "$1" | cut -f 1)|"; }
     fill "$root" <"$source/$package/control" >"$root/DEBIAN/control"
     install -D -m 644 "$source/$package/default" "$root/etc/default/${package}d"
