@@ -20,7 +20,7 @@ DEBUG_FLAGS = $(if $(CI),-debug-info-format none)
 
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-lint test-layout test-unit test-simulate test-planted test-crash-points test-end-to-end test-conformance test-counts fuzz \
-	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-pains build release release-bench release-run deps deps-test format \
+	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-bench release-run deps deps-test format \
 	lint clean
 
 # Builds in release and runs three members with agents, and two engines, on loopback until Ctrl-C.
@@ -155,6 +155,10 @@ bench-raft:
 # Time to running, writes and watch events of launches: see bench/launches.py.
 bench-launches: deps-test release-run
 	$(PYTHON) bench/launches.py
+
+# What up to 1,000 proxies with agents cost three voters: see bench/proxies.py.
+bench-proxies: deps-test release-run
+	$(PYTHON) bench/proxies.py
 
 # Compaction, defragmentation, large reads, late watches and many leases, next to etcd 3.5.1: see bench/pains.py.
 bench-pains: deps-test

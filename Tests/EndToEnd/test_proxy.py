@@ -25,6 +25,8 @@ pytestmark = pytest.mark.gulpd_only("etcd's proxy promises less")
 
 MakeCluster = Callable[..., Cluster]
 WAIT = 90
+# Keeps gRPC from reading far ahead of the test.
+SMALL_WINDOW = [("grpc.http2.bdp_probe", 0), ("grpc.max_receive_message_length", -1)]
 WATCHERS = "etcd_debugging_mvcc_watcher_total"
 HITS = "etcd_grpc_proxy_cache_hits_total"
 
@@ -171,7 +173,7 @@ def test_keep_alives_are_merged_and_never_answered_from_memory(member: Member, p
 
 
 def test_a_client_that_does_not_read_holds_up_nobody_and_misses_nothing(member: Member, proxy: Proxy) -> None:
-    with grpc.insecure_channel(proxy.endpoint, [("grpc.http2.bdp_probe", 0), ("grpc.max_receive_message_length", -1)]) as channel:
+    with grpc.insecure_channel(proxy.endpoint, SMALL_WINDOW) as channel:
         request = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"k"))
         slow = stubs.WatchStub(channel).Watch(iter([request]), timeout=WAIT)
         assert next(slow).created
@@ -184,12 +186,19 @@ def test_a_client_that_does_not_read_holds_up_nobody_and_misses_nothing(member: 
         wait_until(lambda: metric(member, WATCHERS) == 1, WAIT, "the watches to be merged again")
 
 
-def test_a_long_stream_passes_whole(member: Member, proxy: Proxy) -> None:
-    for number in range(24):
-        put(member, b"k%d" % number, bytes([number]) * 500_000)
+def test_long_streams_pass_whole_at_the_pace_of_their_reader(member: Member, proxy: Proxy) -> None:
+    for number in range(32):
+        put(member, b"k%d" % number, random.randbytes(500_000))
     request = pb.RangeRequest(key=b"k", range_end=b"l").SerializeToString()
-    through, direct = (target.channel.unary_stream("/etcdserverpb.KV/RangeStream")(request, timeout=WAIT) for target in (proxy, member))
-    assert list(direct) == list(through)
+    with grpc.insecure_channel(proxy.endpoint, SMALL_WINDOW) as channel:
+        through = channel.unary_stream("/etcdserverpb.KV/RangeStream")(request, timeout=WAIT)
+        first = next(through)
+        direct = list(member.channel.unary_stream("/etcdserverpb.KV/RangeStream")(request, timeout=WAIT))
+        assert metric(proxy, "etcd_network_client_grpc_sent_bytes_total") < 10_000_000
+        assert [first, *through] == direct
+    copy = member.processes.directory / "copy"
+    etcdctl(proxy, "snapshot", "save", copy)
+    assert copy.stat().st_size > 16_000_000
 
 
 def test_without_a_quorum_only_calls_that_need_one_fail(make_cluster: MakeCluster) -> None:
