@@ -194,7 +194,7 @@ def test_long_streams_pass_whole_at_the_pace_of_their_reader(member: Member, pro
         through = channel.unary_stream("/etcdserverpb.KV/RangeStream")(request, timeout=WAIT)
         first = next(through)
         direct = list(member.channel.unary_stream("/etcdserverpb.KV/RangeStream")(request, timeout=WAIT))
-        assert metric(proxy, "etcd_network_client_grpc_sent_bytes_total") < 10_000_000
+        assert metric(proxy, 'grpc_server_msg_sent_total{grpc_method="RangeStream"') < 2 / 3 * len(direct)
         assert [first, *through] == direct
     copy = member.processes.directory / "copy"
     etcdctl(proxy, "snapshot", "save", copy)
