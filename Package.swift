@@ -159,6 +159,8 @@ addWing(
                 "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "Configuration", "StoreWire",
                 "MemberMetrics", "CLinux", "Snapshots", logging,
             ] + nio, swiftSettings: hot),
+        .target(name: "Autopilot", dependencies: ["Discovery", "EtcdClient", logging]),
+        .testTarget(name: "AutopilotTests", dependencies: ["Autopilot", "SeededRandom"]),
         .testTarget(name: "StorageTests", dependencies: ["SeededRandom", "Storage", "storage-reader"]),
         .testTarget(name: "SnapshotsTests", dependencies: ["SeededRandom", "Snapshots"]),
         .testTarget(name: "BackupsTests", dependencies: ["Backups"]),
@@ -248,7 +250,9 @@ addWing(
             linkerSettings: staticSwift),
         .target(
             name: "MemberProcess",
-            dependencies: ["DiscoveryClient", "Server", "StandardLog", "Storage", "CSystemd", logging]),
+            dependencies: [
+                "Autopilot", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage", "CSystemd", logging,
+            ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
         .executableTarget(
             name: "megamd", dependencies: ["GoValues", "Engine", "StandardLog", argumentParser],

@@ -28,6 +28,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 from command_line import Client, Rivals, Running
 from gateway import Gateway
 from harness import ROOT, Cluster, Processes, Server, built, etcd_reference, in_venv
+from hosts import HostsImpossible, make_hosts
 from identity import can_reach, give_to_user, is_root, ordinary_user
 from launch_harness import find_programs
 
@@ -162,6 +163,18 @@ def processes():
 @pytest.fixture(scope="module")
 def module_processes():
     yield from own_processes()
+
+
+@pytest.fixture
+def hosts(request, processes):
+    """Three hosts, or as many as an indirect parameter says."""
+    try:
+        made = make_hosts(processes, getattr(request, "param", 3))
+    except HostsImpossible as error:
+        pytest.skip(f"no hosts can be made here: {error}")
+    yield made
+    for host in made:
+        host.end()
 
 
 @pytest.fixture

@@ -63,9 +63,9 @@ def is_at_rest(member):
 
 
 @pytest.fixture
-def written(make_cluster):
+def written(make_cluster, server):
     """Three members with PUTS puts in their logs, at rest."""
-    cluster = make_cluster(3).start()
+    cluster = make_cluster(3, flags=[] if server.is_etcd else ["--autopilot=false"]).start()
     put_payloads(cluster.leader(), range(PUTS))
     cluster.revision = cluster.wait_same_revision(at_least=PUTS + 1)
     for member in cluster.members:

@@ -3,29 +3,17 @@
 import json
 import subprocess
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from discovery_harness import run
 from harness import READY, ROOT, Processes, Server, wait_until
-from hosts import Host, HostsImpossible, ip, make_hosts
+from hosts import Host, ip
 
 pytestmark = [
     pytest.mark.needs_root("it makes hosts out of network namespaces"),
     pytest.mark.gulpd_only("it tests gulp's own tools"),
 ]
-
-
-@pytest.fixture
-def hosts(processes: Processes) -> Iterator[list[Host]]:
-    try:
-        hosts = make_hosts(processes, 3)
-    except HostsImpossible as error:
-        pytest.skip(f"no hosts can be made here: {error}")
-    yield hosts
-    for host in hosts:
-        host.end()
 
 
 def test_srv_records_list_the_founders(hosts: list[Host], server: Server, processes: Processes, gulpctl: str) -> None:

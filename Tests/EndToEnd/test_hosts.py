@@ -5,25 +5,13 @@ import re
 from pathlib import Path
 
 import pytest
-from hosts import HostsImpossible, make_hosts, part
+from hosts import part
 from launch_harness import component, holds_for, wait_for
 
 pytestmark = [
     pytest.mark.needs_root("it makes hosts out of network namespaces"),
     pytest.mark.gulpd_only("etcd has no agents"),
 ]
-
-
-@pytest.fixture
-def hosts(processes):
-    """Three hosts."""
-    try:
-        hosts = make_hosts(processes, 3)
-    except HostsImpossible as error:
-        pytest.skip(f"no hosts can be made here: {error}")
-    yield hosts
-    for host in hosts:
-        host.end()
 
 
 class Cluster:

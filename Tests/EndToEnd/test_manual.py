@@ -52,8 +52,8 @@ def test_the_settings_and_metrics_for_operators_exist(server, three):
 
 def fill(member, key):
     """Overwrites one key until the store has no room."""
-    # Smaller and smaller values, so that no room is left for a small write either.
-    for size in (200_000, 10_000, 100):
+    # Smaller and smaller values, so that no room is left for a small write either. An alarm may refuse a write early, so each size is repeated.
+    for size in sorted([200_000, 10_000, 100] * 10, reverse=True):
         with pytest.raises(grpc.RpcError, match="database space exceeded"):
             for _ in range(20_000):
                 member.kv.Put(rpc_pb2.PutRequest(key=key, value=os.urandom(size)), timeout=30)

@@ -73,6 +73,9 @@ public final class Member: Sendable {
         routers.startSweeping()
     }
 
+    /// Begins to serve clients at further URLs, such as those that a proxy has just given up.
+    package func listen(on urls: [MemberURL]) async throws { _ = try await Member.listen(server, urls) }
+
     /// True once the member has made itself known through the log, so that it has a leader and has caught up with
     /// what was committed before; false if it was stopped before that.
     public func whenReady() async -> Bool { await local.whenReady() }

@@ -31,6 +31,7 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var discovery = DiscoverySettings()
 
     public var membership = MembershipSettings()
+    public var autopilot = AutopilotSettings()
 
     /// The time between a leader's heartbeats, which is also Raft's tick.
     public var heartbeatIntervalMilliseconds: Int

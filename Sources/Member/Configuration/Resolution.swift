@@ -121,6 +121,7 @@ extension MemberConfiguration {
 
         membership = try MembershipSettings(settings)
         backups = try BackupSettings(settings, runsMember: runsMember)
+        autopilot = try AutopilotSettings(settings)
         let quota = settings.signed("quota-backend-bytes")
         if quota != 0 { spaceQuotaBytes = quota > 0 ? quota : nil }
         autoCompaction = try AutoCompaction(

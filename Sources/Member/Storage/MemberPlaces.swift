@@ -41,7 +41,7 @@ struct MemberPlaces {
             throw StorageError(
                 .missingEntries, log.directory,
                 "the log of the member in \(dataDirectory) is missing, there is nothing in \(log.records); give the --wal-dir that it was made with. "
-                    + "If it is lost, \(StorageError.adviceAfterLoss)"
+                    + "If it is lost, \(StorageError.adviceAfterLoss)", mayBeMisplaced: true
             )
         }
         if state.isNew { throw missingState(statePath) }
@@ -51,7 +51,8 @@ struct MemberPlaces {
         guard recovered.metadata != stored.encoded else { return }
         throw StorageError(
             .missingEntries, log.directory,
-            "the log in \(log.directory) is not that of the member in \(dataDirectory); give the --wal-dir that it was made with"
+            "the log in \(log.directory) is not that of the member in \(dataDirectory); give the --wal-dir that it was made with",
+            mayBeMisplaced: true
         )
     }
 

@@ -39,12 +39,15 @@ public struct StorageError: Error, Sendable, CustomStringConvertible {
     /// The file or directory concerned.
     public let path: String
     public let description: String
+    /// Whether the data itself is harmed, as opposed to a setting that may point to the wrong place.
+    public let isDamage: Bool
 
     /// What to do about a directory that lost something.
     package static let adviceAfterLoss =
         "set the directory aside, remove this member and add it again (gulpctl member remove, member add; see members.md)"
 
-    init(_ kind: Kind, _ path: String, _ description: String) {
+    init(_ kind: Kind, _ path: String, _ description: String, mayBeMisplaced: Bool = false) {
+        isDamage = (kind == .corruption || kind == .missingEntries) && !mayBeMisplaced
         self.kind = kind
         self.path = path
         self.description = description

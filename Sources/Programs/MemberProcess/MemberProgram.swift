@@ -1,4 +1,3 @@
-import DiscoveryClient
 import Dispatch
 import Foundation
 import Logging
@@ -14,16 +13,16 @@ import Storage
 public enum MemberProgram {
     /// A task that runs beside the member, or alone if the configuration says so. It runs until it is cancelled; any
     /// other error ends the process.
-    public typealias Companion = @Sendable (MemberConfiguration, Logger) async throws -> Void
+    public typealias Companion = @Sendable (MemberConfiguration, _ isBesideProxy: Bool, Logger) async throws -> Void
 
     private enum Event: Sendable {
+        case listening(isProxy: Bool)
         case signal(String)
-        case removed
-        case failed(String)
+        case ended(any Error)
     }
 
     /// Reads the settings from the process's arguments and environment, and runs gulpd with them.
-    /// - Returns: the process's exit code: 0 after a signal or when only a text was asked for; 1 when the settings are
+    /// - Returns: the process's exit code: 0 after a signal, after the member's removal, or when only a text was asked for; 1 when the settings are
     ///   wrong, the member could not start or had to stop; 2 for flags that cannot be parsed.
     ///
     /// - Parameters:
@@ -75,59 +74,42 @@ public enum MemberProgram {
         _ configuration: MemberConfiguration, durability: RaftLog.Durability, companion: Companion?, logger: Logger
     ) async -> Int32 {
         let (events, continuation) = AsyncStream.makeStream(of: Event.self)
-        let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in
-            // The default action would end the process before the source is told.
-            signal(number, SIG_IGN)
-            let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
-            source.setEventHandler { continuation.yield(.signal(name)) }
-            source.resume()
-            return source
+        let signals = StopSignals { continuation.yield(.signal($0)) }
+        defer { signals.cancel() }
+        func launch(_ work: @escaping @Sendable () async throws -> Void) -> Task<Void, Never> {
+            Task { do { try await work() } catch { continuation.yield(.ended(error)) } }
         }
-        defer { for source in signals { source.cancel() } }
 
-        var member: Member?
         var links = DirectoryLinks()
-        if configuration.runsMember {
-            do {
-                var own = try links.resolve(configuration)
-                if own.discovery.source != nil,
-                    try MemberStorage.storedIdentity(dataDirectory: own.dataDirectory) == nil
-                {
-                    // The search writes no file, so a signal may end the process at once.
-                    for source in signals { source.setEventHandler { _exit(0) } }
-                    switch try await ClusterSearch.run(own, logger: logger) {
-                    case .member(let founder): own = founder
-                    case .proxy(let peers): throw ConfigurationError("the cluster at \(peers) is full")
-                    }
-                    for source in signals { source.setEventHandler { continuation.yield(.signal("signal")) } }
-                }
-                member = try await Member.start(own, durability: durability, logger: logger)
-            } catch MemberError.removed {
-                printError("\(MemberError.removed)")
-                return 0
-            } catch {
-                printError(links.message("\(error)"))
-                return 1
+        let resolved = Result { configuration.runsMember ? try links.resolve(configuration) : nil }
+        let store = launch {
+            guard let own = try resolved.get() else {
+                continuation.yield(.listening(isProxy: false))
+                ServiceNotice.ready()
+                return await ServiceNotice.feedWatchdog()
             }
+            try await StoreRoles(configuration: own, durability: durability, logger: logger) {
+                continuation.yield(.listening(isProxy: $0))
+            }.run()
         }
-        let tasks = member.map { watch($0, logger: logger, continuation) } ?? [watchWithoutMember()]
-        let beside = Task {
-            guard configuration.agent != nil, let companion else { return }
-            do {
-                try await companion(configuration, logger)
-            } catch {
-                if !(error is CancellationError) { continuation.yield(.failed("\(error)")) }
-            }
-        }
-
+        // The companion starts after the store's first role, so that a refused start writes nothing.
+        var beside: Task<Void, Never>?
         for await event in events {
             switch event {
+            case .listening(let isProxy):
+                beside =
+                    beside
+                    ?? launch { if configuration.agent != nil { try await companion?(configuration, isProxy, logger) } }
+                continue
             case .signal(let name):
                 logger.info("stopping", metadata: ["signal": "\(name)"])
-            case .removed:
+            case .ended(MemberError.removed):
                 printError("\(MemberError.removed)")
-            case .failed(let reason):
-                printError(links.message("stopped: \(reason)"))
+            case .ended(let error) where beside == nil:
+                printError(links.message("\(error)"))
+                return 1
+            case .ended(let error):
+                printError(links.message("stopped: \(error)"))
                 // Exit at once: an orderly stop could wait for the failed thread. Acknowledged writes are on the disk.
                 ServiceNotice.stopping()
                 StandardLog.flush()
@@ -136,52 +118,13 @@ public enum MemberProgram {
             break
         }
         ServiceNotice.stopping()
-        for task in tasks { task.cancel() }
-        beside.cancel()
-        await beside.value
-        await member?.stop()
+        // The companion needs the store while it stops.
+        for task in [beside, store] {
+            task?.cancel()
+            await task?.value
+        }
         logger.info("stopped")
         return 0
-    }
-
-    /// Reports the member's readiness and liveness to the service manager, and its failure to `events`.
-    private static func watch(
-        _ member: Member, logger: Logger, _ events: AsyncStream<Event>.Continuation
-    ) -> [Task<Void, Never>] {
-        let readiness = Task {
-            if await member.whenReady() {
-                logger.info(
-                    "ready to serve client requests",
-                    metadata: ["member": "\(member.id.hexText)", "cluster": "\(member.clusterID)"])
-                ServiceNotice.ready()
-            }
-        }
-        let watchdog = Task {
-            guard let interval = ServiceNotice.watchdogMicroseconds else { return }
-            while !Task.isCancelled {
-                // The member counts as alive only while its consensus stage answers.
-                if await member.isResponsive() { ServiceNotice.alive() }
-                try? await Task.sleep(for: .microseconds(interval))
-            }
-        }
-        let failure = Task {
-            switch await member.whenEnded() {
-            case .removed: _ = events.yield(.removed)
-            case .failed(let error): _ = events.yield(.failed("\(error)"))
-            }
-        }
-        return [readiness, watchdog, failure]
-    }
-
-    private static func watchWithoutMember() -> Task<Void, Never> {
-        ServiceNotice.ready()
-        return Task {
-            guard let interval = ServiceNotice.watchdogMicroseconds else { return }
-            while !Task.isCancelled {
-                ServiceNotice.alive()
-                try? await Task.sleep(for: .microseconds(interval))
-            }
-        }
     }
 }
 

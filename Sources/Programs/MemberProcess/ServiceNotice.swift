@@ -6,6 +6,15 @@ public enum ServiceNotice {
     public static func stopping() { sd_notify(0, "STOPPING=1") }
     public static func alive() { sd_notify(0, "WATCHDOG=1") }
 
+    /// Sends ``alive()`` in time, whenever `isAlive` holds, until the task is cancelled.
+    static func feedWatchdog(while isAlive: () async -> Bool = { true }) async {
+        guard let interval = watchdogMicroseconds else { return }
+        while !Task.isCancelled {
+            if await isAlive() { alive() }
+            try? await Task.sleep(for: .microseconds(interval))
+        }
+    }
+
     /// How often the service manager wants to hear ``alive()``: half of its limit; nil when it does not watch.
     public static var watchdogMicroseconds: UInt64? {
         var limit: UInt64 = 0

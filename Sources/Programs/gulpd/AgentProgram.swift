@@ -4,6 +4,7 @@ import EtcdClient
 import Foundation
 import LaunchModel
 import Logging
+import MemberProcess
 
 /// The agent as it runs in gulpd: by gulpd's settings, against the member in the same process or a store elsewhere.
 enum AgentProgram {
@@ -13,8 +14,10 @@ enum AgentProgram {
     }
 
     /// Runs until cancelled, and leaves the components running then.
-    static func run(_ configuration: MemberConfiguration, logger: Logger) async throws {
-        guard let agent = try agentConfiguration(configuration) else { return }
+    static func run(_ configuration: MemberConfiguration, isBesideProxy: Bool, logger: Logger) async throws {
+        guard var agent = try agentConfiguration(configuration) else { return }
+        // The proxy follows the members. An agent that did so too would open a connection to every voter.
+        agent.followsMembers = !isBesideProxy
         if let warning = configuration.agentAddress?.warning { logger.warning("\(warning)") }
         try await Agent(agent, logger: logger).run()
     }
@@ -57,9 +60,7 @@ enum AgentProgram {
         _ configuration: MemberConfiguration, _ settings: AgentSettings
     ) throws -> [EtcdEndpoint] {
         if let named = settings.endpoints { return try named.map { try EtcdEndpoint($0) } }
-        let own = configuration.listenClientURLs.filter { $0.scheme == .http }.map { url in
-            EtcdEndpoint(host: ["0.0.0.0", "::"].contains(url.host) ? "127.0.0.1" : url.host, port: url.port)
-        }
+        let own = configuration.localEndpoints
         guard !own.isEmpty else {
             throw ConfigurationError(
                 "--agent: no URL of --listen-client-urls is one of http, which the agent needs to reach its own member; "

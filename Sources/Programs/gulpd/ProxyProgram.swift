@@ -60,18 +60,12 @@ enum ProxyProgram {
 
     private static func waitForSignal(_ logger: Logger, whenReady: @escaping @Sendable () async -> Bool) async {
         let (signals, continuation) = AsyncStream.makeStream(of: Void.self)
-        let sources = [SIGTERM, SIGINT].map { number in
-            signal(number, SIG_IGN)
-            let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
-            source.setEventHandler { continuation.finish() }
-            source.resume()
-            return source
-        }
+        let sources = StopSignals { _ in continuation.finish() }
         // As with etcd, the service counts as started once it listens, even if the cluster is away.
         ServiceNotice.ready()
         Task { if await whenReady() { logger.info("ready to serve client requests") } }
         for await _ in signals {}
-        for source in sources { source.cancel() }
+        sources.cancel()
         ServiceNotice.stopping()
     }
 }

@@ -8,7 +8,10 @@ ServiceProcess.prepare()
 _ = cguard_raise_open_files()
 Task.detached {
     if let code = await ProxyProgram.main() { exit(code) }
-    exit(await MemberProgram.main(check: AgentProgram.check) { try await AgentProgram.run($0, logger: $1) })
+    exit(
+        await MemberProgram.main(check: AgentProgram.check) {
+            try await AgentProgram.run($0, isBesideProxy: $1, logger: $2)
+        })
 }
 // An asynchronous `main` would end this thread, and valgrind, which counts for Tests/Counts, cannot follow that.
 while true { pause() }

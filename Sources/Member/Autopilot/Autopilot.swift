@@ -1,0 +1,11 @@
+/// Self-repair: the leader replaces a dead voter with a proxy.
+///
+///     proxy ── offers itself ──► /gulp/standbys/ ◄── reads ── leader ── writes each step ──► /gulp/repair
+///       │                                                       │
+///       └── joins when the member list has its address ◄── adds a learner, promotes it, removes the dead voter
+///
+/// ``RepairPlanner`` decides the next step from the store and the member list, so any leader can finish a repair that
+/// another began. ``RepairRunner`` performs the steps through the public API, under the same checks as a person's
+/// commands. ``RepairRecords`` reads and writes the keys.
+///
+/// `MemberProcess` turns a proxy into a member and back. The manual is docs/self-repair.md.

@@ -1,0 +1,46 @@
+/// The parts of a data directory that outlast a member, because a gulpd can be a member and a proxy in turn.
+///
+///     <data-dir>/cluster.json      the role of this gulpd, and the last known addresses of its cluster
+///     <data-dir>/set-aside/ID/     the data directory of a member that self-repair replaced
+package struct DataDirectory: Sendable {
+    package let path: String
+    private let walDirectory: String?
+
+    package init(_ path: String, walDirectory: String?) {
+        self.path = path
+        self.walDirectory = walDirectory
+    }
+
+    private var places: MemberPlaces { MemberPlaces(dataDirectory: path, walDirectory: walDirectory) }
+
+    package var notePath: String { path + "/cluster.json" }
+
+    /// Whether a member has been created here, whatever state its files are in.
+    package var holdsMember: Bool { Files.exists(places.identity) }
+
+    package func readNote() throws -> [UInt8]? {
+        Files.exists(notePath) ? try Files.read(notePath, upTo: 1 << 20) : nil
+    }
+
+    /// Replaces the note, whole or not at all.
+    package func writeNote(_ bytes: [UInt8]) throws {
+        try Files.makeDirectory(path)
+        try Files.replace(notePath, with: bytes)
+    }
+
+    /// Moves a stopped member's files out of the way, and returns their new directory. A separate log stays on its own
+    /// disk, under the same name. Calling it again finishes an interrupted move.
+    package func setMemberAside(as name: String) throws -> String {
+        if let walDirectory { try Self.move(places.log.records, into: "\(walDirectory)/set-aside/\(name)") }
+        let target = "\(path)/set-aside/\(name)"
+        try Self.move(places.member, into: target)
+        return target
+    }
+
+    private static func move(_ source: String, into directory: String) throws {
+        guard Files.exists(source) else { return }
+        try Files.makeDirectory(directory)
+        try Files.move(source, to: "\(directory)/\(Files.name(of: source))")
+        try Files.sync(Files.parent(of: source))
+    }
+}

@@ -1,0 +1,74 @@
+import Autopilot
+import DiscoveryClient
+import Storage
+
+extension StoreRoles {
+    /// Serves until self-repair has removed the member, and returns the note by which it goes on as a proxy.
+    func serve(as member: Member) async throws -> ClusterNote {
+        onListening(false)
+        let duties = Task { await performDuties(of: member) }
+        let watchdog = Task { await ServiceNotice.feedWatchdog(while: member.isResponsive) }
+        let end = await member.whenEnded()
+        for task in [duties, watchdog] { task.cancel() }
+        if case .failed(let error) = end, !(error is CancellationError) {
+            recordDamage(error, of: member)
+            throw error
+        }
+        // The stop waits for the hand-over, which a cancelled task could not.
+        await Task { await member.stop() }.value
+        await duties.value
+        try Task.checkCancellation()
+        return try await leaveMembership(ClusterNote(of: member))
+    }
+
+    private func performDuties(of member: Member) async {
+        guard await member.whenReady() else { return }
+        await withTaskGroup { group in
+            group.addTask { await keepNote(of: member) }
+            announceReadiness(["member": "\(member.id.hexText)", "cluster": "\(member.clusterID)"])
+            if configuration.discovery.source != nil { group.addTask { await keepDiscoveryInformed(by: member) } }
+            if configuration.autopilot.isOn { group.addTask { await repairWhileLeading(member) } }
+        }
+    }
+
+    private func keepNote(of member: Member) async {
+        var saved = try? directory.loadNote()
+        await keepDoing("write \(directory.notePath)", every: .seconds(1)) {
+            let note = ClusterNote(of: member)
+            // A member that has always been alone has nobody to remember.
+            guard note != saved, saved != nil || !note.endpoints.isEmpty else { return }
+            try directory.save(note)
+            saved = note
+        }
+    }
+
+    private func keepDiscoveryInformed(by member: Member) async {
+        var announced: [String] = []
+        await keepDoing("tell the discovery service who the members are", every: .seconds(2)) {
+            let view = member.overview
+            let urls = view.isLeader ? view.members.filter { !$0.isLearner }.flatMap(\.peerURLs) : []
+            if urls != announced { try await ClusterSearch.announce(peerURLs: urls, configuration, logger: logger) }
+            announced = urls
+        }
+    }
+
+    private func repairWhileLeading(_ member: Member) async {
+        await withLocalClient(or: ClusterNote(of: member).endpoints) { client in
+            var runner = RepairRunner(client: client, deadAfter: configuration.autopilot.deadAfter, logger: logger) {
+                let view = member.overview
+                guard view.isLeader else { return nil }
+                let silence = view.silence.map { (HexID($0.key.rawValue), $0.value) }
+                return RepairRunner.Leadership(term: view.term, silence: Dictionary(uniqueKeysWithValues: silence))
+            }
+            await runner.run(as: HexID(member.id.rawValue), in: configuration.autopilot.zone)
+        }
+    }
+}
+
+extension ClusterNote {
+    init(of member: Member) {
+        self.init(
+            role: .member, cluster: HexID(member.clusterID.rawValue), member: HexID(member.id.rawValue),
+            endpoints: member.overview.members.filter { !$0.isLearner && $0.id != member.id }.flatMap(\.clientURLs))
+    }
+}

@@ -1,0 +1,138 @@
+import Autopilot
+import DiscoveryClient
+import EtcdClient
+import Logging
+import NIOPosix
+import Storage
+import Transport
+
+/// Runs this gulpd's part of the store, and switches between its two roles.
+///
+///     data, or a place among the founders ──► member ── replaced by self-repair, or damaged ──► proxy ◄── a full cluster
+///                                                ▲                                                │
+///                                                └────── the member list names its address ───────┘
+struct StoreRoles: Sendable {
+    enum Role {
+        case member(Member)
+        /// The note names a member if that member's data is damaged and still in place.
+        case proxy(ClusterNote)
+    }
+
+    let configuration: MemberConfiguration
+    let durability: RaftLog.Durability
+    let logger: Logger
+    /// Called whenever a role has begun to listen for clients.
+    let onListening: @Sendable (_ isProxy: Bool) -> Void
+
+    var directory: DataDirectory {
+        DataDirectory(configuration.dataDirectory, walDirectory: configuration.logDirectory)
+    }
+
+    /// Ends only by an error: `CancellationError` after an orderly stop, `MemberError.removed` if a person removed the
+    /// member, or a failure. A failed member is not stopped, because that could wait for the failed thread.
+    func run() async throws {
+        var role = try await firstRole()
+        while true {
+            switch role {
+            case .member(let member): role = .proxy(try await serve(as: member))
+            case .proxy(let note): role = .member(try await serveAsProxy(note))
+            }
+        }
+    }
+
+    func startMember(_ configuration: MemberConfiguration) async throws -> Member {
+        try await Member.start(configuration, durability: durability, logger: logger)
+    }
+
+    private func firstRole() async throws -> Role {
+        let note = try directory.loadNote()
+        if let note, note.role == .replaced { return .proxy(try setDataAside(note)) }
+        if directory.holdsMember, let role = try await resumeMember(note) { return role }
+        if let note, note.role == .proxy { return .proxy(note) }
+        switch try await ClusterSearch.run(configuration, logger: logger) {
+        case .member(let founder): return .member(try await startMember(founder))
+        case .proxy(let peers):
+            let note = try await askForCluster(at: peers.map { try PeerAddress($0.text) })
+            try directory.save(note)
+            return .proxy(note)
+        }
+    }
+
+    /// Returns nil if the member's creation was interrupted, so that it must find its cluster once more.
+    private func resumeMember(_ note: ClusterNote?) async throws -> Role? {
+        if let note, note.role == .damaged,
+            note.member?.rawValue
+                == (try? MemberStorage.storedIdentity(dataDirectory: directory.path))?.memberID.rawValue,
+            let role = await rebuilding(note, damage: "see the log of the last run")
+        {
+            return role
+        }
+        do {
+            return .member(try await startMember(configuration))
+        } catch MemberError.notFounded {
+            return nil
+        } catch MemberError.removed {
+            return .proxy(try await leaveMembership(note))
+        } catch let error as StorageError where error.isDamage {
+            guard let note, let role = await rebuilding(note, damage: "\(error)") else { throw error }
+            return role
+        }
+    }
+
+    /// Waits until the founders have a cluster that serves clients.
+    private func askForCluster(at peers: [PeerAddress]) async throws -> ClusterNote {
+        logger.info("the cluster has all its voters; waiting for one of them", metadata: ["peers": "\(peers)"])
+        while true {
+            let report = try await PeerTransport.queryCluster(
+                peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger)
+            let endpoints = report?.members.filter { !$0.isLearner }.flatMap(\.clientURLs) ?? []
+            if let report, !endpoints.isEmpty {
+                return ClusterNote(role: .proxy, cluster: HexID(report.clusterID), endpoints: endpoints)
+            }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Runs `body` with a client of this gulpd's own port. If that is only a local socket, the client asks `others`.
+    func withLocalClient(or others: [String], _ body: (EtcdClient) async -> Void) async {
+        let own = configuration.localEndpoints
+        do { try await withClient(of: own.isEmpty ? others : own.map(\.description), body) } catch {
+            logger.info("self-repair is off, because no client URL is one of http")
+        }
+    }
+
+    /// Runs `body` with a client of the usable endpoints, and throws if there is none.
+    func withClient<Value>(of endpoints: [String], _ body: (EtcdClient) async throws -> Value) async throws -> Value {
+        let client = try EtcdClient(endpoints: endpoints.compactMap { try? EtcdEndpoint($0) })
+        defer { Task { await client.close() } }
+        return try await body(client)
+    }
+
+    /// Repeats `work` until the task is cancelled. An error is logged when it differs from the last one.
+    func keepDoing(_ subject: String, every pause: Duration, _ work: () async throws -> Void) async {
+        var lastError: String?
+        repeat {
+            do {
+                try await work()
+                lastError = nil
+            } catch  where !Task.isCancelled && lastError != "\(error)" {
+                lastError = "\(error)"
+                logger.warning("cannot \(subject); trying again", metadata: ["reason": "\(error)"])
+            } catch {}
+        } while (try? await Task.sleep(for: pause)) != nil
+    }
+
+    func announceReadiness(_ metadata: Logger.Metadata) {
+        logger.info("ready to serve client requests", metadata: metadata)
+        ServiceNotice.ready()
+    }
+}
+
+extension MemberConfiguration {
+    /// The addresses at which this process reaches its own member or proxy.
+    package var localEndpoints: [EtcdEndpoint] {
+        listenClientURLs.filter { $0.scheme == .http }.map { url in
+            EtcdEndpoint(host: ["0.0.0.0", "::"].contains(url.host) ? "127.0.0.1" : url.host, port: url.port)
+        }
+    }
+}
