@@ -96,6 +96,15 @@ def test_a_store_moves_in_from_etcd_and_out_again(make_cluster: MakeCluster, ref
     snapshot(ETCDCTL, "status", save(ETCDCTL, last))
 
 
+def test_a_history_longer_than_one_scan_is_saved_whole(make_cluster: MakeCluster, gulpctl: str) -> None:
+    member = make_cluster(1).start().members[0]
+    # The first scan ends inside a transaction.
+    puts = [rpc_pb2.RequestOp(request_put=rpc_pb2.PutRequest(key=b"%d" % key, value=bytes(100_000))) for key in range(10)]
+    for _ in range(36):
+        member.kv.Txn(rpc_pb2.TxnRequest(success=puts), timeout=30)
+    assert state(restore(gulpctl, save(gulpctl, member), make_cluster(1, directory="restored"))) == state(member)
+
+
 def test_an_empty_store_is_restored_by_both(make_cluster: MakeCluster, reference: Server, gulpctl: str) -> None:
     file = save(ETCDCTL, make_cluster(1).start().members[0])
     assert put(restore(gulpctl, file, make_cluster(1, directory="ours")), b"a") == 2

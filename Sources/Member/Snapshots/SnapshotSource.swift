@@ -6,6 +6,7 @@ import Storage
 package struct SnapshotSource<State: StoredState> {
     /// The most bytes that `write` passes on at once. It is far below the 4 MiB that gRPC's clients accept.
     private static var partBytes: Int { 256 << 10 }
+    private static var bytesPerScan: Int { 32 << 20 }
 
     package let revision: Int64
     private let compactedRevision: Int64
@@ -64,17 +65,20 @@ package struct SnapshotSource<State: StoredState> {
         return meta
     }
 
-    /// Each scan ends before `output` is called, because that may wait long and an open scan pins the state's files.
+    /// An open scan keeps replaced files on the disk, and a new one reads a block of many files. So a scan is renewed,
+    /// but rarely.
     private func addHistory(to builder: inout BoltBuilder, _ output: ([UInt8]) throws -> Void) throws {
         var next: Revision? = Revision(main: 0)
         while let first = next.take() {
+            var scannedBytes = 0
             try state.scan(from: first, through: Revision(main: revision, sub: .max)) { revision, tombstone, record in
                 builder.add(EtcdSchema.encode(revision, tombstone: tombstone), record)
-                if builder.outputBytes < 4 * Self.partBytes { return true }
+                if builder.outputBytes >= 4 * Self.partBytes { try output(builder.removeOutput()) }
+                scannedBytes += record.count
+                if scannedBytes < Self.bytesPerScan { return true }
                 next = Revision(main: revision.main, sub: revision.sub + 1)
                 return false
             }
-            try output(builder.removeOutput())
         }
     }
 
