@@ -257,6 +257,9 @@ def test_the_json_paths_answer_as_those_of_etcd(pair: list[Gateway]) -> None:
             # etcd drops a change that follows another at once.
             put(gateway.member, b"between")
             status, _, body = gateway.call(f"/v3/cluster/member/{verb}", request)
+            if gateway.member.server.is_etcd and "not enough started" in body.get("error", ""):
+                # etcd defines this error as FailedPrecondition, but 3.5.1 sends it as Unknown.
+                status, body["code"] = 400, 9
             shape = sorted(body), sorted(body.get("header", [])), sorted(map(sorted, body.get("members", [])))
             answers.append((verb, status, shape if status == 200 else body))
             return body

@@ -118,18 +118,14 @@ extension SimulatedCluster {
         }
         let new = admin.newMember()
         let voter = MemberListChange.add(Self.attributes(of: new))
-        var attributes = Self.attributes(of: new)
-        attributes.isLearner = true
-        let learner = MemberListChange.add(attributes)
+        let learner = Self.addLearner(new)
         let isSmall = voters.count < options.members
         switch random.below(isSmall ? 3 : voters.count > options.members ? 8 : 10) {
         case 0: admin.steps = [[voter]]
         case 1: admin.steps = [[learner], [.promote(new)]]
         case 2 where random.chance(perMille: 300):
             // The second learner is one too many.
-            var second = Self.attributes(of: admin.newMember())
-            second.isLearner = true
-            admin.steps = [[learner], [.add(second)]]
+            admin.steps = [[learner], [Self.addLearner(admin.newMember())]]
         case 2: admin.steps = [[learner], [.promote(new)], [.remove(victim)]]
         case 3: admin.steps = [[.remove(victim), voter]]
         case 4: admin.steps = [[.demote(victim), voter], [.remove(victim)]]
@@ -138,6 +134,12 @@ extension SimulatedCluster {
         default: admin.steps = [[voter]]
         }
         if voters.count > options.members, admin.steps == [[voter]] { admin.steps = [[.remove(victim)]] }
+    }
+
+    private static func addLearner(_ id: MemberID) -> MemberListChange {
+        var member = attributes(of: id)
+        member.isLearner = true
+        return .add(member)
     }
 
     private var damagedMember: MemberID? {
@@ -155,6 +157,11 @@ extension SimulatedCluster {
         let new = admin.newMember()
         let voter = MemberListChange.add(Self.attributes(of: new))
         admin.replacements.append(new)
+        if ids.contains(.none), oracle.configuration.learners.isEmpty, admin.random.chance(perMille: 400) {
+            // Self-repair takes these steps.
+            admin.steps = [[Self.addLearner(new)], [.promote(new)], [.remove(damaged)]]
+            return
+        }
         admin.steps =
             ids.contains(.none) && admin.random.chance(perMille: 300)
             ? [[.remove(damaged), voter]] : [[.remove(damaged)], [voter]]

@@ -41,7 +41,8 @@ import Testing
         var cluster = try cluster()
         cluster.isolated = [1]
         for request in UInt64(10)...12 { try cluster.put(request, on: 1, "k") }
-        try cluster.change(13, on: 1, .add(TestReplicas.attributes(MemberID(4))))
+        cluster[1].consensus.proposeMembershipChange(
+            MembershipProposal(requestID: RequestID(13), changes: [.add(TestReplicas.attributes(MemberID(4)))]))
         try elect(2, without: 1, &cluster)
         try cluster.put(20, on: 3, "other")
         #expect(cluster[3].apply.store.revision == 2 && cluster[1].answer(to: 10) == nil)
