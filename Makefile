@@ -21,7 +21,7 @@ DEBUG_FLAGS = $(if $(CI),-debug-info-format none)
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-lint test-layout test-unit test-simulate test-planted test-crash-points test-end-to-end test-conformance test-counts fuzz \
 	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-bench release-run deps deps-test format \
-	lint clean
+	bench-catch-up lint clean
 
 # Builds in release and runs three members with agents, and two engines, on loopback until Ctrl-C.
 run: release-run
@@ -164,6 +164,11 @@ bench-proxies: deps-test release-run
 bench-pains: deps-test
 	$(SWIFT) build -c release --product gulpd
 	$(PYTHON) bench/pains.py
+
+# The memory that sending a state of 2 and of 4 GiB takes: see bench/catch_up.py.
+bench-catch-up: deps-test
+	$(SWIFT) build -c release --product gulpd
+	$(PYTHON) bench/catch_up.py
 
 build: deps
 	$(SWIFT) build

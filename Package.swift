@@ -140,6 +140,7 @@ addWing(
         .target(name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "COpenSSL", "Replica", "Storage"]),
         .target(name: "Backups", dependencies: ["MemberRuntime", "Snapshots", logging]),
         .target(name: "Transport", dependencies: ["Retry", "ByteCoding", "Raft", logging] + nio),
+        .target(name: "StateTransfer", dependencies: ["ByteCoding", "Raft", "Storage", "Transport", logging]),
         .target(name: "Discovery", dependencies: ["COpenSSL", "Raft"]),
         .target(name: "DiscoveryProtocol", dependencies: ["Discovery"]),
         .target(
@@ -157,7 +158,7 @@ addWing(
             name: "MemberRuntime",
             dependencies: [
                 "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "Configuration", "StoreWire",
-                "MemberMetrics", "CLinux", "Snapshots", logging,
+                "MemberMetrics", "CLinux", "Snapshots", "StateTransfer", logging,
             ] + nio, swiftSettings: hot),
         .target(name: "Autopilot", dependencies: ["Discovery", "EtcdClient", logging]),
         .testTarget(name: "AutopilotTests", dependencies: ["Autopilot", "SeededRandom"]),
@@ -165,6 +166,7 @@ addWing(
         .testTarget(name: "SnapshotsTests", dependencies: ["SeededRandom", "Snapshots"]),
         .testTarget(name: "BackupsTests", dependencies: ["Backups"]),
         .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "Transport"]),
+        .testTarget(name: "StateTransferTests", dependencies: ["StateTransfer"]),
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime"] + nio),
         .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),

@@ -58,7 +58,7 @@ class Harness:
             check=True)  # fmt: skip
         self.snapshot = scratch / "snapshot"
         self._run("snapshot", self.snapshot)
-        self.digest = facts(self._run("inspect", scratch / "reference").stdout)["digest"]
+        self.digest = facts(self._run("inspect", scratch / "reference", self.snapshot).stdout)["digest"]
 
     def _run(self, *arguments, environment=None, checks=True):
         run = subprocess.run(
@@ -92,7 +92,7 @@ class Harness:
     def restart(self, disk, calls, root, image, leaves_out=lambda calls: []):
         """Starts a member on what a process left that has ended, and lets the power fail as soon as the member has said what it holds. Answers
         why either does not do."""
-        more, run = self.trace(root, "inspect", root / "data")
+        more, run = self.trace(root, "inspect", root / "data", self.snapshot)
         complaint = failure(run) or Promises(calls).complaint(facts(run.stdout), self.digest)
         said = next((place for place, call in enumerate(more) if call.data.startswith(b"holds")), None)
         if complaint or said is None:
@@ -104,7 +104,7 @@ class Harness:
 
     def complaint(self, root, promises):
         """Starts a member on what a crash left. Why that does not do; nothing if it does."""
-        run = self._run("inspect", root / "data", checks=False)
+        run = self._run("inspect", root / "data", self.snapshot, checks=False)
         return failure(run) or promises.complaint(facts(run.stdout), self.digest)
 
 
@@ -210,7 +210,7 @@ def crash_point(harness, at, half, seed):
     results += [describe("killed", wrong or killed), describe("restarted", restarted)]
     # A start on the last image makes some hundred calls.
     second = Disk.holding(place / "again")
-    more, run = harness.trace(place / "again", "inspect", place / "again" / "data", at=chance.randint(1, 250))
+    more, run = harness.trace(place / "again", "inspect", place / "again" / "data", harness.snapshot, at=chance.randint(1, 250))
     second.perform_all(more)
     promises = Promises(calls + more)
     second.write(place / "last", chance.choice([strictest, mixed(chance), laziest]))

@@ -127,7 +127,7 @@ public struct ApplyMachine<History: HistoryLog> {
     ) throws {
         precondition(applied >= self.applied, "a snapshot at \(applied) is behind the applied \(self.applied)")
         let checkpointInterval = store.leases.checkpointInterval
-        store = try Store(history: history)
+        try store.replaceHistory(with: history)
         store.leases.checkpointInterval = checkpointInterval
         list = try MemberList(history, configuration: configuration)
         sessions = try SessionTable(history)

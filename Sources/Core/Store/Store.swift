@@ -32,6 +32,14 @@ public struct Store<History: HistoryLog> {
         try core.rebuild(from: history)
     }
 
+    /// Becomes the store of another history. The old index goes first, so that the two never take memory together.
+    /// After an error the store must not be used.
+    public mutating func replaceHistory(with history: History) throws {
+        let cacheBytes = core.cacheLimit
+        core = StoreCore()
+        self = try Store(history: history, cacheBytes: cacheBytes)
+    }
+
     /// The newest main revision; 1 for an empty store.
     public var revision: Int64 { core.revision }
 

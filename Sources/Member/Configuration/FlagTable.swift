@@ -5,7 +5,8 @@ extension Flag {
     static let all: [Flag] = served + idle + unserved
 
     static let served: [Flag] =
-        member + BackupSettings.flags + DiscoverySettings.flags + MembershipSettings.flags + AutopilotSettings.flags
+        member + BackupSettings.flags + CatchUpSettings.flags + DiscoverySettings.flags + MembershipSettings.flags
+        + AutopilotSettings.flags
         + AgentSettings.flags
 
     static let member: [Flag] = [

@@ -38,6 +38,7 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var electionTimeoutMilliseconds: Int
     /// Entries applied between two snapshots.
     public var snapshotCount: Int
+    public var catchUp = CatchUpSettings()
     public var maxRequestBytes: Int
     public var maxTransactionOperations: Int
     /// How often a watch that asked for it hears of the revision while it has no events.

@@ -112,6 +112,7 @@ extension MemberConfiguration {
         isNamed = settings["name"] != nil
         // 0 stands for the default, as it does for etcd: a snapshot after every entry is of no use.
         if snapshotCount == 0 { snapshotCount = MemberConfiguration().snapshotCount }
+        catchUp = try CatchUpSettings(settings)
         // As etcd has it, 0 and less stand for the default, and less than 100 ms for that.
         if let interval = settings["experimental-watch-progress-notify-interval"].flatMap({
             try? GoDuration.nanoseconds($0.text)

@@ -20,7 +20,6 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
     case clusterUnreachable([String])
     case removed
     case snapshotNotInstalled(LogIndex)
-    case incompleteSnapshot
     case listen(url: String, reason: String)
 
     public var description: String {
@@ -68,8 +67,6 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
             "this member was removed from the cluster; leave it stopped, or add it again with an empty data directory"
         case .snapshotNotInstalled(let index):
             "the snapshot at index \(index.rawValue) could not be installed; the reason stands before this line"
-        case .incompleteSnapshot:
-            "the snapshot received is not the one its message announces; it will be asked for again"
         case .listen(let url, let reason):
             "cannot listen on \(url): \(reason); stop what uses the address, or choose another"
         }

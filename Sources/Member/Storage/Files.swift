@@ -14,6 +14,13 @@ package enum Files {
         return Int(status.st_size)
     }
 
+    /// The room left on the file system of `path`; nil if it does not tell.
+    static func freeBytes(at path: String) -> Int? {
+        var disk = statvfs()
+        guard statvfs(path, &disk) == 0, disk.f_blocks > 0 else { return nil }
+        return Int(clamping: UInt64(disk.f_bavail).multipliedReportingOverflow(by: UInt64(disk.f_frsize)).partialValue)
+    }
+
     /// Makes a directory and those above it that are missing, readable by their owner alone, and syncs each parent.
     package static func makeDirectory(_ path: String) throws {
         guard !exists(path) else { return }

@@ -4,31 +4,54 @@ import RocksDB
 import Synchronization
 
 /// Receives a snapshot's chunks into a state of its own beside the live one, checks them, and puts it in the live
-/// one's place. One that is let go before `install` leaves nothing behind. Callable from any thread; waits for the
-/// disk.
+/// one's place. A receiver that is let go before `install` leaves nothing behind, unless it was suspended. Callable from
+/// any thread; waits for the disk.
 public final class SnapshotReceiver: Sendable {
     private let directory: StateDirectory
     private let path: String
     private let progress: Mutex<Progress>
 
-    init(into path: String, of directory: StateDirectory) throws {
-        try Files.remove(path)
+    /// Goes on with the part in `path` if that is of the snapshot `id` and can be opened, and else begins anew.
+    init(into path: String, of directory: StateDirectory, id: SnapshotID?) throws {
+        var progress = Progress(path: path, id: id)
+        if !progress.resume() { try Files.remove(path) }
         self.directory = directory
         self.path = path
-        progress = Mutex(Progress(path: path))
+        self.progress = Mutex(progress)
     }
 
-    deinit {
-        progress.withLock { $0.close() }
-        try? Files.remove(path)
-    }
+    deinit { progress.withLock { if $0.phase != .closed { $0.discard() } } }
+
+    /// How far the snapshot has come.
+    public var position: SnapshotPosition { progress.withLock { $0.position } }
+
+    /// Whether more chunks are expected.
+    var isReceiving: Bool { progress.withLock { $0.phase == .receiving } }
 
     /// What the snapshot stands for, once the first chunk has come.
     public var mark: AppliedMark? { progress.withLock { $0.mark } }
 
     /// Takes the next chunk, whole. True when it was the last and everything checks.
     public func receive(_ chunk: [UInt8]) throws -> Bool {
-        try progress.withLock { try $0.receive(chunk) }
+        try discardingOnError { try $0.receive(chunk) }
+    }
+
+    /// Makes the chunks so far survive a crash.
+    public func checkpoint() throws { try discardingOnError { try $0.checkpoint() } }
+
+    /// Accepts no more chunks, and leaves those so far to the next receiver of the same snapshot. Does nothing if the
+    /// snapshot is complete.
+    public func suspend() { try? discardingOnError { try $0.suspend() } }
+
+    /// After an error the files may not match the position, so nobody may resume from them.
+    private func discardingOnError<Value: Sendable>(_ body: @Sendable (inout Progress) throws -> Value) throws -> Value
+    {
+        try progress.withLock { progress in
+            do { return try body(&progress) } catch {
+                if progress.phase == .receiving { progress.discard() }
+                throw error
+            }
+        }
     }
 
     /// Makes the received state the live one, by a rename, durably, and answers its files. The former state's files
@@ -42,28 +65,74 @@ public final class SnapshotReceiver: Sendable {
     }
 
     private struct Progress {
+        enum Phase { case receiving, complete, closed }
+
+        /// A checkpoint after this many bytes keeps the database to one write buffer.
+        private static let checkpointBytes: UInt64 = 24 << 20
+
         let path: String
         var mark: AppliedMark?
+        private(set) var position: SnapshotPosition
+        private(set) var phase = Phase.receiving
+        private let isResumable: Bool
         private var files: StateFiles?
-        private var framing = SnapshotFraming()
-        private var pairs: UInt64 = 0
-        private var lastKey: [UInt8] = []
-        private var isComplete = false
+        private var durableBytes: UInt64 = 0
 
-        init(path: String) { self.path = path }
+        init(path: String, id: SnapshotID?) {
+            self.path = path
+            isResumable = id != nil
+            position = SnapshotPosition(startOf: id ?? SnapshotID(0))
+        }
+
+        /// The files may hold records past the position. They are of the same snapshot, and are written once more.
+        /// Records become durable in order, so the last key shows that the files have not gone back in time.
+        mutating func resume() -> Bool {
+            guard isResumable, let note = PositionNote.read(in: path), note.position.id == position.id,
+                (try? DatabaseInspection(path)) != nil,
+                let files = try? StateFiles(path: path, flushesWhenClosed: false),
+                (try? files.database.get(note.position.lastKey)) != nil
+            else { return false }
+            (self.files, mark, position, durableBytes) = (files, note.mark, note.position, note.position.bytes)
+            return true
+        }
+
+        mutating func checkpoint() throws {
+            guard phase == .receiving, position.bytes > durableBytes, let files, let mark else { return }
+            try files.database.flush()
+            if isResumable { try PositionNote(mark: mark, position: position).write(in: path) }
+            durableBytes = position.bytes
+        }
+
+        mutating func suspend() throws {
+            guard phase == .receiving else { return }
+            guard isResumable else { return discard() }
+            try checkpoint()
+            (files, phase) = (nil, .closed)
+        }
+
+        /// The note goes first, so that half a removal leaves nothing to resume.
+        mutating func discard() {
+            (files, phase) = (nil, .closed)
+            try? Files.remove(PositionNote.path(in: path))
+            try? Files.remove(path)
+        }
 
         mutating func receive(_ chunk: [UInt8]) throws -> Bool {
-            guard !isComplete else { throw damaged("more came after its end") }
-            let chainBefore = framing.chain
-            return try chunk.withUnsafeBytes { bytes in
-                switch framing.open(bytes) {
+            guard phase == .receiving else {
+                throw damaged(phase == .complete ? "more came after its end" : "it was broken off")
+            }
+            let chainBefore = position.framing.chain
+            try chunk.withUnsafeBytes { bytes in
+                switch position.framing.open(bytes) {
                 case .failure(let flaw): throw damaged(flaw.description)
                 case .success((.mark, let content)): try begin(content)
                 case .success((.data, let content)): try store(content)
                 case .success((.end, let content)): try finish(content, chain: chainBefore)
                 }
-                return isComplete
             }
+            position.bytes += UInt64(chunk.count)
+            if position.bytes - durableBytes >= Self.checkpointBytes { try checkpoint() }
+            return phase == .complete
         }
 
         private mutating func begin(_ content: UnsafeRawBufferPointer) throws {
@@ -81,11 +150,11 @@ public final class SnapshotReceiver: Sendable {
             while reader.remaining > 0 {
                 guard let keySize: UInt32 = reader.littleEndian(), let valueSize: UInt32 = reader.littleEndian(),
                     let key = reader.slice(Int(keySize)), let value = reader.slice(Int(valueSize)),
-                    isOurs(key), value.first == StateFormat.version, lastKey.lexicographicallyPrecedes(key)
+                    isOurs(key), value.first == StateFormat.version, position.lastKey.lexicographicallyPrecedes(key)
                 else { throw damaged("a record of it is malformed") }
                 batch.put(key, value)
-                lastKey = [UInt8](key)
-                pairs += 1
+                position.lastKey = [UInt8](key)
+                position.pairs += 1
             }
             try files.database.write(batch, .unlogged)
         }
@@ -102,21 +171,21 @@ public final class SnapshotReceiver: Sendable {
             var reader = ByteReader(content)
             guard let files, let mark, let pairs: UInt64 = reader.littleEndian(),
                 let total: UInt32 = reader.littleEndian(),
-                reader.remaining == 0, pairs == self.pairs, total == chain, try files.applied() == mark
+                reader.remaining == 0, pairs == position.pairs, total == chain, try files.applied() == mark
             else { throw damaged("its end does not match what came before") }
+            try Files.remove(PositionNote.path(in: path))
+            try Files.remove(PositionNote.path(in: path) + ".new")
             let batch = WriteBatch()
             batch.put(StateFormat.installedKey, mark.encoded(configuration: mark.configuration.encoded))
             try files.database.write(batch, .unlogged)
             try files.database.flush()
-            isComplete = true
+            phase = .complete
         }
-
-        mutating func close() { files = nil }
 
         /// Closes the database and makes all its files durable.
         mutating func seal() throws {
-            guard isComplete else { throw damaged("its end has not come") }
-            close()
+            guard phase == .complete else { throw damaged("its end has not come") }
+            files = nil
             for name in try Files.list(path) { try Files.sync(path + "/" + name) }
             try Files.sync(path)
         }

@@ -1,3 +1,4 @@
+import Raft
 import RocksDB
 import Synchronization
 
@@ -5,7 +6,7 @@ import Synchronization
 ///
 ///     state/000001/           the state the member began with
 ///     state/000002/           one installed from a snapshot
-///     state/incoming-1/       one being received
+///     state/incoming-1/       one being received, or a part that waits for the rest (`PositionNote`)
 ///     state/opening-000002/   the live one's files as they were, while it is being opened (`OpeningCopy`)
 ///     state/damaged/          files as they were before a torn record was cut off
 ///
@@ -14,7 +15,12 @@ import Synchronization
 public final class StateDirectory: Sendable {
     public let path: String
     private let live: Mutex<(generation: Int, files: StateFiles)>
-    private let receivers = Mutex(0)
+    private let receivers = Mutex(Receivers())
+
+    private struct Receivers {
+        var count = 0
+        weak var newest: SnapshotReceiver?
+    }
 
     /// Opens the live generation, made if there is none, and removes what interrupted installations left.
     convenience init(path: String) throws {
@@ -57,22 +63,51 @@ public final class StateDirectory: Sendable {
     /// Removes what interrupted installations left, once the live generation is known to be good.
     func removeLeftovers() throws {
         let generation = live.withLock { $0.generation }
-        for name in try Files.list(path)
-        where name.hasPrefix("incoming-") || Self.number(name).map({ $0 < generation }) ?? false {
-            try Files.remove(path + "/" + name)
+        for name in try Files.list(path) {
+            let isLeftover =
+                name.hasPrefix("incoming-")
+                ? PositionNote.read(in: path + "/" + name) == nil
+                : name.hasPrefix(EntrySpool.namePrefix) || Self.number(name).map { $0 < generation } ?? false
+            if isLeftover { try Files.remove(path + "/" + name) }
         }
+        try removeParts(upTo: files.applied().index)
+    }
+
+    /// Removes the parts of snapshots that are of no more use, because the state has reached their index without them.
+    public func removeParts(upTo applied: LogIndex) throws {
+        try receivers.withLock { receivers in
+            if receivers.newest?.isReceiving == true { return }
+            for part in try parts() where part.note.mark.index <= applied { try Files.remove(part.path) }
+        }
+    }
+
+    private func parts() throws -> [(path: String, note: PositionNote)] {
+        try Files.list(path).filter { $0.hasPrefix("incoming-") }.map { path + "/" + $0 }
+            .compactMap { part in PositionNote.read(in: part).map { (part, $0) } }
     }
 
     /// The live state's files.
     public var files: StateFiles { live.withLock { $0.files } }
 
-    /// Begins to receive a snapshot.
-    public func makeReceiver() throws -> SnapshotReceiver {
-        let number = receivers.withLock { count in
-            count += 1
-            return count
+    /// Begins to receive a snapshot. An unfinished receiver is suspended, because its connection may be dead without
+    /// knowing it. Parts of other snapshots are removed.
+    /// - Parameter id: the snapshot's id, if its sender can resume. The receiver then goes on with a part that is here.
+    public func makeReceiver(resuming id: SnapshotID? = nil) throws -> SnapshotReceiver {
+        try receivers.withLock { receivers in
+            receivers.newest?.suspend()
+            repeat { receivers.count += 1 } while Files.exists(path + "/incoming-\(receivers.count)")
+            let place = path + "/incoming-\(receivers.count)"
+            for part in try parts() {
+                if part.note.position.id == id {
+                    try Files.move(part.path, to: place)
+                } else {
+                    try Files.remove(part.path)
+                }
+            }
+            let receiver = try SnapshotReceiver(into: place, of: self, id: id)
+            receivers.newest = receiver
+            return receiver
         }
-        return try SnapshotReceiver(into: path + "/incoming-\(number)", of: self)
     }
 
     /// Makes the closed, durable state in `incoming` the live one.

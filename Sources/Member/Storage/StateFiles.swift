@@ -1,4 +1,3 @@
-import Glibc
 import Raft
 import RocksDB
 import Store
@@ -57,10 +56,7 @@ public final class StateFiles: Sendable {
     ///   - all: rewrites every file.
     ///   - inUse: about how large they will be. If the disk has less room than that, nothing is begun: a disk that becomes full would end the member.
     public func compact(all: Bool, inUse: Int = 0) throws {
-        var disk = statvfs()
-        if statvfs(path, &disk) == 0, disk.f_blocks > 0 {
-            let free = Int(
-                clamping: UInt64(disk.f_bavail).multipliedReportingOverflow(by: UInt64(disk.f_frsize)).partialValue)
+        if let free = Files.freeBytes(at: path) {
             guard free >= inUse else {
                 throw StorageError(
                     .system, path,

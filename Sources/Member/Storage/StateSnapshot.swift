@@ -17,11 +17,13 @@ import Synchronization
 public final class StateSnapshot: Sendable {
     /// What the snapshot stands for.
     public let mark: AppliedMark
+    /// Tells this snapshot from all others.
+    public let id = SnapshotID(.random(in: 1 ... .max))
     private let stream: Mutex<Stream>
 
     init(_ snapshot: Snapshot, of files: StateFiles, mark: AppliedMark) {
         self.mark = mark
-        stream = Mutex(Stream(snapshot, of: files.database, mark: mark))
+        stream = Mutex(Stream(snapshot, of: files.database, mark: mark, id: id))
     }
 
     /// The next chunk, of about `maxBytes` at most, but with at least one record in it; nil after the last.
@@ -30,62 +32,99 @@ public final class StateSnapshot: Sendable {
         try stream.withLock { try $0.next(maxBytes: maxBytes) }
     }
 
+    /// Goes on where a receiver stands. Returns false, and changes nothing, for a position in another snapshot.
+    public func seek(to position: SnapshotPosition) -> Bool {
+        guard position.id == id else { return false }
+        stream.withLock { $0.seek(to: position) }
+        return true
+    }
+
+    /// Goes back to the first chunk, and holds no memory until that is asked for.
+    public func rewind() { _ = seek(to: SnapshotPosition(startOf: id)) }
+
     private struct Stream: ~Copyable {
-        private let mark: AppliedMark
-        private var cursor: Cursor
-        private var framing = SnapshotFraming()
-        private var pairs: UInt64 = 0
-        private var phase = Phase.mark
         private enum Phase { case mark, data, end, done }
 
-        init(_ snapshot: Snapshot, of database: Database, mark: AppliedMark) {
+        /// A cursor keeps the write buffers and the files of its time, and such files count against the quota. So it
+        /// is replaced after this many chunks.
+        private static let chunksPerCursor: UInt64 = 16
+
+        private let snapshot: Snapshot
+        private let database: Database
+        private let mark: AppliedMark
+        private var cursor: Cursor?
+        private var position: SnapshotPosition
+        private var phase = Phase.mark
+
+        init(_ snapshot: Snapshot, of database: Database, mark: AppliedMark, id: SnapshotID) {
+            self.snapshot = snapshot
+            self.database = database
             self.mark = mark
-            cursor = database.cursor(from: [], to: StateFormat.markKey + [0], of: snapshot, fillCache: false)
+            position = SnapshotPosition(startOf: id)
+        }
+
+        mutating func seek(to position: SnapshotPosition) {
+            self.position = position
+            phase = position.framing.sequence == 0 ? .mark : .data
+            cursor = nil
         }
 
         mutating func next(maxBytes: Int) throws -> [UInt8]? {
             switch phase {
             case .mark:
                 phase = .data
-                return framing.seal(.mark, mark.encoded(configuration: mark.configuration.encoded))
+                return position.framing.seal(.mark, mark.encoded(configuration: mark.configuration.encoded))
             case .data:
-                var content: [UInt8] = []
-                content.reserveCapacity(maxBytes)
-                while content.count < maxBytes {
-                    guard try cursor.advance() else {
-                        phase = .end
-                        if content.isEmpty { return try next(maxBytes: maxBytes) }
-                        break
-                    }
-                    pairs += 1
-                    cursor.withEntry { key, value in
-                        content.appendLittleEndian(UInt32(key.count))
-                        content.appendLittleEndian(UInt32(value.count))
-                        content.append(contentsOf: key)
-                        content.append(contentsOf: value)
-                    }
-                }
-                return framing.seal(.data, content)
+                let content = try readPairs(maxBytes: maxBytes)
+                return content.isEmpty ? try next(maxBytes: maxBytes) : position.framing.seal(.data, content)
             case .end:
                 phase = .done
                 var content: [UInt8] = []
-                content.appendLittleEndian(pairs)
-                content.appendLittleEndian(framing.chain)
-                return framing.seal(.end, content)
+                content.appendLittleEndian(position.pairs)
+                content.appendLittleEndian(position.framing.chain)
+                return position.framing.seal(.end, content)
             case .done:
                 return nil
             }
+        }
+
+        private mutating func takeCursor() -> Cursor {
+            if let open = cursor.take() { return open }
+            return database.cursor(
+                from: position.lastKey + [0], to: StateFormat.markKey + [0], of: snapshot, fillCache: false)
+        }
+
+        private mutating func readPairs(maxBytes: Int) throws -> [UInt8] {
+            var cursor = takeCursor()
+            var content: [UInt8] = []
+            content.reserveCapacity(maxBytes)
+            repeat {
+                guard try cursor.advance() else {
+                    phase = .end
+                    return content
+                }
+                position.pairs += 1
+                cursor.withEntry { key, value in
+                    content.appendLittleEndian(UInt32(key.count))
+                    content.appendLittleEndian(UInt32(value.count))
+                    content.append(contentsOf: key)
+                    content.append(contentsOf: value)
+                }
+            } while content.count < maxBytes
+            position.lastKey = cursor.withEntry { key, _ in [UInt8](key) }
+            if !position.framing.sequence.isMultiple(of: Self.chunksPerCursor) { self.cursor = consume cursor }
+            return content
         }
     }
 }
 
 /// The frame around each chunk, kept in step on both sides.
-struct SnapshotFraming {
+struct SnapshotFraming: Equatable {
     enum Kind: UInt8 { case mark, data, end }
     static let format: UInt8 = 1
     private static let headerSize = 14
 
-    private var sequence: UInt64 = 0
+    private(set) var sequence: UInt64 = 0
     /// CRC-32C of the checksums of all chunks so far.
     private(set) var chain: UInt32 = 0
 

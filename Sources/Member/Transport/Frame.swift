@@ -24,6 +24,8 @@ struct Frame: Equatable {
         /// The receiver's last word on a snapshot: kept, or not and why.
         case snapshotAccepted = 8
         case snapshotRefused = 9
+        /// The receiver's answer to the begin of a resumable snapshot (`SnapshotSink.position`).
+        case snapshotPosition = 10
     }
 
     static let headerBytes = 9

@@ -9,6 +9,8 @@ enum ConnectionKind: UInt8 {
     case query = 2
     /// One snapshot, from the dialler.
     case snapshot = 3
+    /// The same, but the receiver says where to begin. A member that does not know this kind is dialled again.
+    case resumableSnapshot = 4
 }
 
 /// Why a connection was refused by the member that was dialled.

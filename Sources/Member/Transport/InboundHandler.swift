@@ -11,7 +11,7 @@ final class InboundHandler: ChannelDuplexHandler {
     private enum Phase {
         case handshake
         case stream(Inflow)
-        case snapshotExpected(from: MemberID)
+        case snapshotExpected(from: MemberID, isResumable: Bool)
         case snapshot(IncomingSnapshot)
         /// Nothing more is wanted; what still comes is passed over until the dialler closes.
         case done
@@ -119,8 +119,8 @@ final class InboundHandler: ChannelDuplexHandler {
             phase = .stream(transport.registry.inflow(from: hello.from, limit: transport.options.maxWaitingBytes))
             transport.registry.replaceStream(of: hello.from, with: context.channel)?.close(promise: nil)
             transport.peer(hello.from)?.dialNow()
-        case .success(.snapshot):
-            phase = .snapshotExpected(from: hello.from)
+        case .success(.snapshot), .success(.resumableSnapshot):
+            phase = .snapshotExpected(from: hello.from, isResumable: outcome == .success(.resumableSnapshot))
             watchSnapshot(NIOLoopBound(context, eventLoop: context.eventLoop))
         case .success(.query):
             finish(context)
@@ -171,7 +171,7 @@ final class InboundHandler: ChannelDuplexHandler {
                 if case .raft(let step) = message { try checkSender(of: step, from: inflow.member) }
                 batch.append(message)
                 batchMemory += message.estimatedMemory(from: frame)
-            case .snapshotExpected(let member):
+            case .snapshotExpected(let member, let isResumable):
                 guard frame.kind == .snapshotBegin else {
                     throw WireError("a snapshot that begins with a frame of kind \(frame.kind)")
                 }
@@ -181,7 +181,7 @@ final class InboundHandler: ChannelDuplexHandler {
                 }
                 try checkSender(of: message, from: member)
                 let receiver = IncomingSnapshot(
-                    message, from: member, channel: context.channel, transport: transport)
+                    message, from: member, isResumable: isResumable, channel: context.channel, transport: transport)
                 phase = .snapshot(receiver)
                 receiver.start()
             case .snapshot(let receiver):
@@ -213,7 +213,7 @@ final class InboundHandler: ChannelDuplexHandler {
         if let address = context.remoteAddress { metadata["address"] = "\(address)" }
         switch phase {
         case .stream(let inflow): metadata["peer"] = "\(hex(inflow.member))"
-        case .snapshotExpected(let member): metadata["peer"] = "\(hex(member))"
+        case .snapshotExpected(let member, _): metadata["peer"] = "\(hex(member))"
         case .snapshot(let receiver): metadata["peer"] = "\(hex(receiver.member))"
         case .handshake, .done: break
         }

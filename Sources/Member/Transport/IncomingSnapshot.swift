@@ -6,11 +6,13 @@ import Raft
 /// Where the bytes of a snapshot that comes in are kept. All calls come from one thread, in order; they may take their
 /// time. The last is either a `finish` that returns or an `abort`.
 public protocol SnapshotSink {
+    /// Tells a sender that can resume where to go on; empty for the start. At most 64 KiB.
+    var position: [UInt8] { get }
     /// Keeps the next chunk, which is as the sender's source gave it.
     func write(_ chunk: [UInt8]) throws
     /// All bytes were there. When this returns, the snapshot is durable and its sender is told so.
     func finish() throws
-    /// The snapshot does not come to its end, or one of the calls before has thrown: what was kept is of no use.
+    /// The snapshot does not come to its end, or one of the calls before has thrown.
     func abort()
 }
 
@@ -34,14 +36,16 @@ final class IncomingSnapshot: Sendable {
 
     let member: MemberID
     private let message: Message
+    private let isResumable: Bool
     private let channel: any Channel
     private let transport: PeerTransport
     private let state = NIOLockedValueBox(State())
     private let arrivals = DispatchSemaphore(value: 0)
 
-    init(_ message: Message, from member: MemberID, channel: any Channel, transport: PeerTransport) {
+    init(_ message: Message, from member: MemberID, isResumable: Bool, channel: any Channel, transport: PeerTransport) {
         self.message = message
         self.member = member
+        self.isResumable = isResumable
         self.channel = channel
         self.transport = transport
     }
@@ -100,6 +104,7 @@ final class IncomingSnapshot: Sendable {
         guard let sink = transport.delegate.beginSnapshot(message, from: member) else {
             return refuse("the receiver does not want a snapshot now")
         }
+        if isResumable { reply(.snapshotPosition, sink.position) }
         do {
             while true {
                 switch nextStep() {
@@ -111,7 +116,7 @@ final class IncomingSnapshot: Sendable {
                         throw WireError("\(receivedBytes) bytes of a snapshot of \(totalBytes)")
                     }
                     try sink.finish()
-                    return reply(.snapshotAccepted, "")
+                    return reply(.snapshotAccepted, [])
                 case .lost:
                     return sink.abort()
                 }
@@ -146,13 +151,13 @@ final class IncomingSnapshot: Sendable {
             state.bufferedBytes = 0
         }
         channel.read()
-        reply(.snapshotRefused, reason)
+        reply(.snapshotRefused, Array(reason.utf8))
     }
 
-    /// The sender closes the connection when it has the reply.
-    private func reply(_ kind: Frame.Kind, _ text: String) {
-        var buffer = channel.allocator.buffer(capacity: 64 + text.utf8.count)
-        Frame.write(kind, into: &buffer) { $0.writeString(text) }
+    /// The sender closes the connection when it has the last reply.
+    private func reply(_ kind: Frame.Kind, _ payload: [UInt8]) {
+        var buffer = channel.allocator.buffer(capacity: 64 + payload.count)
+        Frame.write(kind, into: &buffer) { $0.writeBytes(payload) }
         channel.writeAndFlush(buffer, promise: nil)
     }
 }

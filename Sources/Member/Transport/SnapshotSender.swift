@@ -20,6 +20,24 @@ public enum SnapshotSendError: Error, Equatable, Sendable, CustomStringConvertib
     }
 }
 
+/// Lets a snapshot go on where an earlier attempt broke off. The transport reads neither the offer nor the position.
+public struct SnapshotResumption: Sendable {
+    let offer: [UInt8]
+    let seek: @Sendable ([UInt8]) throws -> Void
+
+    /// - Parameters:
+    ///   - offer: names the snapshot. The receiver finds it in the `context` of the snapshot's message.
+    ///   - seek: gets the position of the receiver's sink before the first chunk is asked for. It is not called if the
+    ///     receiver wants everything, or is too old to resume.
+    public init(offer: [UInt8], seek: @escaping @Sendable ([UInt8]) throws -> Void) {
+        self.offer = offer
+        self.seek = seek
+    }
+}
+
+/// The receiver does not know the kind of connection that it was dialled for.
+private struct UnknownConnectionKind: Error {}
+
 extension PeerTransport {
     /// Sends a snapshot on a connection of its own, as fast as the receiver takes it.
     ///
@@ -30,7 +48,8 @@ extension PeerTransport {
     ///     `maxFrameBytes` at most.
     ///   - completion: called once, on some thread: success when the receiver has made the snapshot durable.
     public func sendSnapshot(
-        to member: MemberID, message: Message, chunks: @escaping @Sendable () throws -> [UInt8]?,
+        to member: MemberID, message: Message, resumption: SnapshotResumption? = nil,
+        chunks: @escaping @Sendable () throws -> [UInt8]?,
         completion: @escaping @Sendable (Result<Void, any Error>) -> Void
     ) {
         guard message.kind == .snapshot, message.snapshot != nil else {
@@ -43,18 +62,29 @@ extension PeerTransport {
             guard state == .active else {
                 return completion(.failure(SnapshotSendError.interrupted("this member is stopping")))
             }
-            completion(Result { try self.deliverSnapshot(to: peer, message, chunks) })
+            completion(Result { try self.deliverSnapshot(to: peer, message, resumption, chunks) })
         }
     }
 
     /// Runs on a thread that may wait.
     private func deliverSnapshot(
-        to peer: OutboundPeer, _ message: Message, _ chunks: () throws -> [UInt8]?
+        to peer: OutboundPeer, _ message: Message, _ resumption: SnapshotResumption?, _ chunks: () throws -> [UInt8]?
     ) throws {
-        let handler = try SnapshotConnection.open(to: peer, transport: self)
+        let handler: SnapshotConnection
+        do {
+            handler = try .open(resumption == nil ? .snapshot : .resumableSnapshot, to: peer, transport: self)
+        } catch is UnknownConnectionKind where resumption != nil {
+            return try deliverSnapshot(to: peer, message, nil, chunks)
+        }
+        var message = message
+        if let resumption { message.context = resumption.offer }
         defer { handler.channel.close(promise: nil) }
         do {
             try handler.write(.snapshotBegin) { MessageCodec.encode(message, into: &$0) }
+            if let resumption {
+                let position = try handler.waitForPosition()
+                if !position.isEmpty { try resumption.seek(position) }
+            }
             var totalBytes: UInt64 = 0
             while let chunk = try chunks() {
                 guard chunk.count <= options.maxFrameBytes else {
@@ -78,12 +108,15 @@ extension PeerTransport {
 /// The dialler's connection for one snapshot, as it looks from the thread that sends.
 private struct SnapshotConnection {
     let channel: any Channel
+    private let position: EventLoopFuture<[UInt8]>
     private let verdict: EventLoopFuture<Void>
     private let stallTimeout: TimeAmount
 
     /// Dials the peer's addresses in turn and waits for the handshake.
-    static func open(to peer: OutboundPeer, transport: PeerTransport) throws -> SnapshotConnection {
-        let hello = transport.hello(to: peer.member, .snapshot)
+    static func open(_ kind: ConnectionKind, to peer: OutboundPeer, transport: PeerTransport) throws
+        -> SnapshotConnection
+    {
+        let hello = transport.hello(to: peer.member, kind)
         // While the receiver's disk is busy it reads nothing, which TCP takes for the silence of one that is gone.
         var options = transport.options
         options.unacknowledgedTimeout = max(options.unacknowledgedTimeout, options.snapshotStallTimeout)
@@ -91,11 +124,13 @@ private struct SnapshotConnection {
         for address in try peer.addresses.wait() {
             let loop = transport.group.next()
             let welcomed = loop.makePromise(of: Void.self)
+            let position = loop.makePromise(of: [UInt8].self)
             let verdict = loop.makePromise(of: Void.self)
             do {
                 let channel = try PeerSocket.connect(address, on: loop, options: options)
                     .flatMapThrowing { channel in
-                        let handler = SnapshotConnectionHandler(hello, welcomed: welcomed, verdict: verdict)
+                        let handler = SnapshotConnectionHandler(
+                            hello, welcomed: welcomed, position: position, verdict: verdict)
                         try channel.pipeline.syncOperations.addHandler(handler)
                         return channel
                     }.wait()
@@ -107,13 +142,16 @@ private struct SnapshotConnection {
                 }
                 try welcomed.futureResult.wait()
                 return SnapshotConnection(
-                    channel: channel, verdict: verdict.futureResult,
+                    channel: channel, position: position.futureResult, verdict: verdict.futureResult,
                     stallTimeout: transport.options.snapshotStallTimeout)
             } catch let error as SnapshotSendError {
                 failure = error
+            } catch let error as UnknownConnectionKind {
+                throw error
             } catch {
                 // The channel may never have had the handler that completes these.
                 welcomed.fail(error)
+                position.fail(error)
                 verdict.fail(error)
                 failure = .unreachable("\(address): \(describeNetworkError(error))")
             }
@@ -128,6 +166,8 @@ private struct SnapshotConnection {
         try giveUpWhenStalled { try channel.writeAndFlush(buffer).wait() }
     }
 
+    func waitForPosition() throws -> [UInt8] { try giveUpWhenStalled { try position.wait() } }
+
     func waitForVerdict() throws { try giveUpWhenStalled { try verdict.wait() } }
 
     /// What the receiver has said against the snapshot, once the connection has ended.
@@ -141,28 +181,33 @@ private struct SnapshotConnection {
         } catch { return nil }
     }
 
-    private func giveUpWhenStalled(_ body: () throws -> Void) throws {
+    private func giveUpWhenStalled<Value>(_ body: () throws -> Value) throws -> Value {
         let channel = channel
         let timer = channel.eventLoop.scheduleTask(in: stallTimeout) { channel.close(promise: nil) }
         defer { timer.cancel() }
-        try body()
+        return try body()
     }
 }
 
-/// The handshake of a snapshot's connection, and the receiver's last word on it.
+/// The handshake of a snapshot's connection, and the receiver's answers.
 private final class SnapshotConnectionHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     private let hello: Hello
     private let welcomed: EventLoopPromise<Void>
+    private let position: EventLoopPromise<[UInt8]>
     private let verdict: EventLoopPromise<Void>
     private var greeting: ByteBuffer? = ByteBuffer()
     private var frames = FrameReader(maxPayloadBytes: 64 << 10)
 
-    init(_ hello: Hello, welcomed: EventLoopPromise<Void>, verdict: EventLoopPromise<Void>) {
+    init(
+        _ hello: Hello, welcomed: EventLoopPromise<Void>, position: EventLoopPromise<[UInt8]>,
+        verdict: EventLoopPromise<Void>
+    ) {
         self.hello = hello
         self.welcomed = welcomed
+        self.position = position
         self.verdict = verdict
     }
 
@@ -188,17 +233,20 @@ private final class SnapshotConnectionHandler: ChannelInboundHandler {
             self.greeting = greeting
             guard let welcome else { return }
             self.greeting = nil
+            if welcome.refusal?.reason == .unknownKind { welcomed.fail(UnknownConnectionKind()) }
             if let refusal = welcome.objection(to: hello) { return end(.refused("\(refusal)"), context) }
             welcomed.succeed()
             frames.append(greeting)
         } else {
             frames.append(bytes)
         }
-        guard let frame = try frames.next() else { return }
-        switch frame.kind {
-        case .snapshotAccepted: verdict.succeed()
-        case .snapshotRefused: end(.refused(String(buffer: frame.payload)), context)
-        default: throw WireError("a frame of kind \(frame.kind) in answer to a snapshot")
+        while let frame = try frames.next() {
+            switch frame.kind {
+            case .snapshotPosition: position.succeed(Array(buffer: frame.payload))
+            case .snapshotAccepted: verdict.succeed()
+            case .snapshotRefused: end(.refused(String(buffer: frame.payload)), context)
+            default: throw WireError("a frame of kind \(frame.kind) in answer to a snapshot")
+            }
         }
     }
 
@@ -214,6 +262,7 @@ private final class SnapshotConnectionHandler: ChannelInboundHandler {
     /// A promise that is kept already stays as it is.
     private func end(_ error: SnapshotSendError, _ context: ChannelHandlerContext) {
         welcomed.fail(error)
+        position.fail(error)
         verdict.fail(error)
         context.close(promise: nil)
     }

@@ -53,10 +53,17 @@ final class Member {
         Workload.say("trimmed \(index)")
     }
 
+    /// A receiver for the workload's snapshot. It goes on with a part that a crash has left.
+    func makeReceiver() throws -> SnapshotReceiver { try storage.states.makeReceiver(resuming: SnapshotID(1)) }
+
     /// A snapshot as it comes in, and is installed by log thread and apply thread, with the entries that follow it.
-    func install(_ chunks: [[UInt8]], term: UInt64, then entries: [Entry]) throws {
-        let receiver = try storage.states.makeReceiver()
-        for chunk in chunks { _ = try receiver.receive(chunk) }
+    func install(_ chunks: [[UInt8]], by receiver: SnapshotReceiver, term: UInt64, then entries: [Entry]) throws {
+        var end: UInt64 = 0
+        for (number, chunk) in chunks.enumerated() {
+            end += UInt64(chunk.count)
+            if end > receiver.position.bytes { _ = try receiver.receive(chunk) }
+            if number == 1 || number == 2 { try receiver.checkpoint() }
+        }
         guard let mark = receiver.mark else { throw WorkloadError("the snapshot has no mark") }
         // The term first, without a commit index that counts the snapshot's entries.
         try storage.log.append(

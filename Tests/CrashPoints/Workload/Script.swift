@@ -26,7 +26,9 @@ extension Workload {
             let member = try restarted(directory)
             try member.append(entries(51...55), term: 3, commit: 52)
             try member.apply(entries(51...52))
-            try member.install(readChunks(snapshot), term: 4, then: entries(snapshotIndex + 1...snapshotIndex + 5))
+            try member.install(
+                readChunks(snapshot), by: member.makeReceiver(), term: 4,
+                then: entries(snapshotIndex + 1...snapshotIndex + 5))
             try member.apply(entries(snapshotIndex + 1...snapshotIndex + 5))
             _ = try member.flush()
             try member.trim(upTo: snapshotIndex + 2)
@@ -48,7 +50,7 @@ extension Workload {
 
     /// Starts as after a crash. Prints what is there, as `key value` lines, then takes the rest of the reference log and
     /// prints the state that it comes to, now and after one more start.
-    static func inspect(_ directory: String) throws {
+    static func inspect(_ directory: String, snapshot: String) throws {
         do {
             let member = try Member(directory)
             let log = member.recovery.log
@@ -71,7 +73,11 @@ extension Workload {
                 throw WorkloadError("applied or committed beyond what the log has in common with the others'")
             }
             try member.apply(agreed.filter { $0.index > applied })
-            let rest = (end.rawValue..<lastIndex).map { entry($0 + 1) }
+            let receiver = try member.makeReceiver()
+            if receiver.position.bytes > 0 {
+                try member.install(readChunks(snapshot), by: receiver, term: 4, then: [])
+            }
+            let rest = (member.machine.applied.rawValue..<lastIndex).map { entry($0 + 1) }
             try member.append(rest, term: 5, commit: lastIndex)
             try member.apply(rest)
             say("digest \(try member.digest())")

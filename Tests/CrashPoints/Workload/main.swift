@@ -9,7 +9,7 @@ import Store
 ///
 ///     crash-workload snapshot FILE      writes the snapshot that `work` installs
 ///     crash-workload work DIR FILE      does the script, and says on its output what is promised from then on
-///     crash-workload inspect DIR        starts on what a crash left, prints what is there, and goes on to the end
+///     crash-workload inspect DIR FILE   starts on what a crash left, prints what is there, and goes on to the end
 ///
 /// Everything is about one reference log, of which every entry is a function of its index: a member that holds a part
 /// of it, and is given the rest, must come to the same state as any other.
@@ -25,9 +25,9 @@ enum Workload {
         switch (arguments.dropFirst().first, arguments.count) {
         case ("snapshot", 3): try writeSnapshot(to: arguments[2])
         case ("work", 4): try work(in: arguments[2], snapshot: arguments[3])
-        case ("inspect", 3): try inspect(arguments[2])
+        case ("inspect", 4): try inspect(arguments[2], snapshot: arguments[3])
         default:
-            say("usage: crash-workload snapshot FILE | work DIR FILE | inspect DIR")
+            say("usage: crash-workload snapshot FILE | work DIR FILE | inspect DIR FILE")
             exit(2)
         }
     }

@@ -32,7 +32,8 @@ extension FuzzTarget {
             }
         }
         let rest = pieces.remainder()
-        if kind & 1 == 1, let hello = try? hello(rest), hello.kind == ConnectionKind.snapshot.rawValue { return }
+        let snapshotKinds = [ConnectionKind.snapshot, .resumableSnapshot].map(\.rawValue)
+        if kind & 1 == 1, let hello = try? hello(rest), snapshotKinds.contains(hello.kind) { return }
         buffer.writeBytes(rest)
         try channel.writeInbound(buffer)
         eventLoop.run()

@@ -25,16 +25,34 @@ private final class Source: Sendable {
     }
 }
 
+/// Makes a listener meet a resumable snapshot as a released member does: as a kind of connection that it does not know.
+private final class KindHider: ChannelOutboundHandler {
+    typealias OutboundIn = ByteBuffer
+    typealias OutboundOut = ByteBuffer
+
+    func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        var bytes = unwrapOutboundIn(data)
+        if var hello = try? Hello.decode(&bytes) {
+            if hello.kind == ConnectionKind.resumableSnapshot.rawValue { hello.kind = 99 }
+            hello.encode(into: &bytes)
+        }
+        context.write(wrapOutboundOut(bytes), promise: promise)
+    }
+}
+
 @Suite struct SnapshotTests {
     static let message = Message(
         kind: .snapshot, to: MemberID(2), from: MemberID(1), term: Term(3),
         snapshot: SnapshotMetadata(index: LogIndex(9), term: Term(3), configuration: ConfState(voters: [MemberID(1)])))
 
     private func send(
-        _ source: Source, from a: TestMember, to member: MemberID = MemberID(2), message: Message = message
+        _ source: Source, from a: TestMember, to member: MemberID = MemberID(2), message: Message = message,
+        resumption: SnapshotResumption? = nil
     ) async -> Result<Void, any Error> {
         await withCheckedContinuation { continuation in
-            a.transport.sendSnapshot(to: member, message: message, chunks: { try source.next() }) {
+            a.transport.sendSnapshot(
+                to: member, message: message, resumption: resumption, chunks: { try source.next() }
+            ) {
                 continuation.resume(returning: $0)
             }
         }
@@ -58,6 +76,24 @@ private final class Source: Sendable {
             #expect(notes.chunkSizes == chunks.map(\.count))
             #expect(notes.isFinished)
             #expect(!notes.isAborted)
+        }
+    }
+
+    @Test(arguments: [true, false]) func aSnapshotIsResumedIfTheReceiverKnowsHow(knowsHow: Bool) async throws {
+        var options = TestMember.patient()
+        if !knowsHow { options.secure = { channel, _ in try channel.pipeline.syncOperations.addHandler(KindHider()) } }
+        let (a, b) = (try await TestMember(1, options: options), try await TestMember(2))
+        try await withMembers(a, b) {
+            a.transport.setPeers([b.id: [b.address]])
+            let source = Source([[1], [2], [3]])
+            let resumption = SnapshotResumption(offer: [9]) { position in
+                source.asked.withLockedValue { $0 = Int(position[1]) }
+            }
+            #expect(error(await send(source, from: a, resumption: resumption)) == nil)
+            let offers = b.recorder.notes.withLockedValue { $0.offers }
+            let bytes = b.recorder.sinks.first?.notes.withLockedValue { $0.bytes }
+            #expect(offers == [knowsHow ? [9] : []])
+            #expect(bytes == (knowsHow ? [3] : [1, 2, 3]))
         }
     }
 

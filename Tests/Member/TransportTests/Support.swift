@@ -38,6 +38,7 @@ final class Recorder: PeerTransportDelegate {
         var gone: [MemberID] = []
         var report: ClusterReport?
         var sinks: [RecordingSink] = []
+        var offers: [[UInt8]] = []
         var takesSnapshots = true
         /// While not nil, messages are not taken.
         var loads: [Backlog.Load]?
@@ -69,7 +70,10 @@ final class Recorder: PeerTransportDelegate {
     func beginSnapshot(_ message: Message, from member: MemberID) -> (any SnapshotSink)? {
         guard notes.withLockedValue({ $0.takesSnapshots }) else { return nil }
         let sink = makeSink()
-        notes.withLockedValue { $0.sinks.append(sink) }
+        notes.withLockedValue {
+            $0.sinks.append(sink)
+            $0.offers.append(message.context)
+        }
         return sink
     }
 }
@@ -84,6 +88,7 @@ final class RecordingSink: SnapshotSink, Sendable {
         var isAborted = false
     }
     let notes = NIOLockedValueBox(Notes())
+    let position: [UInt8] = [4, 2]
     let failsAfter: Int
     let delay: UInt32
     let firstDelay: UInt32

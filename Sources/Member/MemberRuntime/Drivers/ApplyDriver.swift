@@ -3,6 +3,7 @@ import GRPC
 import Logging
 import Replica
 import Snapshots
+import StateTransfer
 import Storage
 import Transport
 
@@ -27,6 +28,8 @@ enum ApplyEvent: Sendable {
     /// A peer says that this member was removed.
     case removed
     case sendSnapshot(Message)
+    /// A follower lacks this entry. A transfer to it learns from that what to send again.
+    case appendRejected(by: MemberID, at: LogIndex)
     case install(SnapshotMetadata, SnapshotReceiver?, Completion)
     case stop
 }
@@ -52,6 +55,7 @@ final class ApplyDriver: TurnWorker {
 
     var machine: ApplyMachine<StateDatabase>
     var outbound: [LoopBatch]
+    private var stateSender: StateSender
     let readers = ReaderThreads()
     private var nextLeaseTurn: Int64 = 0
     private var nextProgress: Int64 = 0
@@ -104,7 +108,8 @@ final class ApplyDriver: TurnWorker {
         transport: PeerTransport,
         outlet: any LoopOutlet, flushThread: FlushThread, board: StatusBoard, metrics: Metrics, logger: Logger,
         quota: SpaceQuota = SpaceQuota(limit: nil), autoCompaction: AutoCompaction = .off,
-        boundsPlatformHistory: Bool = false, fail: @escaping @Sendable (any Error) -> Void
+        boundsPlatformHistory: Bool = false, catchUpBytesPerSecond: Int? = nil,
+        fail: @escaping @Sendable (any Error) -> Void
     ) {
         self.machine = machine
         self.flushPolicy = flushPolicy
@@ -129,6 +134,12 @@ final class ApplyDriver: TurnWorker {
             revision: machine.store.revision)
         self.logger = logger
         self.fail = fail
+        stateSender = StateSender(
+            transport: transport,
+            consensus: StateSender.Consensus(
+                askStatus: { pipeline.consensus.enqueue(.status($0)) },
+                reportEnd: { pipeline.consensus.enqueue(.snapshotReported($0, succeeded: false)) }),
+            bytesPerSecond: catchUpBytesPerSecond, logger: logger)
         outbound = Array(repeating: LoopBatch(), count: outlet.loopCount)
         self.machine.leaseCheckpointInterval = ApplyDriver.leaseCheckpointInterval
         traffic = (0..<outlet.loopCount).map { _ in LoopTraffic(pipeline.apply) }
@@ -142,6 +153,7 @@ final class ApplyDriver: TurnWorker {
         measureSize()
         readers.start()
         workplace.run(self)
+        stateSender.stop()
         machine.store.history.files.stopCompacting()
         readers.stop()
     }
@@ -246,12 +258,15 @@ final class ApplyDriver: TurnWorker {
         case .trafficEased:
             break
         case .leadership(let leadership):
+            stateSender.cancelAll()
             leaderChanged(leadership)
         case .removed:
             // That peer knows of the removal, so only answers that are under way need time.
             leave(afterElectionTimeouts: 1)
         case .sendSnapshot(let message):
             sendSnapshot(message)
+        case .appendRejected(let follower, let index):
+            stateSender.appendRejected(by: follower, at: index)
         case .install(let metadata, let staged, let completion):
             do {
                 try install(metadata, staged)
@@ -269,6 +284,7 @@ final class ApplyDriver: TurnWorker {
         guard !committed.isEmpty else { return }
         let start = monotonicNanoseconds()
         let applied = try machine.apply(committed)
+        stateSender.applied(committed)
         committed.removeAll(keepingCapacity: true)
         // Publish before answering, so that a client finds its own write in `Status` and `/metrics`.
         metrics.count(applied.counts)
@@ -379,22 +395,10 @@ final class ApplyDriver: TurnWorker {
     // MARK: Snapshots
 
     private func sendSnapshot(_ request: Message) {
-        let snapshot = machine.store.history.makeSnapshot()
-        let mark = snapshot.mark
-        var message = request
-        message.snapshot = SnapshotMetadata(index: mark.index, term: mark.term, configuration: mark.configuration)
-        let target = request.to
-        logger.info(
-            "sending a snapshot",
-            metadata: ["to": "\(target.hexText)", "index": "\(mark.index.rawValue)"])
-        let chunks: @Sendable () throws -> [UInt8]? = { try snapshot.nextChunk(maxBytes: 1 << 20) }
-        transport.sendSnapshot(to: target, message: message, chunks: chunks) { [consensus, logger] result in
-            if case .failure(let error) = result {
-                logger.warning(
-                    "a snapshot was not delivered", metadata: ["to": "\(target.hexText)", "error": "\(error)"])
-            }
-            consensus.enqueue(.snapshotReported(target, succeeded: (try? result.get()) != nil))
-        }
+        // A change of the leadership arrives before the entries that were committed after it (`EffectOrder`), and may
+        // overtake a request too.
+        guard isLeader, request.term == term else { return }
+        stateSender.begin(request, state: machine.store.history, estimatedBytes: machine.store.storedBytes)
     }
 
     private func install(_ metadata: SnapshotMetadata, _ staged: SnapshotReceiver?) throws {

@@ -2,6 +2,7 @@ import Discovery
 import Logging
 import NIOConcurrencyHelpers
 import Replica
+import StateTransfer
 import Storage
 import Transport
 
@@ -51,6 +52,9 @@ final class PeerDelegate: PeerTransportDelegate {
                         metadata: ["from": "\(member.hexText)"])
                     continue
                 }
+                if step.reject, step.kind == .appendResponse {
+                    pipeline.apply.enqueue(.appendRejected(by: member, at: step.index))
+                }
                 steps.append(step)
             case .request(let id, let body):
                 guard let question = LeaderQuestion(decoding: body) else { continue }
@@ -89,41 +93,13 @@ final class PeerDelegate: PeerTransportDelegate {
     }
 
     func beginSnapshot(_ message: Message, from member: MemberID) -> (any SnapshotSink)? {
-        guard let metadata = message.snapshot else { return nil }
         do {
-            logger.info(
-                "receiving a snapshot", metadata: ["from": "\(member.hexText)", "index": "\(metadata.index.rawValue)"])
-            return StagedSnapshot(try stateDirectory.makeReceiver(), message: message, consensus: consensus)
+            return try IncomingState(message, into: stateDirectory, logger: logger) { [consensus] in
+                consensus.enqueue(.snapshotReceived($0, $1))
+            }
         } catch {
             logger.error("cannot receive a snapshot", metadata: ["error": "\(error)"])
             return nil
         }
     }
-}
-
-/// Receives a snapshot. Consensus gets its message when the data is complete and checked.
-private final class StagedSnapshot: SnapshotSink {
-    private let receiver: SnapshotReceiver
-    private let message: Message
-    private let consensus: Workplace<ConsensusDriver>
-    private let isComplete = NIOLockedValueBox(false)
-
-    init(_ receiver: SnapshotReceiver, message: Message, consensus: Workplace<ConsensusDriver>) {
-        self.receiver = receiver
-        self.message = message
-        self.consensus = consensus
-    }
-
-    func write(_ chunk: [UInt8]) throws {
-        if try receiver.receive(chunk) { isComplete.withLockedValue { $0 = true } }
-    }
-
-    func finish() throws {
-        guard isComplete.withLockedValue({ $0 }), let mark = receiver.mark, let metadata = message.snapshot,
-            mark.index == metadata.index, mark.term == metadata.term, mark.configuration == metadata.configuration
-        else { throw MemberError.incompleteSnapshot }
-        consensus.enqueue(.snapshotReceived(message, receiver))
-    }
-
-    func abort() {}
 }

@@ -45,7 +45,7 @@ package final class LocalMember: Sendable {
                 clientURLs: configuration.advertiseClientURLs.map(\.text), protocolVersion: .current),
             firstCount: port.firstCallCount, consensus: pipeline.consensus)
 
-        let flushThread = FlushThread(consensus: pipeline.consensus, fail: failure.fail)
+        let flushThread = FlushThread(consensus: pipeline.consensus, states: start.storage.states, fail: failure.fail)
         let consensus = ConsensusDriver(
             machine: try ConsensusMachine(
                 Self.consensusConfiguration(configuration, start.machine, seed: start.run),
@@ -69,7 +69,8 @@ package final class LocalMember: Sendable {
             }, pipeline: pipeline, transport: transport, outlet: outlet,
             flushThread: flushThread, board: port.board, metrics: port.metrics, logger: logger, quota: port.quota,
             autoCompaction: configuration.autoCompaction,
-            boundsPlatformHistory: configuration.boundsPlatformHistory, fail: failure.fail)
+            boundsPlatformHistory: configuration.boundsPlatformHistory,
+            catchUpBytesPerSecond: configuration.catchUp.bytesPerSecond, fail: failure.fail)
         apply.progressInterval = Int64(configuration.watchProgressIntervalMilliseconds) * 1_000_000
         let threads = MemberThreads(pipeline: pipeline, flushThread: flushThread, storage: start.storage)
 

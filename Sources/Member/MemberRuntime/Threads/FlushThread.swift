@@ -14,13 +14,18 @@ final class FlushThread: Sendable {
     }
     private let mailbox = Mailbox<Job>()
     private let consensus: Workplace<ConsensusDriver>
+    private let states: StateDirectory?
     private let fail: @Sendable (any Error) -> Void
 
     /// Memory is returned only after this long without work, because returning it blocks threads that allocate.
     private static let quietNanoseconds: Int64 = 2_000_000_000
 
-    init(consensus: Workplace<ConsensusDriver>, fail: @escaping @Sendable (any Error) -> Void) {
+    init(
+        consensus: Workplace<ConsensusDriver>, states: StateDirectory? = nil,
+        fail: @escaping @Sendable (any Error) -> Void
+    ) {
         self.consensus = consensus
+        self.states = states
         self.fail = fail
     }
 
@@ -71,6 +76,8 @@ final class FlushThread: Sendable {
         do {
             let mark = try flusher.flush()
             consensus.report(.flushed(mark.index, mark.configuration))
+            // A part that cannot be removed now does no harm, and the next flush tries again.
+            try? states?.removeParts(upTo: mark.index)
         } catch {
             fail(error)
         }
