@@ -15,6 +15,7 @@ from disks import WorstLuck
 from etcd3.etcdrpc import rpc_pb2
 from machines import Machine, Member
 from testbed import Testbed, require
+from timeline import Finding
 
 # Both targets keep 5,000 entries for late followers, and cut their logs every 100.
 FLOOD_ENTRIES = 5_400
@@ -103,6 +104,9 @@ async def restart(strike: Strike) -> None:
     process, member.process = member.process, None
     process.terminate()
     await strike.bed.until(f"{member.name} to end at SIGTERM", lambda: require(process.poll() is not None, "it runs"))
+    # etcd ends by the signal itself, and so does a gulpd that has only just started.
+    if process.returncode not in (0, -signal.SIGTERM):
+        raise Finding(f"{member.name} ended with status {process.returncode} at SIGTERM")
     await strike.last(3)
     member.start()
 

@@ -6,7 +6,7 @@ import re
 from timeline import Finding, Span
 
 ETCD = re.compile(r"raft\.node: \w+ (?:(?:elected leader|changed leader from \w+ to) (\w+)|lost leader \w+) at term (\d+)")
-GULPD = re.compile(r'^\{.*"msg":"(?:leader elected|no leader)".*\}$')
+GULPD = re.compile(r'^\{[^{]*"msg":"(?:leader elected|no leader)"[^{]*\}$')
 
 
 class Leadership:
