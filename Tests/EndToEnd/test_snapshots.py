@@ -20,6 +20,7 @@ from writers import Writers, assert_nothing_lost
 pytestmark = pytest.mark.gulpd_only("gulpctl restores gulpd's data directories")
 
 ETCDCTL = in_venv("etcdctl")
+ETCDUTL = in_venv("etcdutl")
 STREAMS = "gulpd_snapshot_streams"
 
 
@@ -85,7 +86,7 @@ def test_a_store_moves_in_from_etcd_and_out_again(make_cluster: MakeCluster, ref
         grow(member)
     file = ours.processes.directory / "exported.db"
     snapshot(gulpctl, "export", "--format", "etcd", file, "--endpoints", ours.endpoint)
-    last = restore(ETCDCTL, file, make_cluster(1, server=reference, directory="last"))
+    last = restore(ETCDUTL, file, make_cluster(1, server=reference, directory="last"))
     assert state(last) == state(ours) == state(first)
 
     # bbolt takes our tree apart, and then finds its pages in order.
@@ -93,7 +94,7 @@ def test_a_store_moves_in_from_etcd_and_out_again(make_cluster: MakeCluster, ref
         delete(member, b"k", b"k8")
         compact(member, put(member, b"end"))
     assert state(last) == state(ours)
-    snapshot(ETCDCTL, "status", save(ETCDCTL, last))
+    snapshot(ETCDUTL, "status", save(ETCDCTL, last))
 
 
 def test_a_history_longer_than_one_scan_is_saved_whole(make_cluster: MakeCluster, gulpctl: str) -> None:
@@ -180,7 +181,7 @@ def test_a_bumped_revision_is_compacted(make_cluster: MakeCluster, reference: Se
     member = restore(gulpctl, saved, make_cluster(1), "--bump-revision=1000000", "--mark-compacted")
     bumped = source.revision() + 1_000_000
     assert member.hash_kv()[1:] == (bumped, bumped) and keys(member) == keys(source)
-    assert state(restore(ETCDCTL, save(gulpctl, member), make_cluster(1, server=reference, directory="etcd"))) == state(member)
+    assert state(restore(ETCDUTL, save(gulpctl, member), make_cluster(1, server=reference, directory="etcd"))) == state(member)
     assert put(member, b"next") == bumped + 1
 
 
