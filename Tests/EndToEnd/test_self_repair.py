@@ -161,6 +161,10 @@ def test_a_member_on_an_older_copy_ends_and_is_rebuilt_at_its_next_start(three: 
     shutil.rmtree(member.data)
     shutil.move(f"{member.data}-older", member.data)
     assert member.start().wait_end(60) == 1 and "an older copy" in member.log
+    # Without the leader nobody could tell it so again, and its vote could elect a member that lacks the write.
+    leader.kill()
+    assert member.start().wait_end(60) == 1 and "has no majority" in member.log
+    leader.start().wait_ready(60)
     member.start()
     wait_log(REPLACED, *three.members)
     assert records(member, "kept") == ["yes"]
@@ -175,6 +179,15 @@ def test_a_wrong_log_directory_or_a_lost_majority_changes_nothing(stopped: list[
     (last.data / "member/identity").write_bytes(b"garbage")
     assert last.start().wait_end(60) == 1 and "identity is damaged" in last.log
     assert not (last.data / "set-aside").exists()
+
+
+def test_a_repair_that_a_snapshot_brought_from_another_cluster_is_ignored(three: Cluster) -> None:
+    leader = three.leader()
+    before = members(leader)
+    record = {"cluster": "1", "member": before["m3"], "name": "m3", "reason": "dead", "voters": 3, "dismissed": [before["m3"]], "failed": []}
+    control(leader, "put", "/gulp/repair", json.dumps(record))
+    control(leader, "move-leader", next(number for name, number in before.items() if name != leader.name))
+    holds_for(lambda: set(before) - set(members(three.members[0])), 4, "all members stay")
 
 
 def test_a_time_that_is_too_short_is_refused(server: Server, processes: Processes) -> None:

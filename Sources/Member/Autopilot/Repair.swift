@@ -53,9 +53,11 @@ struct Repair: Hashable, Sendable, Codable {
     /// The members that this repair removes. Each is recorded before its removal, so that it can find out afterwards
     /// that no person removed it.
     var dismissed: [HexID] = []
-    /// The peer URLs of the successors that failed, the latest last.
+    /// The peer URLs of the successors in the last hundred failed attempts, the latest last.
     var failed: [[String]] = []
     var outcome: Outcome?
+    /// A snapshot carries the record into a new cluster, whose members may have the same ids. There it is ignored.
+    var cluster: HexID?
     /// Times in RFC 3339, for people. No decision depends on them.
     var began: String?
     var ended: String?

@@ -30,6 +30,8 @@ struct RepairPlanner {
     static let successorSilence = Duration.seconds(30)
     /// A successor that answers but has not caught up in this time is given up.
     static let catchUpLimit = Duration.seconds(3600)
+    /// The pause before a successor that was given up is tried again.
+    static let firstRetryPause = Duration.seconds(20)
 
     var deadAfter: Duration
     var members: [Member]
@@ -40,6 +42,7 @@ struct RepairPlanner {
 
     private var voters: [Member] { members.filter { !$0.isLearner } }
     private var presentVoters: [Member] { voters.filter { $0.silence < Self.absentAfter } }
+    private var damagedVoters: [Member] { voters.filter { reasonToReplace($0) == .damaged } }
 
     func nextStep() -> Step {
         guard presentVoters.count > voters.count / 2 else { return .wait("too few voters answer") }
@@ -64,7 +67,11 @@ struct RepairPlanner {
 
     private func beginRepair() -> Step {
         var step = Step.nothing
-        for voter in voters {
+        if let learner = members.first(where: { $0.isLearner && reasonToReplace($0) == .damaged }) {
+            step = .wait("the learner \(learner.name) is damaged; remove it and add it again")
+        }
+        // Damaged voters come first, because they bring their own successors.
+        for voter in damagedVoters + voters {
             guard let reason = reasonToReplace(voter) else { continue }
             var repair = Repair(member: voter.id, name: voter.name, reason: reason, voters: voters.count)
             repair.successor = bestSuccessor(for: repair)
@@ -93,14 +100,30 @@ struct RepairPlanner {
             return .record(repair.ending(.calledOff))
         }
         guard let successor = repair.successor, standbys.contains(where: { $0.peerURLs == successor.peerURLs }) else {
-            next.successor = bestSuccessor(for: repair)
-            if next.successor != nil { return .record(next) }
-            // An open record would hold up the repair of another voter. It stays only to remember an empty place.
-            return old == nil ? lackOfProxies(repair) : .record(next.ending(.calledOff))
+            return chooseAnotherSuccessor(repair)
         }
         // No two members may share a name or an address, so the old member goes first. It did not vote anyway.
         if let old, clashes(successor, old) { return .record(repair.dismissing(old.id)) }
         return .addLearner(peerURLs: successor.peerURLs)
+    }
+
+    private func chooseAnotherSuccessor(_ repair: Repair) -> Step {
+        // An open record holds up other repairs, but it must stay if it is the only memory of an empty place.
+        let mayEnd = member(repair.member) != nil
+        guard let successor = bestSuccessor(for: repair) else {
+            return mayEnd ? .record(repair.ending(.calledOff)) : lackOfProxies(repair)
+        }
+        // Each attempt leaves files on the proxy and interrupts its clients, so the pauses between them double.
+        let failures = repair.failed.count { $0 == successor.peerURLs }
+        if failures > 0, repairAge < Self.firstRetryPause * (1 << min(failures - 1, 12)) {
+            if mayEnd, repair.reason == .dead, damagedVoters.contains(where: { $0.id != repair.member }) {
+                return .record(repair.ending(.calledOff))
+            }
+            return .wait("\(successor.name) failed to join; read its log, and check that its peer URLs can be reached")
+        }
+        var next = repair
+        next.successor = successor
+        return .record(next)
     }
 
     private func removal(of leaving: Member) -> Step {
@@ -113,9 +136,13 @@ struct RepairPlanner {
             "no proxy can replace \(repair.name) (\(repair.member)); start another gulpd, or use member remove and add")
     }
 
-    /// Prefers, in this order: a proxy that has not failed, the damaged member's own machine, a zone with few living
-    /// voters, and a zone other than the dead voter's.
+    /// Prefers, in this order: a proxy that is a learner already, one that has not failed, the damaged member's own
+    /// machine, a zone with few living voters, and a zone other than the dead voter's.
     private func bestSuccessor(for repair: Repair) -> Standby? {
+        // A former leader's request may have added it late. Left alone, it would keep other learners out.
+        for learner in members where learner.isLearner && learner.silence < Self.absentAfter {
+            if let own = standbys.first(where: { Set($0.peerURLs) == Set(learner.peerURLs) }) { return own }
+        }
         let (others, present) = (members.filter { $0.id != repair.member }, presentVoters)
         let deadZone = member(repair.member)?.zone
         let isOneMachine = others.allSatisfy { isLocal($0.peerURLs) }
@@ -126,9 +153,14 @@ struct RepairPlanner {
             )
         }
         return standbys.filter { standby in
-            !standby.peerURLs.isEmpty && standby.peerURLs.allSatisfy { (try? MemberURL($0)) != nil }
+            !standby.peerURLs.isEmpty && standby.peerURLs.allSatisfy(canBeDialled)
                 && (isOneMachine || !isLocal(standby.peerURLs)) && !others.contains { clashes(standby, $0) }
         }.min { rank($0) < rank($1) }
+    }
+
+    private func canBeDialled(_ text: String) -> Bool {
+        guard let url = try? MemberURL(text) else { return false }
+        return !url.scheme.isSecure && (url.scheme.isLocalSocket || url.port != 0)
     }
 
     private func clashes(_ standby: Standby, _ member: Member) -> Bool {
@@ -159,8 +191,7 @@ extension Repair {
 
     fileprivate func withoutSuccessor() -> Repair {
         var next = self
-        // Neither list grows when the same proxy fails again and again.
-        if let urls = successor?.peerURLs { next.failed = failed.filter { $0 != urls } + [urls] }
+        if let urls = successor?.peerURLs { next.failed = failed.suffix(99) + [urls] }
         next.dismissed.removeAll { $0 == successorID }
         (next.successor, next.successorID) = (nil, nil)
         return next

@@ -13,6 +13,7 @@ package struct RepairRecords: Sendable {
 
     /// The keys at one revision.
     struct Contents {
+        var cluster: HexID
         var repair: Repair?
         /// The revision at which the repair was written; 0 without one.
         var revision: Int64
@@ -36,16 +37,18 @@ package struct RepairRecords: Sendable {
         let repair = stored.flatMap { try? decoder.decode(Repair.self, from: Data($0.value)) }
         if stored != nil, repair == nil { throw UnreadableRecord() }
         let zones = (result.get(2)?.kvs ?? []).map { (String($0.keyText.dropFirst(Self.zones.count)), $0.valueText) }
+        let cluster = HexID(result.header.clusterID)
         return Contents(
-            repair: repair, revision: stored?.modRevision ?? 0,
+            cluster: cluster, repair: repair?.cluster == cluster ? repair : nil, revision: stored?.modRevision ?? 0,
             standbys: (result.get(1)?.kvs ?? []).compactMap { try? decoder.decode(Standby.self, from: Data($0.value)) },
             zones: Dictionary(zones) { first, _ in first })
     }
 
-    /// Returns false, and writes nothing, if the record has changed since `revision`.
-    func write(_ repair: Repair, over revision: Int64) async throws -> Bool {
+    /// Returns false, and writes nothing, if the record has changed since `stored` was read.
+    func write(_ repair: Repair, over stored: Contents) async throws -> Bool {
         let now = Date().ISO8601Format()
         var repair = repair
+        repair.cluster = stored.cluster
         repair.began = repair.began ?? now
         var operations: [Transaction.Operation] = repair.dismissed.map { .put("\(Self.dismissed)\($0)", now) }
         if repair.outcome == nil {
@@ -55,7 +58,7 @@ package struct RepairRecords: Sendable {
             operations.append(.delete(.key(Self.current)))
             operations.append(.put("\(Self.history)\(now)-\(repair.member)", try Self.encode(repair)))
         }
-        return try await client.commit(.if(.modRevision(.key(Self.current), .equal, revision)).then(operations))
+        return try await client.commit(.if(.modRevision(.key(Self.current), .equal, stored.revision)).then(operations))
             .succeeded
     }
 

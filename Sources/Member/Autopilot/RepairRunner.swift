@@ -85,7 +85,7 @@ package struct RepairRunner {
             report(obstacle: reason)
             return false
         case .record(let repair):
-            guard try await records.write(repair, over: stored.revision) else { return false }
+            guard try await records.write(repair, over: stored) else { return false }
             report(repair, after: stored.repair)
         case .addLearner(let peerURLs): _ = try await client.addMember(peerURLs: peerURLs, isLearner: true)
         case .promote(let id): _ = try await client.promoteMember(id.rawValue)

@@ -33,7 +33,9 @@ struct RepairPlannerTests {
         var cluster = ModelCluster(proxies: "")
         cluster.view.standbys =
             [ModelCluster.standby("m1")]
-            + [[], ["nonsense"], ["http://localhost:2380"]].map { Standby(name: "p", zone: nil, peerURLs: $0) }
+            + [[], ["nonsense"], ["https://p:2380"], ["http://p:0"], ["http://localhost:2380"]].map {
+                Standby(name: "p", zone: nil, peerURLs: $0)
+            }
         cluster.silence("m3")
         #expect("\(cluster.view.nextStep())".contains("no proxy can replace m3"))
     }
@@ -56,6 +58,35 @@ struct RepairPlannerTests {
         cluster.view.standbys.append(ModelCluster.standby("p1", zone: "d"))
         try cluster.run()
         #expect(cluster.changes == ["add p1", "remove p1", "add p2", "promote p2", "remove m3"])
+    }
+
+    @Test func aProxyThatKeepsFailingIsTriedLessAndLessOften() throws {
+        var cluster = ModelCluster(voters: "abcde")
+        cluster.silence("m3")
+        for pause in [20, 40, 80] {
+            try cluster.run { $0.view.repair?.successorID != nil }
+            cluster.silence("p1")
+            cluster.view.standbys = [ModelCluster.standby("p1")]
+            try cluster.run()
+            cluster.view.repairAge = .seconds(pause - 1)
+            #expect("\(cluster.view.nextStep())".contains("p1 failed to join"))
+            cluster.view.repairAge = .seconds(pause)
+        }
+        // A damaged voter does not wait for the pause.
+        cluster.view.repairAge = .zero
+        cluster.silence("m5")
+        cluster.view.standbys.append(ModelCluster.standby("m5", damaged: HexID(5)))
+        try cluster.run()
+        #expect(cluster.changes.dropFirst(6).starts(with: ["remove m5", "add m5", "promote m5"]))
+    }
+
+    @Test func aProxyThatIsALearnerAlreadyBecomesTheSuccessor() throws {
+        var cluster = ModelCluster(proxies: "da")
+        cluster.view.members.append(.init(id: HexID(9), name: "p2", peerURLs: ["http://p2:2380"], isLearner: true))
+        #expect(cluster.view.nextStep() == .nothing)
+        cluster.silence("m3")
+        try cluster.run()
+        #expect(cluster.changes == ["promote p2", "remove m3"])
     }
 
     @Test func aPersonWhoRemovesTheDeadVoterTakesOver() throws {

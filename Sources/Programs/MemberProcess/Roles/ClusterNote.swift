@@ -8,6 +8,8 @@ struct ClusterNote: Equatable, Codable, Sendable {
         case member, proxy
         /// The member found damage while it ran, which a start might not notice.
         case damaged
+        /// The member has lost writes that it acknowledged. Its files look whole, but it must never vote again.
+        case outdated
         /// Self-repair has removed the member, and its data is being set aside.
         case replaced
         /// A person has removed the member.
@@ -22,7 +24,7 @@ struct ClusterNote: Equatable, Codable, Sendable {
     var endpoints: [String]
 
     /// The member, if its fate is open and there is a cluster to ask about it.
-    var memberInQuestion: HexID? { [.member, .damaged].contains(role) && !endpoints.isEmpty ? member : nil }
+    var memberInQuestion: HexID? { [.member, .damaged, .outdated].contains(role) && !endpoints.isEmpty ? member : nil }
 }
 
 extension DataDirectory {

@@ -34,13 +34,12 @@ extension StoreRoles {
 
     /// Notes a failure that is damage, so that the next start has the member rebuilt.
     func recordDamage(_ failure: any Error, of member: Member) {
+        var note = ClusterNote(of: member)
         switch failure {
-        case MemberError.olderCopy: break
-        case let error as StorageError where error.isDamage: break
+        case MemberError.olderCopy: note.role = .outdated
+        case let error as StorageError where error.isDamage: note.role = .damaged
         default: return
         }
-        var note = ClusterNote(of: member)
-        note.role = .damaged
         // The failure itself is reported. Without the note, the next run meets it again.
         try? directory.save(note)
     }

@@ -60,12 +60,16 @@ struct StoreRoles: Sendable {
 
     /// Returns nil if the member's creation was interrupted, so that it must find its cluster once more.
     private func resumeMember(_ note: ClusterNote?) async throws -> Role? {
-        if let note, note.role == .damaged,
-            note.member?.rawValue
-                == (try? MemberStorage.storedIdentity(dataDirectory: directory.path))?.memberID.rawValue,
-            let role = await rebuilding(note, damage: "see the log of the last run")
+        let stored = try? MemberStorage.storedIdentity(dataDirectory: directory.path)
+        if let note, [.damaged, .outdated].contains(note.role), note.member?.rawValue == stored?.memberID.rawValue,
+            !configuration.membership.forcesNewCluster
         {
-            return role
+            if let role = await rebuilding(note, damage: "see the log of the last run") { return role }
+            guard note.role == .damaged else {
+                throw ConfigurationError(
+                    "the data in \(directory.path) is an older copy, and self-repair is off or has no majority; start the other "
+                        + "members, or replace this one. If the newest data is back, delete \(directory.notePath)")
+            }
         }
         do {
             return .member(try await startMember(configuration))
