@@ -86,6 +86,7 @@ def test_a_store_moves_in_from_etcd_and_out_again(make_cluster: MakeCluster, ref
         grow(member)
     file = ours.processes.directory / "exported.db"
     snapshot(gulpctl, "export", "--format", "etcd", file, "--endpoints", ours.endpoint)
+    assert "exists; name a new file" in snapshot(gulpctl, "export", file, "--endpoints", ours.endpoint, status=128).stderr
     last = restore(ETCDUTL, file, make_cluster(1, server=reference, directory="last"))
     assert state(last) == state(ours) == state(first)
 

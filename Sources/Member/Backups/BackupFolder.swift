@@ -8,7 +8,8 @@ struct BackupFolder {
     private static let reservedBytes = 256 << 20
 
     let path: String
-    let dataDirectory: String
+    /// The member ends if the disk of one of these fills up.
+    let memberDirectories: [String]
     /// The beginning of the names of this member's files.
     let prefix: String
 
@@ -46,7 +47,8 @@ struct BackupFolder {
 
     private func checkRoom(for bytes: Int) throws {
         var (folder, data, disk) = (stat(), stat(), statvfs())
-        guard stat(path, &folder) == 0, stat(dataDirectory, &data) == 0, folder.st_dev == data.st_dev,
+        guard stat(path, &folder) == 0,
+            memberDirectories.contains(where: { stat($0, &data) == 0 && data.st_dev == folder.st_dev }),
             statvfs(path, &disk) == 0, disk.f_blocks > 0
         else { return }
         let free = Int(clamping: disk.f_bavail &* disk.f_frsize)

@@ -33,7 +33,8 @@ package final class Backups: Sendable {
         self.logger = logger
         plan = BackupPlan(intervalSeconds: settings.intervalSeconds, keptCount: settings.keptCount)
         folder = BackupFolder(
-            path: settings.directory, dataDirectory: port.configuration.dataDirectory,
+            path: settings.directory,
+            memberDirectories: [port.configuration.dataDirectory, port.configuration.logDirectory].compactMap(\.self),
             prefix: "gulp-\(String(port.clusterID, radix: 16))-\(String(port.memberID.rawValue, radix: 16))-")
         metrics.makesBackups.store(true, ordering: .relaxed)
         let worker = WorkerThread(name: "backup") { [self] in run() }

@@ -1,4 +1,5 @@
 import EtcdClient
+import Glibc
 import GulpctlFlags
 import GulpctlInvocation
 import GulpctlOutput
@@ -32,6 +33,11 @@ enum SaveCommand {
             or: "snapshot export expects one argument, the file to write; a saved snapshot is in etcd's format already")
         guard invocation.flags.string("format") == "etcd" else {
             throw CommandFailure("unknown --format \"\(invocation.flags.string("format"))\"; use etcd", .badArguments)
+        }
+        // People take FILE for the input, as it is for `import`.
+        guard access(path, F_OK) != 0 else {
+            throw CommandFailure(
+                "\(path) exists; name a new file to write. A saved snapshot is in etcd's format already", .badArguments)
         }
         switch (try invocation.path("data-dir"), try invocation.path("wal-dir")) {
         case (nil, nil): try await download(to: path, invocation)
