@@ -86,6 +86,15 @@ def test_a_late_gulpd_finds_the_members_when_the_founders_are_gone(service: Seek
     assert "by proxy" in run(gulpctl, "--endpoints", heir.endpoint, "get", "key")
 
 
+def test_a_member_of_another_cluster_does_not_take_the_url_over(service: Seeker, seek: Seek) -> None:
+    url, stray = new_url(service, 1), seek("stray").wait_ready()
+    seek("founder", f"--discovery={url}").wait_ready(60)
+    stray.stop()
+    stray.flags.append(f"--discovery={url}")
+    stray.start().wait_log("the token names another cluster")
+    assert str(stray.peer_port) not in ask(f"{url}/_peers")[1]
+
+
 @pytest.mark.parametrize("place", ["cluster", "discovery-serve"])
 def test_etcd_members_meet_at_gulpd(place: str, service: Seeker, make_cluster: Callable, seek: Seek, reference: Server, gulpctl: str) -> None:
     url = new_url(service, 3)

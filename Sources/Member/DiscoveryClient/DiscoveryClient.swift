@@ -16,7 +16,7 @@ import Discovery
 public enum SearchOutcome: Sendable, Equatable {
     /// It is a founder. The configuration has the initial cluster and its token.
     case member(MemberConfiguration)
-    /// The cluster is full. The peer URLs are those last announced, then the founders', then those of the others who registered.
+    /// The cluster is full. The peer URLs are those last announced, or else those of all who registered.
     case proxy(peerURLs: [MemberURL])
 }
 

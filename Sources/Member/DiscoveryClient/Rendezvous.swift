@@ -47,6 +47,11 @@ struct Rendezvous {
             // A member with data ignores its flags, so they may name a fresh token that is meant for another cluster.
             guard roster.isComplete || !roster.announced.isEmpty, Set(roster.announced.map(\.text)) != Set(peerURLs)
             else { return }
+            guard roster.currentPeerURLs.contains(where: { peerURLs.contains($0.text) }) else {
+                throw DiscoveryError(
+                    "the token names another cluster than this member's data; to join that one, stop gulpd and move "
+                        + "\(configuration.dataDirectory) away")
+            }
             try await registry.write(.peers, peerURLs.sorted().joined(separator: ","))
         }
     }
@@ -141,6 +146,6 @@ struct Rendezvous {
             )
         }
         logger.info("discovery falls back to a proxy", metadata: ["reason": "\(reason)"])
-        return .proxy(peerURLs: roster.peerURLs)
+        return .proxy(peerURLs: roster.currentPeerURLs)
     }
 }

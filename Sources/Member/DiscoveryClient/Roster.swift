@@ -46,6 +46,9 @@ struct Roster: Equatable {
 
     var isComplete: Bool { founders.count >= seats }
 
+    /// The members' addresses as far as the service knows. A former member's address may belong to another cluster by now.
+    var currentPeerURLs: [MemberURL] { announced.isEmpty ? peerURLs : announced }
+
     /// The places to ask for the cluster, the likeliest first, each once.
     var peerURLs: [MemberURL] {
         var seen: Set<MemberURL> = []
@@ -61,7 +64,8 @@ struct Roster: Equatable {
         where founder.id != MemberID(foundingMemberAt: founder.member.peerURLs, token: token).hexText {
             throw DiscoveryError(
                 "the id \(founder.id) of \(founder.value) does not follow from this token: that member wrote it differently, "
-                    + "or the service lies; give all founders the same discovery flag, letter for letter")
+                    + "or the service lies; give all founders the same discovery flag, letter for letter, "
+                    + "and delete the registration \(founder.id) if its flag was the wrong one")
         }
         if isSeated { return isComplete ? .found : .wait }
         guard let rival = founders.first(where: own.collides) else { return .register }

@@ -48,6 +48,7 @@ struct RosterTests {
 
     @Test func announcedPeersComeFirstAndCloseTheToken() throws {
         #expect(try roster(b, a, c, announced: "http://host:1,http://host:7").peerURLs.map(\.port) == [1, 7, 2, 3])
+        #expect(try roster(b, a, announced: "http://host:7").currentPeerURLs.map(\.port) == [7])
         #expect(try roster(a, announced: "http://host:1").step(for: c, token: "token") == .standBy)
     }
 

@@ -195,7 +195,10 @@ final class MemberMonitor: MetricsSource {
         case .unusable(let reason): logRefusal(of: endpoint, reason)
         case .foreign(let id):
             let (found, own) = (String(id, radix: 16), String(probe.clusterID, radix: 16))
-            logRefusal(of: endpoint, "it belongs to cluster \(found), but this proxy serves cluster \(own)")
+            logRefusal(
+                of: endpoint,
+                "it belongs to cluster \(found), but this proxy serves cluster \(own); after a restore, "
+                    + "delete its cluster.json, if it has one, and restart it")
         case .proxy(let members):
             logRefusal(of: endpoint, "it is a proxy")
             book.addHints(members, from: endpoint)
