@@ -173,3 +173,10 @@ class Notices:
 def test_the_data_directory_is_for_its_owner_only(three):
     for member in three.members:
         assert os.stat(member.data).st_mode & 0o077 == 0
+
+
+@pytest.mark.gulpd_only("etcd ends by the signal")
+def test_a_stop_never_ends_in_a_crash(make_cluster):
+    # The end of the process races with the closing of its database, so one stop proves little.
+    member = make_cluster(1).members[0]
+    assert {member.start().wait_ready().stop() for _ in range(40)} == {0}

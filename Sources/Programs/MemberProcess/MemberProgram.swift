@@ -66,6 +66,12 @@ public enum MemberProgram {
         }
     }
 
+    /// Ends the process without C++'s static destructors. RocksDB crashes if they run while another thread closes a database.
+    public static func exit(_ code: Int32) -> Never {
+        StandardLog.flush()
+        _exit(code)
+    }
+
     private static func printError(_ text: String) {
         StandardLog.print(SystemText.bytes(of: "gulpd: \(text)"))
     }
@@ -112,8 +118,7 @@ public enum MemberProgram {
                 printError(links.message("stopped: \(error)"))
                 // Exit at once: an orderly stop could wait for the failed thread. Acknowledged writes are on the disk.
                 ServiceNotice.stopping()
-                StandardLog.flush()
-                _exit(1)
+                exit(1)
             }
             break
         }

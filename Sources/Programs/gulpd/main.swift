@@ -8,7 +8,7 @@ ServiceProcess.prepare()
 _ = cguard_raise_open_files()
 Task.detached {
     if let code = await ProxyProgram.main() { exit(code) }
-    exit(
+    MemberProgram.exit(
         await MemberProgram.main(check: AgentProgram.check) {
             try await AgentProgram.run($0, isBesideProxy: $1, logger: $2)
         })
