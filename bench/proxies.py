@@ -1,15 +1,17 @@
 """What proxies with agents cost three voters, and how that grows (`make bench-proxies`).
 
-Every node is a real `gulpd --discovery URL --agent` with default settings that came too late to vote. The fleet grows
-from row to row and is measured at rest. At the end the leader is killed. The run is void (exit 1) if a process ends or
-an agent loses its lease.
+The first nodes are real: `gulpd --discovery URL --agent` with default settings, too late to vote. Further nodes are
+connections that behave alike (stand_ins.py). The fleet grows from row to row and is measured at rest. At the end the
+leader is killed under the real nodes. The run is void (exit 1) if a node ends or an agent loses its lease.
 
     GULPD            the program, of a release build      (.build/release/gulpd)
     BENCH_PROXIES    the sizes of the fleet               (10,100,300,1000)
+    BENCH_REAL       how many nodes are real processes    (100)
     BENCH_SECONDS    seconds that each row is measured    (20)
 """
 
 import os
+import random
 import sys
 import tempfile
 import time
@@ -23,10 +25,12 @@ from etcd3.etcdrpc import rpc_pb2
 from harness import Member, Processes, Server, built, wait_until
 from launches import LEASE_SECONDS, cpu_seconds, memory_kib
 from proxy_harness import metric
+from stand_ins import StandIns
 
 SIZES = [int(size) for size in os.environ.get("BENCH_PROXIES", "10,100,300,1000").split(",")]
+REAL = int(os.environ.get("BENCH_REAL", 100))
 SECONDS = float(os.environ.get("BENCH_SECONDS", 20))
-STARTED_AT_ONCE = 20
+STARTED_AT_ONCE = 5
 SPARE_MEMORY_KIB = 2 << 20
 COLUMNS = [
     "proxies", "connections", "watches", "calls/s", "memory, MiB", "processor, % of a core", "log entries", "written, KiB",
@@ -45,6 +49,13 @@ def connections(voter: Member) -> int:
     return sum(fields[1].endswith(f":{voter.client_port:04X}") and fields[3] == "01" for fields in sockets)
 
 
+class Latecomer(Seeker):
+    """Runs at a lower priority. Real voters do not compete with the proxies for their processors."""
+
+    def argv(self) -> list:
+        return ["nice", "-n", "5", *super().argv()]
+
+
 class Fleet:
     def __init__(self, processes: Processes) -> None:
         self.processes = processes
@@ -55,9 +66,17 @@ class Fleet:
         for voter in self.voters:
             voter.wait_ready()
         self.proxies: list[Member] = []
+        self.stand_ins = StandIns([])
 
-    def start(self, name: str, *flags: str) -> Member:
-        return Seeker.make(self.server, self.processes, name, "--election-timeout=1000", *flags).start()
+    def start(self, name: str, *flags: str, kind: type[Seeker] = Seeker) -> Member:
+        return kind.make(self.server, self.processes, name, "--election-timeout=1000", *flags).start()
+
+    @property
+    def size(self) -> int:
+        return len(self.proxies) + len(self.stand_ins.channels)
+
+    def first_value(self, prefix: bytes) -> bytes:
+        return self.voters[0].kv.Range(rpc_pb2.RangeRequest(key=prefix, range_end=prefix + b"\xff", limit=1), timeout=30).kvs[0].value
 
     def presences(self) -> set[tuple[bytes, int]]:
         """Returns each living agent's key, with the revision that created it."""
@@ -66,16 +85,20 @@ class Fleet:
         return {(record.key, record.create_revision) for record in records if record.key.endswith(b"/alive")}
 
     def grow(self, size: int) -> None:
-        while len(self.proxies) < size:
+        while len(self.proxies) < min(size, REAL):
             assert figure("/proc/meminfo", "MemAvailable") > SPARE_MEMORY_KIB, f"no memory for more than {len(self.proxies)} proxies"
-            numbers = range(len(self.proxies), size)[:STARTED_AT_ONCE]
-            started = [self.start(f"proxy{number}", self.discovery, "--agent") for number in numbers]
-            self.proxies += [proxy.wait_ready(120) for proxy in started]
-        wait_until(lambda: len(self.presences()) == size, 120, "all agents to register")
+            numbers = range(len(self.proxies), min(size, REAL))[:STARTED_AT_ONCE]
+            started = [self.start(f"proxy{number}", self.discovery, "--agent", kind=Latecomer) for number in numbers]
+            self.proxies += [proxy.wait_ready(20) for proxy in started]
+        wait_until(lambda: len(self.presences()) == self.size, 120, "all agents to register")
+        self.stand_ins.records = [self.first_value(prefix) for prefix in (b"/megam/nodes/", b"/megam/agents/", b"/gulp/standbys/")]
+        while self.size < size:
+            self.stand_ins.add(random.choice(self.voters).endpoint)
         self.voters.sort(key=lambda voter: -metric(voter, "etcd_server_is_leader"))
 
     def assert_intact(self, before: set[tuple[bytes, int]]) -> None:
         assert all(proxy.is_running for proxy in self.proxies), "a proxy has ended"
+        assert not any(task.done() for task in self.stand_ins.tasks), "a stand-in has failed"
         lost = before - self.presences()
         assert not lost, f"{len(lost)} agents have lost their leases"
 
@@ -100,7 +123,7 @@ class Fleet:
             voter.close()
         seconds, count, sample = used["seconds"][0], len(self.proxies), self.proxies[:50]
         cells = [
-            (0, [count]),
+            (0, [self.size]),
             (0, [connections(voter) for voter in self.voters]),
             (0, [metric(voter, "etcd_debugging_mvcc_watcher_total") for voter in self.voters]),
             (0, [calls / seconds for calls in used["calls"]]),
@@ -120,6 +143,8 @@ class Fleet:
             time.sleep(0.1)
             return sum(metric(voter, "etcd_debugging_mvcc_watcher_total") for voter in self.voters)
 
+        self.stand_ins.close()
+        wait_until(lambda: watches() and len(self.presences()) == len(self.proxies), 60, "the leases of the stand-ins to end")
         presences, before = self.presences(), watches()
         start = time.monotonic()
         self.voters.pop(0).kill()
@@ -132,7 +157,7 @@ class Fleet:
 
 def main() -> None:
     with tempfile.TemporaryDirectory(prefix="gulp-bench-") as directory:
-        processes = Processes(directory)
+        processes, fleet = Processes(directory), None
         try:
             fleet = Fleet(processes)
             print(f"| {' | '.join(COLUMNS)} |\n|{' ---: |' * len(COLUMNS)}")
@@ -140,9 +165,15 @@ def main() -> None:
                 fleet.grow(size)
                 print(f"| {' | '.join(fleet.measure())} |", flush=True)
             entries = metric(fleet.voters[0], "etcd_server_proposals_committed_total")
-            print(f"\nLog entries since the start: {entries / len(fleet.proxies):.1f} for each proxy.", flush=True)
+            print(f"\nLog entries since the start: {entries / fleet.size:.1f} for each proxy.", flush=True)
             print(f"After kill -9 of the leader all watches were resumed in {fleet.kill_leader():.1f} s, and no agent lost its lease.")
+        except AssertionError:
+            del processes.logs[5:-1]
+            print(processes.tails(15), file=sys.stderr)
+            raise
         finally:
+            if fleet:
+                fleet.stand_ins.close()
             processes.end_all()
 
 

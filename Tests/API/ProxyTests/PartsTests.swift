@@ -20,6 +20,18 @@ import struct Discovery.MemberURL
         #expect(started == [[1], nil, [3], nil, [2, 4], nil, [5]])
     }
 
+    @Test func aSlowClusterIsCheckedLessOftenAndGivenMoreTime() {
+        var pace = CheckPace()
+        let now = NIODeadline.uptimeNanoseconds(60_000_000_000)
+        for (took, limit): (Int64, Int64) in [(300, 1200), (3000, 2000), (1, 500)] {
+            pace.recordCheck(from: now - .milliseconds(took), to: now)
+            #expect(pace.lateAfter == .milliseconds(limit))
+            let due = now + pace.lateAfter
+            #expect(pace.isCheckDue(due, hasDoubt: true) && !pace.isCheckDue(due, hasDoubt: false))
+            #expect(!pace.isCheckDue(due - .milliseconds(1), hasDoubt: true))
+        }
+    }
+
     @Test func theCacheKeepsItsLimitAndTheEntriesInUse() {
         var cache = RangeCache(maxBytes: 32_000)
         let entry = RangeCache.Entry(body: ByteBuffer(repeating: 1, count: 1000), revision: 1)

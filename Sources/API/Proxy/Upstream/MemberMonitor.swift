@@ -10,14 +10,12 @@ import Retry
 /// other endpoints are probed. A member without a quorum is kept until one with a quorum is found, because it still
 /// serves watches and serializable reads.
 final class MemberMonitor: MetricsSource {
-    /// The time after which an answer counts as late.
-    static let lateAfter = TimeAmount.milliseconds(500)
-    private static let checkInterval = TimeAmount.seconds(5)
     /// The head start of a probe over the next, which bounds the delay that a silent endpoint causes.
     private static let stagger = TimeAmount.milliseconds(250)
 
     let loop: any EventLoop
     private(set) var probe: MemberProbe
+    private(set) var pace = CheckPace()
     private(set) var link: MemberLink?
     var onLinkChanged: () -> Void = {}
     /// Gets each list of members that a quorum has confirmed.
@@ -34,12 +32,11 @@ final class MemberMonitor: MetricsSource {
     /// Since when no quorum is known to be in reach; nil while all is well.
     private var troubleSince: NIODeadline? = .now()
     private var isChecking = false
-    private var checkedAt = NIODeadline.now()
 
     private var untried: [EtcdEndpoint] = []
     private var probed: Set<EtcdEndpoint> = []
     private var nextProbe: Scheduled<Void>?
-    private var pauses = BackOff(first: .milliseconds(100), longest: .seconds(1))
+    private var pauses = BackOff(first: .milliseconds(100), longest: .seconds(4))
     /// A voter without a quorum is accepted only after all endpoints had their turn.
     private var hasTriedAll = false
     private var loggedReasons: [EtcdEndpoint: String] = [:]
@@ -63,7 +60,7 @@ final class MemberMonitor: MetricsSource {
     func isLeaderless(_ now: NIODeadline) -> Bool { troubleSince.map { now - $0 > .seconds(3) } ?? false }
 
     func tick(_ now: NIODeadline) {
-        if troubleSince != nil || now - checkedAt >= Self.checkInterval { check() }
+        if pace.isCheckDue(now, hasDoubt: troubleSince != nil) { check() }
     }
 
     func stop() {
@@ -86,17 +83,19 @@ final class MemberMonitor: MetricsSource {
 
     // MARK: The current member
 
-    /// Asks the current member for a sign of a quorum, unless that is under way.
+    /// Asks the current member for a sign of a quorum, unless that is under way or was just done.
     func check() {
-        guard let asked = link, !isChecking else { return }
+        let start = NIODeadline.now()
+        guard let asked = link, !isChecking, pace.isCheckDue(start, hasDoubt: true) else { return }
         isChecking = true
-        let alarm = loop.assumeIsolated().scheduleTask(in: Self.lateAfter) { [self] in
+        let alarm = loop.assumeIsolated().scheduleTask(in: pace.lateAfter) { [self] in
             if asked === link { beginSearch() }
         }
         readMembers(by: asked) { [self] members in
             alarm.cancel()
             guard asked === link else { return }
             isChecking = false
+            pace.recordCheck(from: start, to: .now())
             if let members { return confirm(members, from: asked.endpoint) }
             beginSearch()
             // A member that was just removed has no quorum, but it knows its successors.
@@ -109,6 +108,7 @@ final class MemberMonitor: MetricsSource {
         guard lost === link else { return }
         logger.warning("the proxy has lost its member", metadata: ["endpoint": "\(lost.endpoint)"])
         replaceLink(by: nil)
+        nextProbe.take()?.cancel()
         beginSearch()
     }
 
@@ -123,7 +123,6 @@ final class MemberMonitor: MetricsSource {
 
     private func confirm(_ members: [ClusterMember], from endpoint: EtcdEndpoint) {
         troubleSince = nil
-        checkedAt = .now()
         nextProbe.take()?.cancel()
         loggedReasons = [:]
         book.follow(members, from: endpoint)
@@ -171,8 +170,10 @@ final class MemberMonitor: MetricsSource {
         nextProbe?.cancel()
         untried.removeAll { $0 == link?.endpoint || probed.contains($0) }
         guard !untried.isEmpty else {
+            // With a member at hand there is less hurry, because its own checks notice a new leader.
+            let wait = link == nil ? min(pauses.next(), .seconds(1)) : pauses.next()
             let pause = TimeAmount.milliseconds(
-                Int64(pauses.next() / .milliseconds(1) * Double.random(in: 0.75...1.25)))
+                Int64(wait / .milliseconds(1) * Double.random(in: 0.75...1.25)))
             nextProbe = loop.assumeIsolated().scheduleTask(in: pause) { [self] in
                 hasTriedAll = true
                 untried = book.candidates()

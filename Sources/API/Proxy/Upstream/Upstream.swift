@@ -99,7 +99,7 @@ final class Upstream {
         for call in calls.values {
             let age = now - call.startedAt
             if let attempt = call.attempt {
-                if !call.method.isLong, age > MemberMonitor.lateAfter, attempt.link === monitor.link { monitor.check() }
+                if !call.method.isLong, age > monitor.pace.lateAfter, attempt.link === monitor.link { monitor.check() }
             } else if call.metadata.requiresLeader, monitor.isLeaderless(now) {
                 complete(call, .failure(.noLeader))
             } else if age > patience {

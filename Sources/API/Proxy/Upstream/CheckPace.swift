@@ -1,0 +1,20 @@
+import NIOCore
+
+/// Decides when a proxy checks its member, and when an answer counts as late.
+///
+/// Each search for another member costs the voters new connections. If the whole cluster is slow, a thousand proxies
+/// that search would slow it further. So the limit for lateness grows with the time that the last check took.
+struct CheckPace {
+    private(set) var lateAfter = TimeAmount.milliseconds(500)
+    private var checkedAt = NIODeadline.distantPast
+
+    mutating func recordCheck(from start: NIODeadline, to end: NIODeadline) {
+        checkedAt = end
+        lateAfter = min(max((end - start) * 4, .milliseconds(500)), .seconds(2))
+    }
+
+    /// - Parameter hasDoubt: whether an answer is late or the last check has failed.
+    func isCheckDue(_ now: NIODeadline, hasDoubt: Bool) -> Bool {
+        now >= checkedAt + (hasDoubt ? lateAfter : .seconds(5))
+    }
+}
