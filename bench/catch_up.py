@@ -56,7 +56,7 @@ def restart(members: list[Member]) -> None:
 
 def write_until_caught_up(leader: Member, mib_per_second: float) -> tuple[float, int]:
     """Returns the seconds that it took, and the MiB written meanwhile."""
-    start, written, value_bytes = time.monotonic(), 0, 64 << 10
+    start, written, value_bytes = time.monotonic(), 0, 512 << 10
     while "a follower has caught up" not in leader.log:
         seconds = time.monotonic() - start
         assert seconds < LONGEST_SECONDS, f"the follower has not caught up:\n{leader.log[-2000:]}"
