@@ -93,7 +93,7 @@ class Fleet:
         wait_until(lambda: len(self.presences()) == self.size, 120, "all agents to register")
         self.stand_ins.records = [self.first_value(prefix) for prefix in (b"/megam/nodes/", b"/megam/agents/", b"/gulp/standbys/")]
         while self.size < size:
-            self.stand_ins.add(random.choice(self.voters).endpoint)
+            self.stand_ins.add([voter.endpoint for voter in random.choices(self.voters, k=min(50, size - self.size))])
         self.voters.sort(key=lambda voter: -metric(voter, "etcd_server_is_leader"))
 
     def assert_intact(self, before: set[tuple[bytes, int]]) -> None:

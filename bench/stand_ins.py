@@ -3,6 +3,7 @@
 import asyncio
 import random
 import threading
+import time
 from collections.abc import Awaitable, Callable
 
 import grpc
@@ -14,10 +15,12 @@ LINEARIZABLE, PROGRESS = b"\x08\x01", b"\x1a\x00"
 
 
 async def repeat(seconds: float, action: Callable[[], Awaitable]) -> None:
-    await asyncio.sleep(random.uniform(0, seconds))
+    """Keeps to a fixed schedule, so that a busy machine does not lower the load."""
+    due = time.monotonic() + random.uniform(0, seconds)
     while True:
+        await asyncio.sleep(due - time.monotonic())
         await action()
-        await asyncio.sleep(seconds)
+        due += seconds
 
 
 class StandIns:
@@ -30,8 +33,9 @@ class StandIns:
         self.loop = asyncio.new_event_loop()
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
-    def add(self, endpoint: str) -> None:
-        asyncio.run_coroutine_threadsafe(self._add(endpoint), self.loop).result(60)
+    def add(self, endpoints: list[str]) -> None:
+        for adding in [asyncio.run_coroutine_threadsafe(self._add(endpoint), self.loop) for endpoint in endpoints]:
+            adding.result(60)
 
     def close(self) -> None:
         asyncio.run_coroutine_threadsafe(self._close(), self.loop).result(60)
