@@ -243,6 +243,9 @@ public struct ConsensusMachine: Sendable {
     public mutating func transferLeadership(to member: MemberID) { node.transferLeadership(to: member) }
     public mutating func campaign() throws(RaftError) { try node.campaign() }
 
+    /// Keeps no entries behind the next flush. A member that is far behind holds none that another could need.
+    public mutating func cutLogAtNextFlush() { bytesSinceCut = max(bytesSinceCut, configuration.catchUpBytes + 1) }
+
     /// The state up to `flushed` survives a crash, so the log need not repeat it; cuts the log when it has grown
     /// enough.
     public mutating func stateFlushed(upTo flushed: LogIndex, configuration state: ConfState) {

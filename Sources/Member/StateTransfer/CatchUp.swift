@@ -18,6 +18,10 @@ final class CatchUp {
     /// gets unpaced. So the backlog shrinks at the limit's rate, however fast clients write.
     private var allowance = 0
     private var nextPacedAppend = Instant.now
+    private var unsettledWeight = 0
+
+    /// The follower is asked to settle after entries of this weight; see `Message.asksToSettle`.
+    private static let settleWeight = 16 << 20
 
     init(
         _ request: Message, snapshot: OutgoingSnapshot, statePath: String, inbox: CatchUpInbox,
@@ -146,9 +150,14 @@ final class CatchUp {
     /// The spool holds only entries that were committed while this member led in the request's term, or before. So Raft
     /// could have sent this very message, had it kept its log, and the message is safe however late it arrives.
     private func sendAppend(_ entries: [Entry], after index: LogIndex, term: Term) {
-        let message = Message(
+        var message = Message(
             kind: .append, to: request.to, from: request.from, term: request.term, logTerm: term, index: index,
             entries: entries, commit: entries.last?.index ?? index)
+        unsettledWeight += EntrySpool.weight(of: entries)
+        if unsettledWeight >= Self.settleWeight {
+            message.context = Message.settleContext
+            unsettledWeight = 0
+        }
         context.transport.send([(request.to, .raft(message))])
     }
 }

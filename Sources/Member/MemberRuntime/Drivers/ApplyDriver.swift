@@ -30,6 +30,8 @@ enum ApplyEvent: Sendable {
     case sendSnapshot(Message)
     /// A follower lacks this entry. A transfer to it learns from that what to send again.
     case appendRejected(by: MemberID, at: LogIndex)
+    /// Flushes the state and has the log cut there. The log stage waits for it.
+    case settle(Completion)
     case install(SnapshotMetadata, SnapshotReceiver?, Completion)
     case stop
 }
@@ -177,7 +179,7 @@ final class ApplyDriver: TurnWorker {
             case .committed(let entries):
                 entryCount += entries.count
                 return entryCount > 64 || !entries.allSatisfy(\.isBrief)
-            case .install: return true
+            case .install, .settle: return true
             default: return false
             }
         }
@@ -229,6 +231,7 @@ final class ApplyDriver: TurnWorker {
     private func refuse(_ events: [ApplyEvent]) -> Int64? {
         for event in events {
             if case .install(_, _, let completion) = event { completion.finish(false) }
+            if case .settle(let completion) = event { completion.finish(false) }
             if case .snapshotSource(let reply) = event { reply.enqueue(nil) }
             if case .stop = event { return nil }
         }
@@ -267,6 +270,12 @@ final class ApplyDriver: TurnWorker {
             sendSnapshot(message)
         case .appendRejected(let follower, let index):
             stateSender.appendRejected(by: follower, at: index)
+        case .settle(let completion):
+            consensus.enqueue(.cutLogAtNextFlush)
+            machine.store.history.flushStarted()
+            flushThread.request(machine.store.history.flusher)
+            flushThread.waitUntilIdle()
+            completion.finish(true)
         case .install(let metadata, let staged, let completion):
             do {
                 try install(metadata, staged)

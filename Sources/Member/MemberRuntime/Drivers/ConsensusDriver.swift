@@ -19,6 +19,7 @@ enum ConsensusEvent: Sendable {
     case receipt(StageReceipt)
     case snapshotReceived(Message, SnapshotReceiver)
     case snapshotReported(MemberID, succeeded: Bool)
+    case cutLogAtNextFlush
     case unreachable(MemberID)
     case reachable(MemberID)
     /// Nothing listens at the member's address any more.
@@ -168,6 +169,8 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             performEffects(snapshot: snapshot)
         case .snapshotReported(let member, let succeeded):
             machine.reportSnapshot(to: member, succeeded: succeeded)
+        case .cutLogAtNextFlush:
+            machine.cutLogAtNextFlush()
         case .unreachable(let member):
             machine.reportUnreachable(member)
         case .reachable(let member):

@@ -8,6 +8,8 @@ enum LogJob: Sendable {
     typealias Append = LogAppend<SnapshotReceiver>
 
     case append(Append)
+    /// Acknowledges nothing more until the apply stage has applied and flushed its entries.
+    case settle
     case stop
 }
 
@@ -65,9 +67,16 @@ final class LogDriver: TurnWorker {
         return machine.isAtRest ? .max : restsAt
     }
 
-    /// A turn with a snapshot is long, because the installation takes time in proportion to the state's size.
+    /// A turn with a snapshot is long, because the installation takes time in proportion to the state's size. So is a
+    /// turn that waits for the apply stage.
     func isLong(_ jobs: [LogJob]) -> Bool {
-        jobs.contains { if case .append(let append) = $0 { append.snapshot != nil } else { false } }
+        jobs.contains { job in
+            switch job {
+            case .append(let append): append.snapshot != nil
+            case .settle: true
+            case .stop: false
+            }
+        }
     }
 
     /// - Returns: false when the log is to stop.
@@ -77,12 +86,19 @@ final class LogDriver: TurnWorker {
             return true
         }
         for job in jobs {
-            guard case .append(let append) = job else {
+            switch job {
+            case .append(let append):
+                machine.enqueue(append)
+            case .settle:
+                try performSteps()
+                let settled = Completion()
+                applying.enqueueAndWake(.settle(settled))
+                _ = settled.wait()
+            case .stop:
                 try performSteps()
                 try comeToRest()
                 return false
             }
-            machine.enqueue(append)
         }
         try performSteps()
         restsAt = monotonicNanoseconds() + LogDriver.restNanoseconds

@@ -55,6 +55,7 @@ final class PeerDelegate: PeerTransportDelegate {
                 if step.reject, step.kind == .appendResponse {
                     pipeline.apply.enqueue(.appendRejected(by: member, at: step.index))
                 }
+                if step.asksToSettle { pipeline.log.enqueue(.settle) }
                 steps.append(step)
             case .request(let id, let body):
                 guard let question = LeaderQuestion(decoding: body) else { continue }
