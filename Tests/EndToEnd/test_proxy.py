@@ -227,14 +227,16 @@ def test_another_cluster_at_the_same_address_is_refused(make_cluster: MakeCluste
     assert put(proxy, b"k") == 2
 
 
-def test_the_proxy_follows_when_every_member_is_replaced(member: Member, processes: Processes) -> None:
+def test_the_proxy_follows_when_every_member_is_replaced(make_cluster: MakeCluster, processes: Processes) -> None:
+    # Self-repair reads the member list too, and its reads would be taken for the proxy's below.
+    member = make_cluster(1, flags=["--autopilot=false"]).start().members[0]
     proxy = Proxy.before([member], "--advertise-client-url=").wait_ready()
     stream, old_id = watch(proxy, b"k"), member.status().header.member_id
     client, peer = free_ports(2)
     url = f"http://127.0.0.1:{peer}"
     new_id = post(proxy, "cluster/member/add", peerURLs=[url], isLearner=True)["member"]["ID"]
     heir = Member(member.server, processes, "heir", client, peer, processes.directory / "heir", f"{member.cluster},heir={url}")
-    heir.flags.append("--initial-cluster-state=existing")
+    heir.flags += ["--initial-cluster-state=existing", "--autopilot=false"]
     early = Proxy.before([heir.start().wait_ready()])
     wait_until(lambda: "it is a learner" in early.log, WAIT, "the learner to be refused")
     lists = 'grpc_server_handled_total{grpc_code="OK",grpc_method="MemberList"'
