@@ -76,6 +76,17 @@ def test_a_slow_transfer_under_writes_needs_one_snapshot(make_cluster: Callable[
     assert_nothing_lost(cluster, writers.acknowledged)
 
 
+def test_a_follower_works_off_a_backlog_with_flushes_in_between(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(3, flags=[*FLAGS, "--catch-up-bytes-per-second", str(4 * MIB)])
+    leader, away = leave_behind(cluster)
+    wait_for_line(away.start(), "receiving a snapshot")
+    away.process.send_signal(signal.SIGSTOP)
+    for _ in range(40):
+        leader.kv.Put(rpc_pb2.PutRequest(key=b"backlog", value=os.urandom(MIB)), timeout=30)
+    away.process.send_signal(signal.SIGCONT)
+    assert_caught_up_by_one_snapshot(cluster, away)
+
+
 @pytest.mark.parametrize("victim", ["follower", "connection"])
 def test_a_transfer_goes_on_where_it_broke_off(make_cluster: Callable[..., Cluster], victim: str) -> None:
     cluster = make_cluster(3, flags=FLAGS + SLOW)
