@@ -170,7 +170,11 @@ def test_logs_are_followed_through_restarts_of_the_component_and_of_its_node(sit
         told = [int(n) for n in re.findall(rf"line {pid}-(\d+)$", following.text, re.MULTILINE)]
         assert told == list(range(1, len(told) + 1)), f"lines of {pid} are lost, doubled or out of order"
     assert following.end() in (0, 130, -signal.SIGINT)
+    # A line that is written during the call would be shown as well.
+    os.kill(second, signal.SIGSTOP)
+    site.megam("logs", name)
     tail = site.megam("logs", name, "--tail", "3").out
+    os.kill(second, signal.SIGCONT)
     assert len(re.findall(r"line \d+-\d+$", tail, re.MULTILINE)) == 3, tail
 
 
