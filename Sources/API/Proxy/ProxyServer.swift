@@ -80,11 +80,6 @@ public final class ProxyServer: Sendable {
     /// The last list of members that a quorum has confirmed. It is read every five seconds, and is empty until ready.
     public var members: [ClusterMember] { lastMembers.withLockedValue { $0 } }
 
-    /// Adds client URLs to try when a member is needed.
-    public func suggest(endpoints: [String]) {
-        router.eventLoop.execute { [router] in router.value.monitor.suggest(endpoints) }
-    }
-
     /// Ends the streams, gives other calls two seconds to finish, and frees the ports.
     public func stop() async {
         registration?.cancel()

@@ -1,4 +1,5 @@
 import Discovery
+import EtcdClient
 
 /// Decides the next step of self-repair from the leader's view of the cluster. It does no I/O.
 struct RepairPlanner {
@@ -171,7 +172,7 @@ struct RepairPlanner {
     /// Whether only the same machine can reach these URLs.
     private func isLocal(_ urls: [String]) -> Bool {
         urls.compactMap { try? MemberURL($0) }.allSatisfy {
-            $0.scheme.isLocalSocket || ["localhost", "::1"].contains($0.host) || $0.host.hasPrefix("127.")
+            $0.scheme.isLocalSocket || EtcdEndpoint(host: $0.host, port: $0.port).isLoopback
         }
     }
 }
