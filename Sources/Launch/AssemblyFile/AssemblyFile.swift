@@ -26,6 +26,14 @@ public enum AssemblyFile {
     /// The largest file that is read, and the most that inputs may make of one.
     public static let maximumBytes = 1 << 20
 
+    /// Packs the folder or archive that a field `files` names. The text of its error is shown at that field.
+    public typealias FilePacker = (_ path: String) throws -> FileBundle
+
+    /// The packer for an assembly's file that has no folder around it.
+    public static func refuseFiles(_ path: String) throws -> FileBundle {
+        throw RecordError("\(path) cannot be read from here; launch the file with megam from its folder")
+    }
+
     /// Reads an assembly's file.
     ///
     /// - Parameters:
@@ -33,12 +41,14 @@ public enum AssemblyFile {
     ///   - file: what errors call it.
     ///   - name: the assembly's name, in place of the file's.
     ///   - inputs: in place of the file's defaults.
+    ///   - packFiles: called for each field `files`.
     /// - Returns: a specification without complaint.
     public static func read(
-        _ bytes: [UInt8], file: String, name: String? = nil, inputs: [String: String] = [:]
+        _ bytes: [UInt8], file: String, name: String? = nil, inputs: [String: String] = [:],
+        packFiles: @escaping FilePacker = refuseFiles
     ) throws(AssemblyFileError) -> AssemblySpecification {
         let root = try YAMLDocument.compose(bytes, file: file)
-        let reader = FileReader(file: file)
+        let reader = FileReader(file: file, packFiles: packFiles)
         let fields = try reader.fields(of: root, path: "", known: ["name", "inputs", "components"])
         try reader.readInputs(fields["inputs"], given: inputs, whole: root)
         let written = try fields["name"].flatMap { field throws(AssemblyFileError) in

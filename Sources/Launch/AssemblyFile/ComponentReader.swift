@@ -22,13 +22,18 @@ extension FileReader {
                     "kind", "command", "arguments", "env", "working-directory", "user", "count", "restart",
                     "requirements", "depends-on", "on-disconnect", "ready-after", "stop-grace",
                     "stop-signal",
-                ])
-        guard let command = fields["command"], !command.isNull else {
+                ] + Self.partNames)
+        let hasImage = fields["image"]?.isNull == false
+        let kind: ComponentSpecification.Kind = try choice(fields["kind"]) ?? (hasImage ? .container : .process)
+        // A container without a command keeps its image's entry point.
+        var words = [""]
+        if let command = fields["command"], !command.isNull {
+            words = try self.words(of: command)
+        } else if kind == .process, !hasImage {
             throw complaint(
                 at: field.mark, "\(field.path).command",
                 "is missing; write the program and its arguments, such as `command: [/usr/bin/env, date]`")
         }
-        var words = try self.words(of: command)
         if let arguments = fields["arguments"] {
             for argument in try elements(of: arguments) { words.append(try text(argument)) }
         }
@@ -37,8 +42,8 @@ extension FileReader {
         if let field = fields["depends-on"] {
             for dependency in try elements(of: field) { dependsOn.append(try text(dependency)) }
         }
-        return ComponentSpecification(
-            name: name, kind: try choice(fields["kind"]) ?? plain.kind, command: words[0],
+        var component = ComponentSpecification(
+            name: name, kind: kind, command: words[0],
             arguments: Array(words.dropFirst()), environment: try texts(fields["env"]),
             workingDirectory: try optionalText(fields["working-directory"]), user: try optionalText(fields["user"]),
             count: try quantity(fields["count"], Quantity.wholeNumber) ?? plain.count,
@@ -49,10 +54,12 @@ extension FileReader {
             stopGraceMilliseconds: try quantity(fields["stop-grace"], Quantity.duration)
                 ?? plain.stopGraceMilliseconds,
             stopSignal: try optionalText(fields["stop-signal"]).flatMap(StopSignal.stored))
+        try readParts(fields, into: &component)
+        return component
     }
 
     /// A command's program and arguments; at least one word.
-    private func words(of field: Field) throws(AssemblyFileError) -> [String] {
+    func words(of field: Field) throws(AssemblyFileError) -> [String] {
         var words: [String] = []
         if case .sequence = field.node {
             for word in try elements(of: field) { words.append(try text(word)) }

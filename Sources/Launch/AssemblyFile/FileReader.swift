@@ -23,8 +23,12 @@ final class FileReader {
     private(set) var inputs: [String: String] = [:]
     private var marks: [String: Mark] = [:]
     private var bytesLeft = AssemblyFile.maximumBytes
+    let packFiles: AssemblyFile.FilePacker
 
-    init(file: String) { self.file = file }
+    init(file: String, packFiles: @escaping AssemblyFile.FilePacker = AssemblyFile.refuseFiles) {
+        self.file = file
+        self.packFiles = packFiles
+    }
 
     // MARK: Complaints
 

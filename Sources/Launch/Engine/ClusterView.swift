@@ -93,6 +93,7 @@ public struct ClusterView: Sendable {
         if change == .delete { buried.append(key) }
         switch parsed {
         case .engineCandidate, .cluster, .refusal, .adoption, .deletion: break
+        case .revision, .steering, .volume, .drain, .request: break
         case .engineStatus: status = Self.stored(change, modRevision)
         case .node(let node): nodes[node] = Self.stored(change, modRevision)
         case .alive(let node): alive[node] = Self.stored(change, modRevision)
@@ -185,6 +186,7 @@ public struct ClusterView: Sendable {
         case .wanted(let name): assemblies[name]?.wanted?.createRevision
         case .state(let name): assemblies[name]?.record?.createRevision
         case .engineCandidate, .event, .cluster, .refusal, .adoption, .deletion, .kept, nil: nil
+        case .revision, .steering, .volume, .drain, .request: nil
         }
     }
 

@@ -6,6 +6,10 @@ public struct Wanted: Record {
     public var generation: Int
     /// Components whose completed instances are to run once more, with the generation that asked for it.
     public var again: [String: Int]?
+    /// With `destroyed`: a person wants the assembly's volumes and its keys under `/app/` deleted too.
+    public var deletesVolumes: Bool?
+    /// Orders to move instances, by the instance's name.
+    public var moves: [String: MoveOrder]?
 
     public init(_ state: State, generation: Int = 1, again: [String: Int]? = nil) {
         self.state = state
@@ -53,6 +57,16 @@ public struct AssemblyRecord: Record {
     public var nextEvent: Int
     /// Nodes that had instances of this launch, and may keep their directories; nil for none.
     public var formerNodes: [String]?
+    /// The assembly's revision that the record is about; nil for 1.
+    public var revision: Int?
+    /// The last revision at which every instance ran. A failed or cancelled update goes back to it.
+    public var settledRevision: Int?
+    /// Says how far an update has come and what it waits for; nil if none is under way.
+    public var rollout: String?
+    /// Why instances are not placed, started or moved as wanted, by the instance's name; at most a few dozen.
+    public var hindrances: [String: String]?
+    /// The sequence number of the last ``Steering/Decision`` that was copied to the events.
+    public var lastDecision: Int?
 
     public init(
         state: AssemblyState, reason: String? = nil, since: Timestamp, launch: Int64, generation: Int,

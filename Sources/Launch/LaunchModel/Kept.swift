@@ -32,6 +32,8 @@ public struct KeptDirectory: Record {
     public var bytes: Int64?
     /// The ``ClusterIdentity/id`` of the cluster that it belongs to, if that is known.
     public var cluster: String?
+    /// When the agent deletes it, if an update or a scale-down has left it.
+    public var until: Timestamp?
 
     public init(since: Timestamp, bytes: Int64? = nil, cluster: String? = nil) {
         self.since = since
@@ -47,14 +49,26 @@ public struct KeptDirectory: Record {
 /// the same name is safe.
 public struct Deletion: Record {
     public enum Subject: Hashable, Sendable, Comparable, CustomStringConvertible {
-        /// All of an assembly.
+        /// The working directories and logs of an assembly.
         case assembly(String)
         case directory(KeptDirectory.ID)
+        case volume(VolumeRecord.ID)
+        /// `ASSEMBLY:*`: all volumes of an assembly.
+        case volumes(assembly: String)
+        /// `INSTANCE@TOKEN+keep`: the directory that an update or a scale-down has left. The agent deletes it after
+        /// `--agent-keep`, unless the instance returns.
+        case retired(KeptDirectory.ID)
 
-        /// Parses the name of an assembly or of a kept directory; nil for any other text.
+        /// Parses the description of a subject; nil for any other text.
         public init?(_ text: some StringProtocol) {
             if let directory = KeptDirectory.ID(text) {
                 self = .directory(directory)
+            } else if let volume = VolumeRecord.ID(text) {
+                self = .volume(volume)
+            } else if text.hasSuffix(":*"), Names.complaint(about: String(text.dropLast(2))) == nil {
+                self = .volumes(assembly: String(text.dropLast(2)))
+            } else if text.hasSuffix("+keep"), let directory = KeptDirectory.ID(text.dropLast(5)) {
+                self = .retired(directory)
             } else if Names.complaint(about: String(text)) == nil {
                 self = .assembly(String(text))
             } else {
@@ -66,6 +80,9 @@ public struct Deletion: Record {
             switch self {
             case .assembly(let name): name
             case .directory(let directory): "\(directory)"
+            case .volume(let volume): "\(volume)"
+            case .volumes(let assembly): "\(assembly):*"
+            case .retired(let directory): "\(directory)+keep"
             }
         }
 

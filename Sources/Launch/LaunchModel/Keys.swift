@@ -45,6 +45,30 @@ public enum Keys {
     /// ``KeptDirectory``.
     public static func kept(_ node: String, _ directory: KeptDirectory.ID) -> String { "\(kept(node))\(directory)" }
 
+    /// Prefix of all volumes.
+    public static let volumes = "/megam/volumes/"
+    /// Prefix of one node's volumes.
+    public static func volumes(_ node: String) -> String { "\(volumes)\(node)/" }
+    /// ``VolumeRecord``.
+    public static func volume(_ node: String, _ volume: VolumeRecord.ID) -> String { "\(volumes(node))\(volume)" }
+
+    /// Prefix of the orders to drain nodes.
+    public static let drains = "/megam/drains/"
+    /// ``Drain``.
+    public static func drain(_ node: String) -> String { "\(drains)\(node)" }
+
+    /// Prefix of all requests. They outlast the assemblies that they are about.
+    public static let requests = "/megam/requests/"
+    /// ``Request``. Its sender chooses a random id.
+    public static func request(_ id: String) -> String { "\(requests)\(id)" }
+
+    /// Prefix of the keys that belong to an assembly's components.
+    public static func application(_ name: String) -> String { "/app/\(name)/" }
+    /// Prefix of the endpoints of an assembly's components.
+    public static func bindings(_ name: String) -> String { "\(application(name))bindings/" }
+    /// ``Endpoints``.
+    public static func binding(_ name: String, _ component: String) -> String { "\(bindings(name))\(component)" }
+
     /// Prefix of all reports.
     public static let reports = "/megam/reports/"
     /// Prefix of the reports of one agent.
@@ -58,6 +82,12 @@ public enum Keys {
     public static func assembly(_ name: String) -> String { "\(assemblies)\(name)/" }
     /// ``AssemblySpecification``.
     public static func specification(_ name: String) -> String { "\(assembly(name))spec" }
+    /// Prefix of an assembly's revisions.
+    public static func revisions(_ name: String) -> String { "\(assembly(name))revisions/" }
+    /// ``AssemblySpecification``: one revision, whole.
+    public static func revision(_ name: String, _ number: Int) -> String { "\(revisions(name))\(number)" }
+    /// ``Steering``.
+    public static func steering(_ name: String) -> String { "\(assembly(name))steering" }
     /// ``Wanted``.
     public static func wanted(_ name: String) -> String { "\(assembly(name))wanted" }
     /// ``AssemblyRecord``.

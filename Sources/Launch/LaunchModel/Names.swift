@@ -19,6 +19,11 @@ public enum Names {
         return nil
     }
 
+    /// Returns a name as it appears in environment variables: `my-db` becomes `MY_DB`.
+    public static func variable(_ name: String) -> String {
+        String(name.uppercased().map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "_" })
+    }
+
     /// Why `name` cannot name a node; nil when it can. Nodes carry gulpd's `--name`, which is freer.
     public static func complaint(aboutNode name: String) -> String? {
         if name.isEmpty { return "a node's name must not be empty" }

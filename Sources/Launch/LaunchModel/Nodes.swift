@@ -13,6 +13,8 @@ public struct NodeRecord: Record {
     /// The name and number of the only user as whom the agent can run components; nil: it can run them as any user, or is of an
     /// earlier release, which does not say.
     public var onlyUser: [String]?
+    /// The names of the agent's ``Feature``s; nil for the first release.
+    public var features: [String]?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],
@@ -58,6 +60,15 @@ public struct Assignment: Record {
     /// false: keep the place and the logs, but run nothing.
     public var run: Bool
     public var component: ComponentSpecification
+    /// The assembly's revision that last changed how the component runs; nil for 1. When it changes, the agent ends the
+    /// old run, forgets its failures or completion, and starts a new one in the same directory.
+    public var revision: Int?
+    /// An increase tells the agent to end the run, forget its failures and start it again; nil for 0.
+    public var restart: Int?
+    /// The variables of each bound component. When they change, the agent reacts as the ``Binding`` says.
+    public var bound: [String: [String: String]]?
+    /// Increases with each change of ``bound``; nil for 0.
+    public var boundVersion: Int?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {
         self.instance = instance
@@ -92,6 +103,8 @@ public struct Report: Record {
         public var signal: Int32?
         /// The end in words.
         public var text: String
+        /// The last few lines of the log of a run that failed.
+        public var lastLines: [String]?
 
         public init(time: Timestamp, code: Int32? = nil, signal: Int32? = nil, text: String) {
             self.time = time
@@ -123,6 +136,16 @@ public struct Report: Record {
     public var failures: Int?
     /// It has failed, and its policy is to run it only once.
     public var hasFailedForGood: Bool?
+    /// The ``Assignment/revision``, ``Assignment/restart`` and ``Assignment/boundVersion`` that the state is about.
+    /// They keep their old values for as long as a run that must be replaced is alive.
+    public var revision: Int?
+    public var restart: Int?
+    public var boundVersion: Int?
+    /// The numbers of the instance's ports at the node's address, by name.
+    public var ports: [String: Int]?
+    /// Set while the health check fails beyond its threshold and grace: the answer that it got. The state is then
+    /// `starting`, because earlier releases know no other state for a live run that does not count as running.
+    public var unhealthy: String?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

@@ -15,6 +15,11 @@ public enum ParsedKey: Hashable, Sendable {
     case wanted(assembly: String)
     case state(assembly: String)
     case event(assembly: String, sequence: Int)
+    case revision(assembly: String, number: Int)
+    case steering(assembly: String)
+    case volume(node: String, VolumeRecord.ID)
+    case drain(node: String)
+    case request(id: String)
 
     /// Parses a key; nil if it is not one of the platform's.
     public init?(key: [UInt8]) {
@@ -52,6 +57,15 @@ public enum ParsedKey: Hashable, Sendable {
         case ("assemblies", 3) where rest[1] == "events":
             guard let sequence = Int(rest[2]) else { return nil }
             self = .event(assembly: rest[0], sequence: sequence)
+        case ("assemblies", 3) where rest[1] == "revisions":
+            guard let number = Int(rest[2]), number > 0, String(number) == rest[2] else { return nil }
+            self = .revision(assembly: rest[0], number: number)
+        case ("assemblies", 2) where rest[1] == "steering": self = .steering(assembly: rest[0])
+        case ("volumes", 2):
+            guard let volume = VolumeRecord.ID(rest[1]) else { return nil }
+            self = .volume(node: rest[0], volume)
+        case ("drains", 1): self = .drain(node: rest[0])
+        case ("requests", 1): self = .request(id: rest[0])
         default: return nil
         }
     }

@@ -53,6 +53,7 @@ struct Leftovers: Sendable {
             switch subject {
             case .assembly(let name): !assemblies.contains(name)
             case .directory(let directory): !left.contains(directory)
+            case .volume, .volumes, .retired: false
             }
         }
     }

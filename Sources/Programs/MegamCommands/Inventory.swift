@@ -60,6 +60,7 @@ struct Inventory: Sendable {
         case .kept(let node, let id): kept[node, default: [:]][id] = try KeptDirectory(json: kv.value)
         case .deletion(let node, let subject): deletions[node, default: []].insert(subject)
         case .engineCandidate, .adoption, nil: break
+        case .revision, .steering, .volume, .drain, .request: break
         }
     }
 

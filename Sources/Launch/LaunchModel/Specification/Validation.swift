@@ -41,9 +41,9 @@ extension AssemblySpecification {
         }
         for component in components {
             if let complaint = component.complaint { return complaint }
-            for dependency in component.dependsOn where !seen.contains(dependency) {
+            for dependency in component.prerequisites where !seen.contains(dependency) {
                 return SpecificationComplaint(
-                    component: component.name, field: "depends-on",
+                    component: component.name, field: component.field(naming: dependency),
                     "there is no component \"\(dependency)\"; the components are \(seen.sorted().joined(separator: ", "))"
                 )
             }
@@ -56,7 +56,7 @@ extension AssemblySpecification {
         }
         if let cycle = dependencyCycle {
             return SpecificationComplaint(
-                component: cycle[0], field: "depends-on",
+                component: cycle[0], field: component(cycle[0])?.field(naming: cycle[1 % cycle.count]) ?? "depends-on",
                 "the components wait for each other: \((cycle + [cycle[0]]).joined(separator: " → ")); remove one of these"
             )
         }
@@ -65,7 +65,7 @@ extension AssemblySpecification {
 
     /// Components that wait for each other in a ring, if some do.
     private var dependencyCycle: [String]? {
-        let dependencies = Dictionary(components.map { ($0.name, $0.dependsOn) }) { first, _ in first }
+        let dependencies = Dictionary(components.map { ($0.name, $0.prerequisites) }) { first, _ in first }
         var done: Set<String> = []
         for component in components where !done.contains(component.name) {
             // Search depth first with an explicit stack, because a file could make recursion arbitrarily deep.
@@ -96,27 +96,28 @@ extension AssemblySpecification {
 
 extension ComponentSpecification {
     /// The first problem of the component, apart from its relations to others.
-    var complaint: SpecificationComplaint? {
+    public var complaint: SpecificationComplaint? {
         func of(_ field: String, _ text: String) -> SpecificationComplaint {
             SpecificationComplaint(component: name, field: field, text)
         }
-        func hasNul(_ text: String) -> Bool { text.utf8.contains(0) }
-        if command.isEmpty { return of("command", "a process needs a command to run") }
-        if hasNul(command) || arguments.contains(where: hasNul) {
+        if command.isEmpty, container == nil, kind == .process {
+            return of("command", "a process needs a command to run")
+        }
+        if command.hasNul || arguments.contains(where: \.hasNul) {
             return of("command", "a command and its arguments cannot contain the character NUL")
         }
         for (variable, value) in environment.sorted(by: { $0.key < $1.key }) {
-            if variable.isEmpty || variable.contains("=") || hasNul(variable) || hasNul(value) {
+            if variable.isEmpty || variable.contains("=") || variable.hasNul || value.hasNul {
                 return of("env", "\"\(variable)\" cannot be the name of a variable, or its value contains NUL")
             }
             if variable.hasPrefix("MEGAM_") || variable == "GULP_RUN" {
                 return of("env", "\(variable) is set by the agent; choose a name that does not begin with MEGAM_")
             }
         }
-        if let workingDirectory, !workingDirectory.hasPrefix("/") || hasNul(workingDirectory) {
+        if let workingDirectory, !workingDirectory.hasPrefix("/") || workingDirectory.hasNul {
             return of("working-directory", "\"\(workingDirectory)\" must be an absolute path")
         }
-        if let user, user.isEmpty || hasNul(user) { return of("user", "must be the name or number of a user") }
+        if let user, user.isEmpty || user.hasNul { return of("user", "must be the name or number of a user") }
         if !(1...AssemblySpecification.maximumInstances).contains(count) {
             return of("count", "\(count) is not between 1 and \(AssemblySpecification.maximumInstances)")
         }
@@ -141,8 +142,12 @@ extension ComponentSpecification {
         if !(0...(1 << 60)).contains(requirements.resources.memoryBytes) {
             return of("requirements.memory", "must not be negative, nor more than an exbibyte")
         }
+        do { try checkParts() } catch { return error }
         return nil
     }
 
-    private static let longestMilliseconds: Int64 = 86_400_000
+    /// Returns the field that names a prerequisite.
+    fileprivate func field(naming other: String) -> String { dependsOn.contains(other) ? "depends-on" : "binds" }
+
+    static let longestMilliseconds: Int64 = 86_400_000
 }

@@ -7,6 +7,9 @@ public struct AssemblySpecification: Record {
     public var inputs: [String: String]
     /// The components, in the order of the file.
     public var components: [ComponentSpecification]
+    public var policies: [Policy]?
+    /// Which revision this is; nil before it is stored, or if an earlier release wrote it.
+    public var revision: RevisionNote?
 
     public init(name: String, inputs: [String: String] = [:], components: [ComponentSpecification]) {
         self.name = name
@@ -31,10 +34,11 @@ public struct AssemblySpecification: Record {
 
 /// Describes how a component's instances run and what they need.
 public struct ComponentSpecification: Record {
-    public enum Kind: String, Codable, Sendable, CaseIterable { case process }
+    public enum Kind: String, Codable, Sendable, CaseIterable { case process, container }
     public var name: String
     public var kind: Kind
     /// The program: a path, or a name that is looked up in the PATH of ``environment`` (or the usual one).
+    /// A container has the empty text here if it keeps its image's entry point.
     public var command: String
     public var arguments: [String]
     public var environment: [String: String]
@@ -55,6 +59,17 @@ public struct ComponentSpecification: Record {
     public var stopGraceMilliseconds: Int64
     /// The name of the signal that asks an instance to end; nil: SIGTERM. See ``StopSignal``.
     public var stopSignal: String?
+    /// Set if and only if the kind is `container`.
+    public var container: ContainerSpecification?
+    public var health: HealthCheck?
+    public var volumes: [VolumeSpecification]?
+    /// The files that travel with the component. `MEGAM_FILES` has their path.
+    public var files: FileBundle?
+    public var secrets: [SecretReference]?
+    public var ports: [PortSpecification]?
+    public var binds: [Binding]?
+    /// nil for the defaults.
+    public var update: UpdateRule?
 
     public init(
         name: String, kind: Kind = .process, command: String, arguments: [String] = [],

@@ -1,0 +1,137 @@
+import LaunchModel
+import Yams
+
+/// Reads the optional parts of a component: its container, health check, volumes, files, secrets, ports and bindings.
+extension FileReader {
+    static let partNames = [
+        "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
+    ]
+
+    func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
+        let fields = fields.filter { !$0.value.isNull }
+        component.container = try container(fields)
+        component.health = try fields["health"].map(health)
+        component.volumes = try named(fields["volumes"], volume)
+        component.secrets = try named(fields["secrets"], secret)
+        component.ports = try named(fields["ports"], port)
+        component.binds = try named(fields["binds"], binding)
+        component.update = try fields["update"].map(updateRule)
+        if let field = fields["files"] {
+            let path = try text(field)
+            do { component.files = try packFiles(path) } catch { throw complaint(about: field, "\(error)") }
+        }
+    }
+
+    /// Reads a list of names, or a mapping from names to details. A name in a list has null for its details.
+    private func named<Part>(
+        _ field: Field?, _ read: (String, Field) throws(AssemblyFileError) -> Part
+    ) throws(AssemblyFileError) -> [Part]? {
+        guard let field else { return nil }
+        var parts: [Part] = []
+        if case .mapping = field.node {
+            for (name, details) in try entries(of: field) { parts.append(try read(name, details)) }
+        } else {
+            for element in try elements(of: field) {
+                if case .mapping = element.node {
+                    throw complaint(about: element, "write `NAME: VALUE` without a dash, or a list of names alone")
+                }
+                parts.append(try read(try text(element), Field(path: element.path, mark: element.mark, node: Node(""))))
+            }
+        }
+        return parts.isEmpty ? nil : parts
+    }
+
+    private func container(_ fields: [String: Field]) throws(AssemblyFileError) -> ContainerSpecification? {
+        guard let image = try optionalText(fields["image"]) else {
+            guard let field = fields["network"] ?? fields["pull"] ?? fields["limits"] else { return nil }
+            throw complaint(at: field.mark, field.path, "only a container has this field; add `image`, or remove it")
+        }
+        var container = ContainerSpecification(image: image)
+        container.network = try choice(fields["network"]) ?? container.network
+        container.pull = try choice(fields["pull"]) ?? container.pull
+        if let field = fields["limits"] {
+            let limits = try self.fields(of: field.node, path: field.path, known: ["cores", "memory"])
+            container.limits = Resources(
+                millicores: try quantity(limits["cores"], Quantity.cores) ?? 0,
+                memoryBytes: try quantity(limits["memory"], Quantity.bytes) ?? 0)
+        }
+        return container
+    }
+
+    private func health(_ field: Field) throws(AssemblyFileError) -> HealthCheck {
+        let fields = try fields(
+            of: field.node, path: field.path,
+            known: ["command", "http", "tcp", "port", "interval", "timeout", "threshold", "grace"])
+        let kinds = HealthCheck.Kind.allCases.filter { fields[$0.rawValue] != nil }
+        guard kinds.count == 1, let value = fields[kinds[0].rawValue] else {
+            throw complaint(
+                at: field.mark, field.path, "needs exactly one of `http: /PATH`, `tcp: PORT` and `command: [PROGRAM]`")
+        }
+        if kinds[0] != .http, let port = fields["port"] {
+            throw complaint(at: port.mark, port.path, "belongs to `http`; a check by TCP is written `tcp: PORT`")
+        }
+        var check =
+            switch kinds[0] {
+            case .command: HealthCheck(.command, command: try words(of: value))
+            case .http: HealthCheck(.http, port: try optionalText(fields["port"]), path: try optionalText(value) ?? "/")
+            case .tcp: HealthCheck(.tcp, port: try optionalText(value))
+            }
+        check.intervalMilliseconds = try quantity(fields["interval"], Quantity.duration) ?? check.intervalMilliseconds
+        check.timeoutMilliseconds = try quantity(fields["timeout"], Quantity.duration) ?? check.timeoutMilliseconds
+        check.threshold = try quantity(fields["threshold"], Quantity.wholeNumber) ?? check.threshold
+        check.graceMilliseconds = try quantity(fields["grace"], Quantity.duration) ?? check.graceMilliseconds
+        return check
+    }
+
+    private func volume(_ name: String, _ field: Field) throws(AssemblyFileError) -> VolumeSpecification {
+        VolumeSpecification(name: name, path: try optionalText(field))
+    }
+
+    private func secret(_ variable: String, _ field: Field) throws(AssemblyFileError) -> SecretReference {
+        if case .mapping = field.node {
+            let fields = try fields(of: field.node, path: field.path, known: ["file", "key"])
+            if fields.count == 1, let (word, location) = fields.first,
+                let source = SecretReference.Source(rawValue: word)
+            {
+                return SecretReference(variable: variable, source: source, location: try text(location))
+            }
+        }
+        // The message does not quote the value, which may be the secret itself.
+        throw complaint(
+            at: field.mark, field.path,
+            "a secret is never written here; say where it is, by `NAME: {file: /PATH}` or `NAME: {key: KEY}`")
+    }
+
+    private func port(_ name: String, _ field: Field) throws(AssemblyFileError) -> PortSpecification {
+        guard case .mapping = field.node else { return PortSpecification(name: name, number: try portNumber(field)) }
+        let fields = try fields(of: field.node, path: field.path, known: ["port", "inside"])
+        return PortSpecification(
+            name: name, number: try portNumber(fields["port"]),
+            inside: try quantity(fields["inside"], Quantity.wholeNumber))
+    }
+
+    private func portNumber(_ field: Field?) throws(AssemblyFileError) -> Int? {
+        guard let field, let text = try optionalText(field), text != "auto" else { return nil }
+        guard let number = try? Quantity.wholeNumber(text) else {
+            throw complaint(about: field, "\"\(text)\" is no port; write a number, auto, or {port: 8080, inside: 80}")
+        }
+        return number
+    }
+
+    private func binding(_ component: String, _ field: Field) throws(AssemblyFileError) -> Binding {
+        guard let text = try optionalText(field) else { return Binding(component: component) }
+        if let reaction = Binding.Reaction(rawValue: text) { return Binding(component: component, onChange: reaction) }
+        return Binding(component: component, onChange: .signal, signal: text)
+    }
+
+    private func updateRule(_ field: Field) throws(AssemblyFileError) -> UpdateRule {
+        let fields = try fields(
+            of: field.node, path: field.path, known: ["max-unavailable", "healthy-within", "linger"])
+        var rule = UpdateRule()
+        rule.maxUnavailable = try quantity(fields["max-unavailable"], Quantity.wholeNumber) ?? rule.maxUnavailable
+        rule.healthyWithinMilliseconds =
+            try quantity(fields["healthy-within"], Quantity.duration) ?? rule.healthyWithinMilliseconds
+        rule.lingerMilliseconds = try quantity(fields["linger"], Quantity.duration) ?? rule.lingerMilliseconds
+        return rule
+    }
+}

@@ -1,0 +1,73 @@
+/// Something that a person has asked of the engine. It is written in the transaction that changes what is wanted, and
+/// the revision that created its key gives its place in the queue.
+public struct Request: Record {
+    public enum Action: String, Codable, Sendable, CaseIterable {
+        case launch, start, stop, destroy, update, scale, policy, rollback, cancel, move, drain
+    }
+
+    public enum State: String, Codable, Sendable, CaseIterable {
+        case queued, working, done
+        /// The engine has given up; the reason says why.
+        case failed
+        /// A later request wants something else.
+        case superseded
+
+        public var isFinal: Bool { self != .queued && self != .working }
+    }
+
+    public var action: Action
+    /// The assembly's name, or the node's for a drain.
+    public var subject: String
+    public var time: Timestamp
+    /// `user@host`, unverified.
+    public var by: String?
+    /// The assembly's revision that the request wrote.
+    public var revision: Int?
+    /// The ``Wanted/generation`` that the request wrote.
+    public var generation: Int?
+    /// The instance to move.
+    public var instance: InstanceID?
+
+    // The engine writes the remaining fields.
+
+    public var state = State.queued
+    public var attempts = 0
+    public var retryAt: Timestamp?
+    public var endedAt: Timestamp?
+    /// Why it waits, or how it ended.
+    public var reason: String?
+
+    public init(_ action: Action, subject: String, time: Timestamp, by: String? = nil) {
+        self.action = action
+        self.subject = subject
+        self.time = time
+        self.by = by
+    }
+}
+
+/// A person's order to move an instance. It means nothing once the assignment with this token is gone.
+public struct MoveOrder: Record {
+    public var token: Int64
+    /// The node to go to; nil for the best one.
+    public var node: String?
+    /// The instance may leave its volumes behind.
+    public var withoutData: Bool
+
+    public init(token: Int64, node: String? = nil, withoutData: Bool = false) {
+        self.token = token
+        self.node = node
+        self.withoutData = withoutData
+    }
+}
+
+/// A person's order to move instances off a node and to place no new ones there.
+public struct Drain: Record {
+    public var since: Timestamp
+    /// `user@host`, unverified.
+    public var by: String?
+
+    public init(since: Timestamp, by: String? = nil) {
+        self.since = since
+        self.by = by
+    }
+}

@@ -1,0 +1,121 @@
+/// How the agent finds out that an instance works. An instance with a check counts as running while the check passes.
+public struct HealthCheck: Record {
+    public enum Kind: String, Codable, Sendable, CaseIterable { case command, http, tcp }
+    public var kind: Kind
+    /// For `command`: the program and its arguments. Exit code 0 passes.
+    public var command: [String]?
+    /// For `http` and `tcp`: the name of one of the component's ports, or a number; nil for its first port.
+    public var port: String?
+    /// For `http`: the path to get. A status from 200 to 399 passes.
+    public var path: String?
+    public var intervalMilliseconds: Int64 = 5_000
+    public var timeoutMilliseconds: Int64 = 2_000
+    /// This many failures in a row make an instance unhealthy.
+    public var threshold = 3
+    /// Failures do not count for this long after a start, unless the check has passed already.
+    public var graceMilliseconds: Int64 = 30_000
+
+    public init(_ kind: Kind, command: [String]? = nil, port: String? = nil, path: String? = nil) {
+        self.kind = kind
+        self.command = command
+        self.port = port
+        self.path = path
+    }
+}
+
+/// A directory of each instance that stays on its node until a person deletes it. `MEGAM_VOLUME_NAME` has its path.
+public struct VolumeSpecification: Record {
+    public var name: String
+    /// Where a container sees it; nil for `/volumes/NAME`. A process has none.
+    public var path: String?
+
+    public init(name: String, path: String? = nil) {
+        self.name = name
+        self.path = path
+    }
+}
+
+/// A TCP port that each instance listens on. `MEGAM_PORT_NAME` has its number, and `PORT` that of the first.
+public struct PortSpecification: Record {
+    public var name: String
+    /// The number at the node's address; nil if the agent chooses a free one.
+    public var number: Int?
+    /// The number inside a container with a network of its own; nil for the same.
+    public var inside: Int?
+
+    public init(name: String, number: Int? = nil, inside: Int? = nil) {
+        self.name = name
+        self.number = number
+        self.inside = inside
+    }
+}
+
+/// Names a tree of files by its content.
+public struct FileBundle: Record {
+    /// The SHA-256 of the packed tree, as 64 lower-case hexadecimal digits.
+    public var digest: String
+    /// The size of the packed tree.
+    public var bytes: Int64
+
+    public init(digest: String, bytes: Int64) {
+        self.digest = digest
+        self.bytes = bytes
+    }
+}
+
+/// A variable whose value the agent reads at each start, so that no revision holds it.
+public struct SecretReference: Record {
+    /// A file on the node, or a key of the store.
+    public enum Source: String, Codable, Sendable, CaseIterable { case file, key }
+    public var variable: String
+    public var source: Source
+    /// The file's absolute path, or the key.
+    public var location: String
+
+    public init(variable: String, source: Source, location: String) {
+        self.variable = variable
+        self.source = source
+        self.location = location
+    }
+}
+
+/// Gives a component the addresses and outputs of another one, which must run before it starts.
+public struct Binding: Record {
+    public enum Reaction: String, Codable, Sendable, CaseIterable { case restart, signal, ignore }
+    public var component: String
+    public var onChange: Reaction
+    /// For `signal`: a name that ``StopSignal`` knows; nil for SIGHUP.
+    public var signal: String?
+
+    public init(component: String, onChange: Reaction = .restart, signal: String? = nil) {
+        self.component = component
+        self.onChange = onChange
+        self.signal = signal
+    }
+}
+
+/// How an update or a drain replaces a component's instances.
+public struct UpdateRule: Record {
+    /// The most instances that are being replaced or are out of service at once. With 0, one is replaced at a time,
+    /// and only by a new run that is healthy before the old one stops.
+    public var maxUnavailable = 1
+    /// The update goes back if a new run is not healthy after this time.
+    public var healthyWithinMilliseconds: Int64 = 120_000
+    /// How long an old run with a port serves on after its address was withdrawn, so that clients can follow.
+    public var lingerMilliseconds: Int64 = 2_000
+
+    public init() {}
+}
+
+/// The image and surroundings of a component of the kind `container`.
+public struct ContainerSpecification: Record {
+    public enum Network: String, Codable, Sendable, CaseIterable { case host, bridge }
+    public enum Pull: String, Codable, Sendable, CaseIterable { case missing, always, never }
+    public var image: String
+    public var network = Network.host
+    public var pull = Pull.missing
+    /// The most that a container may use; 0 for no limit.
+    public var limits = Resources()
+
+    public init(image: String) { self.image = image }
+}

@@ -1,0 +1,162 @@
+/// Checks the optional parts of a component.
+extension ComponentSpecification {
+    /// The most volumes, ports, secrets or bindings of one component.
+    public static let maximumParts = 64
+
+    func checkParts() throws(SpecificationComplaint) {
+        try checkContainer()
+        try checkPorts()
+        try checkHealth()
+        try checkVolumes()
+        try checkSecrets()
+        try checkBindings()
+        try checkUpdate()
+        if let files {
+            let isDigest =
+                files.digest.utf8.count == 64 && files.digest.utf8.allSatisfy("0123456789abcdef".utf8.contains)
+            try require(isDigest && files.bytes >= 0, "files", "the digest or size is invalid; launch with megam")
+        }
+    }
+
+    private func require(_ holds: Bool, _ field: String, _ text: @autoclosure () -> String)
+        throws(SpecificationComplaint)
+    {
+        if !holds { throw SpecificationComplaint(component: name, field: field, text()) }
+    }
+
+    private func requireDistinct(_ names: [String], _ field: String) throws(SpecificationComplaint) {
+        try require(names.count <= Self.maximumParts, field, "a component has at most \(Self.maximumParts) of them")
+        var seen: Set<String> = []
+        for name in names { try require(seen.insert(name).inserted, field, "\(name) is there twice; remove one") }
+    }
+
+    private func requireDuration(_ milliseconds: Int64, atLeast least: Int64, _ field: String)
+        throws(SpecificationComplaint)
+    {
+        try require(
+            (least...Self.longestMilliseconds).contains(milliseconds), field, "must be between \(least)ms and a day")
+    }
+
+    private func checkContainer() throws(SpecificationComplaint) {
+        guard let container else {
+            return try require(kind != .container, "image", "is missing; a container needs one, such as nginx:1.27")
+        }
+        try require(kind == .container, "kind", "a component with an image is a container; remove `kind` or `image`")
+        let isPlain = container.image.allSatisfy {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "._-/:@[]".contains($0))
+        }
+        let hasSoundParts = container.image.split(separator: "/", omittingEmptySubsequences: false)
+            .allSatisfy { !$0.isEmpty && !$0.hasPrefix(".") }
+        try require(
+            isPlain && hasSoundParts && container.image.utf8.count <= 512, "image",
+            "\"\(container.image)\" is no image; write [HOST/]NAME[:TAG] or NAME@sha256:DIGEST")
+        let limits = container.limits
+        try require(
+            limits.millicores == 0 || (10...1_000_000_000).contains(limits.millicores), "limits.cores",
+            "must be between 0.01 and a million")
+        try require(
+            limits.memoryBytes == 0 || ((6 << 20)...(1 << 60)).contains(limits.memoryBytes), "limits.memory",
+            "must be between 6MiB and an exbibyte; a number without a unit counts bytes")
+    }
+
+    private func checkPorts() throws(SpecificationComplaint) {
+        try requireDistinct(ports?.map(\.name) ?? [], "ports")
+        try requireDistinct(fixedPorts.map(String.init), "ports")
+        for port in ports ?? [] {
+            let field = "ports.\(port.name)"
+            try require(
+                Names.complaint(about: port.name) == nil && port.name.contains(where: \.isLetter), field,
+                "a port needs a name of lower-case letters, digits and hyphens: write `http: 8080` or `http: auto`")
+            for case let number? in [port.number, port.inside] {
+                try require((1...65_535).contains(number), field, "\(number) is not between 1 and 65535")
+            }
+            try require(
+                port.inside == nil || container?.network == .bridge, "\(field).inside",
+                "needs a container with `network: bridge`")
+        }
+    }
+
+    private func checkHealth() throws(SpecificationComplaint) {
+        guard let health else { return }
+        if health.kind == .command {
+            let words = health.command ?? []
+            try require(
+                words.first?.isEmpty == false && !words.contains(where: \.hasNul), "health.command",
+                "needs a program to run, without the character NUL")
+        } else {
+            let names = ports?.map(\.name) ?? []
+            let isKnown = health.port.map { names.contains($0) || (1...65_535).contains(Int($0) ?? 0) }
+            try require(
+                isKnown ?? !names.isEmpty, health.kind == .tcp ? "health.tcp" : "health.port",
+                "must be a number from 1 to 65535, or the name of one of the component's `ports`"
+                    + (names.isEmpty ? ", and it has none" : ": \(names.joined(separator: ", "))"))
+        }
+        if let path = health.path {
+            try require(
+                path.hasPrefix("/") && path.utf8.allSatisfy { (0x21...0x7E).contains($0) }, "health.http",
+                "\"\(path)\" must be a path such as /health, in ASCII and without spaces; `port` names the port")
+        }
+        try requireDuration(health.intervalMilliseconds, atLeast: 100, "health.interval")
+        try requireDuration(health.timeoutMilliseconds, atLeast: 1, "health.timeout")
+        try requireDuration(health.graceMilliseconds, atLeast: 0, "health.grace")
+        try require((1...1_000).contains(health.threshold), "health.threshold", "must be between 1 and 1000")
+    }
+
+    private func checkVolumes() throws(SpecificationComplaint) {
+        try requireDistinct(volumes?.map(\.name) ?? [], "volumes")
+        try requireDistinct(volumes?.compactMap(\.path) ?? [], "volumes")
+        for volume in volumes ?? [] {
+            let field = "volumes.\(volume.name)"
+            try require(
+                Names.complaint(about: volume.name) == nil, field,
+                "a volume needs a name of lower-case letters, digits and hyphens: write [data], or `data: /PATH` "
+                    + "for a container")
+            guard let path = volume.path else { continue }
+            try require(
+                kind == .container, field,
+                "only a container has a path for a volume; a process reads MEGAM_VOLUME_\(Names.variable(volume.name))")
+            try require(path.hasPrefix("/") && path != "/" && !path.hasNul, field, "must be an absolute path below /")
+        }
+    }
+
+    private func checkSecrets() throws(SpecificationComplaint) {
+        try requireDistinct(secrets?.map(\.variable) ?? [], "secrets")
+        for secret in secrets ?? [] {
+            let (variable, field) = (secret.variable, "secrets.\(secret.variable)")
+            try require(
+                !variable.isEmpty && !variable.contains("=") && !variable.hasNul && !variable.hasPrefix("MEGAM_")
+                    && variable != "GULP_RUN", field, "choose a variable without `=` that does not begin with MEGAM_")
+            try require(environment[variable] == nil, field, "is also set in `env`; remove it there")
+            try require(!secret.location.isEmpty && !secret.location.hasNul, field, "must name a file or a key")
+            try require(
+                secret.source == .key || secret.location.hasPrefix("/"), "\(field).file",
+                "must be an absolute path on the node")
+        }
+    }
+
+    private func checkBindings() throws(SpecificationComplaint) {
+        try requireDistinct(binds?.map(\.component) ?? [], "binds")
+        for binding in binds ?? [] {
+            guard let signal = binding.signal else { continue }
+            try require(
+                StopSignal.number(of: signal) != nil, "binds.\(binding.component)",
+                "\"\(signal)\" must be restart, ignore or a signal such as SIGHUP")
+        }
+    }
+
+    private func checkUpdate() throws(SpecificationComplaint) {
+        guard let update else { return }
+        try require(
+            (0...AssemblySpecification.maximumInstances).contains(update.maxUnavailable), "update.max-unavailable",
+            "must be between 0 and \(AssemblySpecification.maximumInstances)")
+        try require(
+            update.maxUnavailable > 0 || !stopsFirst, "update.max-unavailable",
+            "must be at least 1: with a volume, a fixed port or `on-disconnect: stop` the old run stops first")
+        try requireDuration(update.healthyWithinMilliseconds, atLeast: 1, "update.healthy-within")
+        try requireDuration(update.lingerMilliseconds, atLeast: 0, "update.linger")
+    }
+}
+
+extension String {
+    var hasNul: Bool { utf8.contains(0) }
+}

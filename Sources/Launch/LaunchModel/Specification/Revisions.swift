@@ -1,0 +1,59 @@
+/// Says which revision of its assembly a specification is, and how it came about.
+public struct RevisionNote: Record {
+    public enum Cause: String, Codable, Sendable, CaseIterable {
+        case launch, update, scale, policy, rollback
+        /// A person has called an update off.
+        case cancel
+        /// The engine has gone back, because an update did not become healthy.
+        case failure
+    }
+    /// Counts from 1.
+    public var number: Int
+    public var cause: Cause
+    public var time: Timestamp
+    /// `user@host`, unverified, or the engine's name.
+    public var by: String?
+    /// The revision whose content this one restores. Such a revision runs no completed job again.
+    public var restores: Int?
+    /// Why the engine went back.
+    public var reason: String?
+
+    public init(
+        number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil
+    ) {
+        self.number = number
+        self.cause = cause
+        self.time = time
+        self.by = by
+        self.restores = restores
+        self.reason = reason
+    }
+}
+
+extension AssemblySpecification {
+    /// The number of this revision. A specification of an earlier release is revision 1.
+    public var revisionNumber: Int { revision?.number ?? 1 }
+}
+
+extension ComponentSpecification {
+    /// Whether a run of `other` is as good as a run of this component, so that an update leaves it alone.
+    public func runsLike(_ other: ComponentSpecification) -> Bool {
+        var other = other
+        other.count = count
+        other.update = update
+        other.dependsOn = dependsOn
+        return other == self
+    }
+
+    /// Whether an old run must end before the run that replaces it begins.
+    public var stopsFirst: Bool { hasVolumes || !fixedPorts.isEmpty || onDisconnect == .stop }
+
+    public var hasVolumes: Bool { volumes?.isEmpty == false }
+
+    public var fixedPorts: [Int] { ports?.compactMap(\.number) ?? [] }
+
+    /// The components that must run before this one starts.
+    public var prerequisites: [String] {
+        dependsOn + (binds ?? []).map(\.component).filter { !dependsOn.contains($0) }
+    }
+}

@@ -1,0 +1,67 @@
+/// The policy manager's standing decisions about one launch of an assembly.
+///
+/// A decision and its effect are one write of this record. The planner then makes the cluster match it, and copies each
+/// decision to the events once. So an engine that dies at any moment leaves one decision and one action, or none.
+public struct Steering: Record {
+    public struct Decision: Record {
+        /// Counts from 1 within a launch.
+        public var sequence: Int
+        public var time: Timestamp
+        public var policy: String
+        public var text: String
+        public var instance: InstanceID?
+
+        public init(sequence: Int, time: Timestamp, policy: String, text: String, instance: InstanceID? = nil) {
+            self.sequence = sequence
+            self.time = time
+            self.policy = policy
+            self.text = text
+            self.instance = instance
+        }
+    }
+
+    /// An order to heal one assignment. It means nothing for any other.
+    public struct Remedy: Record {
+        public var token: Int64
+        /// The assignment's ``Assignment/restart`` must reach this number.
+        public var restart: Int?
+        /// The instance must leave the assignment's node.
+        public var replace: Bool?
+
+        public init(token: Int64, restart: Int? = nil, replace: Bool? = nil) {
+            self.token = token
+            self.restart = restart
+            self.replace = replace
+        }
+    }
+
+    /// The revision of the store that created the specification.
+    public var launch: Int64
+    /// The counts that scaling has chosen, by component.
+    public var counts: [String: Int] = [:]
+    /// By the instance's name.
+    public var remedies: [String: Remedy] = [:]
+    /// The latest decisions, among them all after ``AssemblyRecord/lastDecision``.
+    public var decisions: [Decision] = []
+    /// Why a policy does not act although it is not content, by the policy's name.
+    public var hindrances: [String: String] = [:]
+
+    public init(launch: Int64) { self.launch = launch }
+}
+
+extension AssemblySpecification {
+    /// Returns the specification with the counts that hold now. A component with a scaling rule has the count that
+    /// scaling has chosen, and until then its own, within the rule's bounds.
+    public func steered(by steering: Steering?) -> AssemblySpecification {
+        var steered = self
+        for policy in policies ?? [] {
+            guard let rule = policy.scale,
+                let index = components.firstIndex(where: { $0.name == policy.components.first })
+            else { continue }
+            let own = min(max(components[index].count, rule.minimum), rule.maximum)
+            let count = steering?.counts[components[index].name] ?? own
+            steered.components[index].count = min(max(1, count), Self.maximumInstances)
+        }
+        return steered
+    }
+}

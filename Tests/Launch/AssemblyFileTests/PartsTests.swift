@@ -1,0 +1,62 @@
+import AssemblyFile
+import LaunchModel
+import Testing
+
+private let bundle = FileBundle(digest: String(repeating: "a", count: 64), bytes: 3)
+
+/// Reads a component whose fields begin at line 5.
+private func web(_ fields: String) throws -> ComponentSpecification {
+    let text = "name: a\ncomponents:\n  db: {command: a}\n  web:\n    " + fields.replacing("\n", with: "\n    ")
+    return try AssemblyFile.read(Array(text.utf8), file: "a.yaml") { path in
+        guard path == "app" else { throw RecordError("\(path) does not exist") }
+        return bundle
+    }.components[1]
+}
+
+@Test func theShortFormsAreRead() throws {
+    let web = try web("command: a\nports: [http]\nvolumes: [data]\nbinds: [db]\nfiles: app\nhealth: {http: /up}")
+    #expect(web.ports == [PortSpecification(name: "http")])
+    #expect(web.volumes == [VolumeSpecification(name: "data")])
+    #expect(web.binds == [Binding(component: "db")])
+    #expect(web.files == bundle)
+    #expect(web.health == HealthCheck(.http, path: "/up"))
+}
+
+@Test func aContainerKeepsItsEntryPointAndHasTheLongForms() throws {
+    let web = try web(
+        """
+        image: nginx:1.27
+        arguments: [-g]
+        network: bridge
+        limits: {memory: 64MiB}
+        ports: {http: {port: 8080, inside: 80}, admin: auto}
+        volumes: {data: /srv}
+        binds: {db: SIGUSR1}
+        secrets: {TOKEN: {key: /app/a/token}}
+        update: {max-unavailable: 2, healthy-within: 1m}
+        """)
+    #expect(web.kind == .container && web.command.isEmpty && web.arguments == ["-g"])
+    #expect(web.container?.limits.memoryBytes == 64 << 20)
+    #expect(web.ports == [PortSpecification(name: "http", number: 8080, inside: 80), PortSpecification(name: "admin")])
+    #expect(web.volumes?.first?.path == "/srv")
+    #expect(web.binds == [Binding(component: "db", onChange: .signal, signal: "SIGUSR1")])
+    #expect(web.secrets == [SecretReference(variable: "TOKEN", source: .key, location: "/app/a/token")])
+    #expect(web.update?.maxUnavailable == 2 && web.update?.healthyWithinMilliseconds == 60_000)
+}
+
+@Test(arguments: [
+    ("ports: [8080]", "write `http: 8080`"), ("ports: {a: '80:80'}", "inside: 80"), ("ports: {a: 0}", "65535"),
+    ("ports: {a: 80, b: 80}", "80 is there twice"), ("ports: {a: {inside: 80}}", "network: bridge"),
+    ("ports: [{a: 80}]", "without a dash"), ("health: {interval: 1s}", "exactly one of"),
+    ("health: {http: /}", "it has none"), ("health: {http: 'http://a/', port: 80}", "such as /health"),
+    ("health: {http: \"/a\\r\\nHost: b\", port: 80}", "without spaces"), ("health: {tcp: 1, interval: 1ms}", "100ms"),
+    ("volumes: [../x]", "needs a name"), ("volumes: {data: /srv}", "MEGAM_VOLUME_DATA"),
+    ("secrets: {A: hunter2}", "never written here"), ("secrets: {A: {file: a}}", "absolute path"),
+    ("binds: [bd]", "no component \"bd\""), ("binds: [web]", "web → web"), ("binds: {db: reload}", "SIGHUP"),
+    ("files: nothing", "nothing does not exist"), ("limits: {cores: 1}", "only a container"),
+    ("image: a/../b", "is no image"), ("update: {max-unavailable: 0}\nvolumes: [a]", "stops first"),
+])
+func aMistakeInAPartNamesItsLineAndWhatToDo(fields: String, advice: String) throws {
+    let error = try #require(throws: AssemblyFileError.self) { try web("command: a\n" + fields) }
+    #expect(error.line == 6 && error.text.contains(advice) && !error.description.contains("hunter2"), "\(error)")
+}
