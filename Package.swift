@@ -203,7 +203,9 @@ addWing(
     [
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
-        .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Retry", logging]),
+        .target(name: "Placement", dependencies: ["LaunchModel"]),
+        .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
+        .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Placement", "Retry", logging]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
         .testTarget(name: "EngineTests", dependencies: ["Engine", "SeededRandom", "TestSupport"]),

@@ -1,4 +1,5 @@
 import LaunchModel
+import Placement
 
 /// Assigns each instance to a node, and starts it once its dependencies run.
 extension AssemblyPlanning {

@@ -1,4 +1,5 @@
 import LaunchModel
+import Placement
 
 /// Plans the next step for one assembly, by comparing its wanted state with its actual state.
 ///

@@ -1,4 +1,5 @@
 import LaunchModel
+import Placement
 
 /// Decides the leading engine's next steps from the store's content, the transactions in flight, and the time. It is
 /// deterministic, does no I/O and reads no clock, so that a simulation can drive it.

@@ -1,25 +1,14 @@
 import LaunchModel
+import Placement
 import Testing
 
-@testable import Engine
-
 @Suite struct PlacementTests {
-    private func node(
-        _ name: String, millicores: Int64 = 1_000, memory: Int64 = 1 << 30, zone: String? = nil,
-        labels: [String: String] = [:], isAlive: Bool = true
-    ) -> Placement.Node {
-        let record = NodeRecord(
-            name: name, address: "127.0.0.1", agentAddress: "127.0.0.1:1", zone: zone, labels: labels,
-            capacity: Resources(millicores: millicores, memoryBytes: memory), version: "1")
-        return Placement.Node(name: name, record: record, isAlive: isAlive)
-    }
-
     private func instance(_ component: String = "web", _ index: Int = 0, of assembly: String = "hello") -> InstanceID {
         InstanceID(assembly: assembly, component: component, index: index)
     }
 
-    private func needs(_ millicores: Int64 = 0, memory: Int64 = 0) -> Requirements {
-        Requirements(resources: Resources(millicores: millicores, memoryBytes: memory))
+    private func needs(_ millicores: Int64 = 0, memory: Int64 = 0) -> ComponentSpecification {
+        component("web", millicores: millicores, memory: memory)
     }
 
     @Test func instancesOfAComponentAreSpread() throws {
@@ -71,10 +60,10 @@ import Testing
             node("c", millicores: 500, labels: ["disk": "ssd"]),
         ])
         placement.occupy("c", instance("db"), Resources(millicores: 300))
-        var requirements = needs(400)
-        requirements.labels = ["disk": "ssd"]
+        var web = needs(400)
+        web.requirements.labels = ["disk": "ssd"]
         let refusal = #expect(throws: Placement.Refusal.self) {
-            try placement.place(instance("web", 1), requirements).get()
+            try placement.place(instance("web", 1), web).get()
         }
         #expect(
             refusal?.description
@@ -95,9 +84,9 @@ import Testing
         let placement = Placement(nodes: [
             node("a", zone: "x"), node("b", memory: 1 << 20, zone: "y"), node("c", zone: "y"),
         ])
-        var requirements = needs(memory: 1 << 21)
-        requirements.zone = "y"
-        #expect(try placement.place(instance(), requirements).get() == "c")
+        var web = needs(memory: 1 << 21)
+        web.requirements.zone = "y"
+        #expect(try placement.place(instance(), web).get() == "c")
     }
 
     @Test func absurdNumbersFromTheStoreDoNotTrap() {

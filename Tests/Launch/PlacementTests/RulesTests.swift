@@ -1,0 +1,96 @@
+import LaunchModel
+import Placement
+import SeededRandom
+import Testing
+
+private func assembly(_ components: [ComponentSpecification], _ rule: PlaceRule? = nil) -> AssemblySpecification {
+    var specification = AssemblySpecification(name: "shop", components: components)
+    specification.policies = rule.map { [Policy(name: "rule", components: components.map(\.name), place: $0)] }
+    return specification
+}
+
+/// Places all instances in order, and returns their nodes.
+private func placeAll(_ specification: AssemblySpecification, on nodes: [Placement.Node]) throws -> [String] {
+    var placement = Placement(nodes: nodes)
+    return try specification.instances.map { instance in
+        let component = try #require(specification.component(instance.component))
+        let node = try placement.place(instance, component, in: specification).get()
+        placement.occupy(node, instance, component.requirements.resources, ports: component.fixedPorts)
+        return node
+    }
+}
+
+private func refusal(_ specification: AssemblySpecification, on nodes: [Placement.Node]) -> String {
+    #expect(throws: Placement.Refusal.self) { try placeAll(specification, on: nodes) }?.description ?? ""
+}
+
+private let zoned = [node("a", zone: "x"), node("b", zone: "x"), node("c", zone: "y"), node("d")]
+
+@Test func aFixedPortIsReservedForEachAddress() throws {
+    var web = component("web", count: 2)
+    web.ports = [PortSpecification(name: "http", number: 80)]
+    var far = node("c")
+    far.record?.address = "10.0.0.3"
+    #expect(try placeAll(assembly([web]), on: [node("a"), node("b"), far]) == ["a", "c"])
+    #expect(refusal(assembly([web]), on: [node("a")]).contains("1 has shop.web.0 on port 80"))
+}
+
+@Test func spreadGoesByZoneBeforeNode() throws {
+    let specification = assembly([component("web", count: 4)], PlaceRule(.spread, by: "zone"))
+    #expect(try placeAll(specification, on: zoned) == ["a", "c", "b", "c"])
+}
+
+@Test func apartRefusesWhatDoesNotFitAndNamesThePolicy() {
+    let text = refusal(assembly([component("web", count: 3)], PlaceRule(.apart, by: "zone")), on: zoned)
+    #expect(text.contains("3 are ruled out by policy rule (apart by zone), 1 has no zone"))
+}
+
+@Test func togetherChoosesANodeWithRoomForAll() throws {
+    let pair = assembly([component("web"), component("db", millicores: 900)], PlaceRule(.together))
+    #expect(try placeAll(pair, on: [node("a", millicores: 500), node("b")]) == ["b", "b"])
+}
+
+@Test(arguments: [false, true]) func aPartnerOnALostNodeCountsOnlyIfItHasAVolume(hasVolume: Bool) {
+    var db = component("db")
+    db.volumes = hasVolume ? [VolumeSpecification(name: "data")] : nil
+    let pair = assembly([component("web"), db], PlaceRule(.together))
+    var placement = Placement(nodes: [node("a", isAlive: false), node("b")])
+    placement.occupy("a", pair.instances[1], Resources())
+    #expect((try? placement.place(pair.instances[0], pair.components[0], in: pair).get()) == (hasVolume ? nil : "b"))
+}
+
+@Test func aDrainedNodeTakesOnlyWhatMustBeThere() throws {
+    var drained = node("a")
+    drained.isDraining = true
+    let one = assembly([component("db")])
+    #expect(refusal(one, on: [drained]).contains("1 is drained"))
+    #expect(try Placement(nodes: [drained]).place(one.instances[0], one.components[0], only: "a").get() == "a")
+}
+
+@Test func newFieldsAndContainersNeedAnAgentThatKnowsThem() {
+    var box = component("web")
+    box.kind = .container
+    var old = node("a")
+    old.record?.features = nil
+    #expect(refusal(assembly([box]), on: [old, node("b")]).contains("1 has an older gulpd, 1 has no container engine"))
+}
+
+@Test(arguments: UInt64(1)...50) func rulesHoldOnRandomClusters(seed: UInt64) throws {
+    var random = SplitMix64(seed: seed)
+    let racks = (0..<Int.random(in: 3...8, using: &random)).map { $0 < 3 ? $0 : Int.random(in: 0...4, using: &random) }
+    let nodes = racks.enumerated().map { node("\($0)", labels: ["rack": "\($1)"]) }
+    let count = Int.random(in: 1...6, using: &random)
+    func placedRacks(_ kind: PlaceRule.Kind) throws -> (web: [Int], db: [Int]) {
+        let parts = [component("web", count: count), component("db", count: count)]
+        let all = try placeAll(assembly(parts, PlaceRule(kind, by: "label:rack")), on: nodes)
+            .compactMap { Int($0) }.map { racks[$0] }
+        return (Array(all[..<count]), Array(all[count...]))
+    }
+    let together = try placedRacks(.together)
+    #expect(together.web == together.db)
+    let apart = try placedRacks(.apart)
+    #expect(Set(apart.web).isDisjoint(with: apart.db))
+    let spread = try placedRacks(.spread)
+    let sizes = Set(racks).map { rack in (spread.web + spread.db).count { $0 == rack } }
+    #expect(try #require(sizes.max()) - #require(sizes.min()) <= 1)
+}
