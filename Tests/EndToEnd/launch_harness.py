@@ -554,8 +554,8 @@ class Site:
         wait_for(self.left_behind, deadline, "nothing to be left of the destroyed assemblies")
 
     def left_behind(self):
-        """What is in the store or runs although there should be nothing but nodes, agents and engines."""
-        kept = r"/megam/(cluster|nodes/[^/]+|agents/[^/]+/alive|engine/status|engine/leader/[^/]+)"
+        """What is in the store or runs although there should be nothing but nodes, agents, engines and requests."""
+        kept = r"/megam/(cluster|nodes/[^/]+|agents/[^/]+/alive|engine/status|engine/leader/[^/]+|requests/[^/]+)"
         keys = [key for key in self.keys() if not re.fullmatch(kept, key)]
         runs = [run for runs in live_runs(self.tag).values() for run in runs]
         return f"{keys} {runs}" if keys or runs else ""
