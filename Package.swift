@@ -204,6 +204,7 @@ addWing(
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
+        .target(name: "TOSCAModel"),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Placement", "Retry", logging]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
