@@ -49,7 +49,7 @@ public enum AssemblyFile {
     ) throws(AssemblyFileError) -> AssemblySpecification {
         let root = try YAMLDocument.compose(bytes, file: file)
         let reader = FileReader(file: file, packFiles: packFiles)
-        let fields = try reader.fields(of: root, path: "", known: ["name", "inputs", "components"])
+        let fields = try reader.fields(of: root, path: "", known: ["name", "inputs", "components", "policies"])
         try reader.readInputs(fields["inputs"], given: inputs, whole: root)
         let written = try fields["name"].flatMap { field throws(AssemblyFileError) in
             field.isNull ? nil : try reader.literalText(field)
@@ -64,8 +64,9 @@ public enum AssemblyFile {
         guard let components = fields["components"], !components.isNull else {
             throw reader.complaint(at: root.mark, "components", "is missing; an assembly needs at least one component")
         }
-        let specification = AssemblySpecification(
+        var specification = AssemblySpecification(
             name: name, inputs: reader.inputs, components: try reader.components(components))
+        specification.policies = try reader.policies(fields["policies"], of: specification)
         if let complaint = specification.complaint(named: name) { throw reader.located(complaint) }
         return specification
     }

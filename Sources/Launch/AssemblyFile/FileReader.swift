@@ -20,13 +20,17 @@ struct Field {
 /// Reads fields, remembers where they are, and puts the inputs into their texts.
 final class FileReader {
     private let file: String
-    private(set) var inputs: [String: String] = [:]
+    private(set) var inputs: [String: String]
     private var marks: [String: Mark] = [:]
     private var bytesLeft = AssemblyFile.maximumBytes
     let packFiles: AssemblyFile.FilePacker
 
-    init(file: String, packFiles: @escaping AssemblyFile.FilePacker = AssemblyFile.refuseFiles) {
+    init(
+        file: String, inputs: [String: String] = [:],
+        packFiles: @escaping AssemblyFile.FilePacker = AssemblyFile.refuseFiles
+    ) {
         self.file = file
+        self.inputs = inputs
         self.packFiles = packFiles
     }
 

@@ -35,6 +35,33 @@ public struct Steering: Record {
         }
     }
 
+    /// The part of a component's scaling that the next leader must know.
+    public struct Scaling: Record {
+        /// The cooldown for scaling up counts from here.
+        public var raisedAt: Timestamp?
+        /// The cooldown for scaling down counts from here.
+        public var changedAt: Timestamp?
+        /// The count to return to when no schedule holds any longer.
+        public var beforeSchedule: Int?
+
+        public init() {}
+    }
+
+    /// The steps that were taken to heal an instance.
+    public struct Healing: Record {
+        /// The assignment's generation and revision. A `start` or an update makes the steps void.
+        public var generation: Int
+        public var revision: Int?
+        public var restarts = 0
+        public var replacements = 0
+        public var hasGivenUp: Bool?
+
+        public init(generation: Int, revision: Int?) {
+            self.generation = generation
+            self.revision = revision
+        }
+    }
+
     /// The revision of the store that created the specification.
     public var launch: Int64
     /// The counts that scaling has chosen, by component.
@@ -45,6 +72,12 @@ public struct Steering: Record {
     public var decisions: [Decision] = []
     /// Why a policy does not act although it is not content, by the policy's name.
     public var hindrances: [String: String] = [:]
+    /// By component.
+    public var scalings: [String: Scaling]?
+    /// By the instance's name.
+    public var healings: [String: Healing]?
+    /// The kinds of hindrances that a decision has told already, by the policy's name. The last is the present one.
+    public var told: [String: [String]]?
 
     public init(launch: Int64) { self.launch = launch }
 }

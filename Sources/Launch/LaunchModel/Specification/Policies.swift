@@ -60,6 +60,14 @@ public struct ScaleRule: Record {
         self.minimum = minimum
         self.maximum = maximum
     }
+
+    /// Returns the target in the metric's own unit.
+    public func absoluteTarget(for component: ComponentSpecification) -> Double? {
+        guard let target, isPercent == true else { return target }
+        let needs = component.requirements.resources
+        return target / 100
+            * (metric == Metric.cpu.rawValue ? Double(needs.millicores) / 1_000 : Double(needs.memoryBytes))
+    }
 }
 
 /// Restarts an unhealthy instance, then replaces it on another node, then gives up.
