@@ -85,6 +85,8 @@ addWing(
         .systemLibrary(name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev"])]),
+        .systemLibrary(name: "CFileSync"),
         .systemLibrary(name: "CLinux"),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
         .systemLibrary(name: "CResolver"),
@@ -201,6 +203,8 @@ addWing(
 addWing(
     "Launch",
     [
+        .target(name: "Bundles", dependencies: ["ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
+        .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),

@@ -14,7 +14,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 level=${1:-run}
-packages=(git ca-certificates pkg-config librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
+packages=(git ca-certificates pkg-config libarchive-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
@@ -89,7 +89,7 @@ install_venv() {
 # the list that it was made from; it is written last.
 install_debian() {
     local root=.build-packages/bookworm
-    local list=adduser,iproute2,python3,libjemalloc2,libnghttp2-14,librocksdb7.8,libssl3,libsystemd0
+    local list=adduser,iproute2,python3,libarchive13,libjemalloc2,libnghttp2-14,librocksdb7.8,libssl3,libsystemd0
     [ "$(cat $root.list 2>/dev/null)" != $list ] || return 0
     echo "making a bare Debian in $root"
     mkdir -p .build-packages

@@ -1,0 +1,148 @@
+import Bundles
+import CArchive
+import CZlib
+import Glibc
+
+/// Reads one archive into a draft, with the files' contents in a scratch file.
+final class ArchiveReader {
+    private let archive = archive_read_new()
+    private let file: OpenFile
+    private let contents: OpenFile
+    private var contentBytes = 0
+    private var draft: BundleDraft
+    private var buffer = [UInt8](repeating: 0, count: 64 << 10)
+    /// Entries that are left out cost time too, so the whole archive has limits, wider than those of its content.
+    private let outerLimits: BundleLimits
+
+    /// The characters 128 to 255 of code page 437, in which a zip file's names are written unless they are UTF-8.
+    private static let codePage437 = Array(
+        ("ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐"
+            + "└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}").unicodeScalars)
+
+    init(_ file: OpenFile, limits: BundleLimits) throws {
+        self.file = file
+        contents = try OpenFile.scratch()
+        draft = BundleDraft(limits: limits)
+        outerLimits = BundleLimits(bytes: 4 * limits.bytes + 2_048 * limits.entries, entries: 4 * limits.entries)
+    }
+
+    deinit { archive_read_free(archive) }
+
+    /// - Parameter unwraps: whether to take off a folder around everything. An archive of `.` has none.
+    func read(unwraps: Bool) throws -> BundleDraft {
+        // libarchive converts names to the thread's locale, and loses those that the C locale cannot spell.
+        let locale = gulp_new_utf8_locale()
+        let previous = uselocale(locale)
+        defer {
+            uselocale(previous)
+            if let locale { freelocale(locale) }
+        }
+        try open()
+        var hasRoot = false
+        while let entry = try nextEntry() {
+            let path = try BundlePath(text(archive_entry_pathname(entry)))
+            hasRoot = hasRoot || path == .root
+            if !path.isLeftOut {
+                try draft.add(item(entry, at: path), at: path)
+            } else if archive_entry_size(entry) > outerLimits.bytes {
+                throw tooLarge
+            }
+        }
+        if try file.read(0..<2) == Archive.gzipSignature { try checkGzip() }
+        if unwraps, !hasRoot { draft.unwrap() }
+        return draft
+    }
+
+    private func open() throws {
+        archive_read_support_filter_gzip(archive)
+        archive_read_support_filter_xz(archive)
+        archive_read_support_filter_bzip2(archive)
+        archive_read_support_filter_zstd(archive)
+        archive_read_support_format_tar(archive)
+        // The streaming reader would accept a zip file that was cut short, and does not see executable bits.
+        archive_read_support_format_zip_seekable(archive)
+        lseek(file.descriptor, 0, SEEK_SET)
+        guard archive_read_open_fd(archive, file.descriptor, buffer.count) == ARCHIVE_OK else { throw unreadable() }
+    }
+
+    private func nextEntry() throws -> OpaquePointer? {
+        var entry: OpaquePointer?
+        let result = archive_read_next_header(archive, &entry)
+        if result == ARCHIVE_EOF { return nil }
+        // Warnings about a header concern attributes that bundles drop, or a name, which is checked anyway.
+        guard result == ARCHIVE_OK || result == ARCHIVE_WARN else { throw unreadable() }
+        guard archive_file_count(archive) <= outerLimits.entries,
+            isZip || archive_filter_bytes(archive, 0) <= outerLimits.bytes
+        else { throw tooLarge }
+        return entry
+    }
+
+    private func item(_ entry: OpaquePointer, at path: BundlePath) throws -> BundleDraft.Item {
+        guard archive_entry_is_encrypted(entry) == 0 else {
+            throw BundleError("\(path) in the archive is encrypted; make the archive without a password")
+        }
+        if let original = archive_entry_hardlink(entry) {
+            guard let item = draft.items[try BundlePath(text(original))] else {
+                throw unreadable("\(path) is a hard link to a file that it lacks")
+            }
+            return item
+        }
+        // Some programs of Windows mark a folder only by a backslash at its end.
+        if try text(archive_entry_pathname(entry)).hasSuffix("/") { return .folder }
+        switch archive_entry_filetype(entry) {
+        case S_IFDIR: return .folder
+        case S_IFLNK: return .link(try text(archive_entry_symlink(entry)))
+        case S_IFREG:
+            try draft.checkRoom(for: Int(archive_entry_size(entry)), at: path)
+            let start = contentBytes
+            while true {
+                let count = archive_read_data(archive, &buffer, buffer.count)
+                guard count >= 0 else { throw unreadable() }
+                if count == 0 { break }
+                contentBytes += count
+                // The header's size may be a lie.
+                try draft.checkRoom(for: contentBytes - start, at: path)
+                try contents.append(Array(buffer[..<count]))
+            }
+            let isExecutable = archive_entry_perm(entry) & S_IXUSR != 0
+            return .file(.part(of: contents, offset: start), size: contentBytes - start, isExecutable: isExecutable)
+        default: throw BundleError("\(path) in the archive is a socket, pipe or device, which cannot travel; remove it")
+        }
+    }
+
+    private var isZip: Bool { archive_format(archive) & ARCHIVE_FORMAT_BASE_MASK == ARCHIVE_FORMAT_ZIP }
+
+    private func text(_ name: UnsafePointer<CChar>?) throws -> String {
+        guard let name else { throw unreadable("an entry has no readable name") }
+        let bytes = UnsafeRawBufferPointer(start: name, count: strlen(name)).map {
+            isZip && $0 == UInt8(ascii: "\\") ? UInt8(ascii: "/") : $0
+        }
+        if let text = String(validating: bytes, as: UTF8.self) { return text }
+        guard isZip else { throw BundleError("the name \(String(cString: name)) is not UTF-8; rename it") }
+        let scalars = bytes.map { $0 < 128 ? Unicode.Scalar($0) : Self.codePage437[Int($0) - 128] }
+        return String(String.UnicodeScalarView(scalars))
+    }
+
+    /// libarchive ignores gzip's checksum and tar has none for contents, so damage would otherwise pass unseen.
+    private func checkGzip() throws {
+        lseek(file.descriptor, 0, SEEK_SET)
+        guard let stream = gzdopen(dup(file.descriptor), "r") else { throw BundleError(cannot: "read", file.name) }
+        defer { gzclose(stream) }
+        while gzread(stream, &buffer, UInt32(buffer.count)) > 0 {
+            guard gztell(stream) <= outerLimits.bytes else { throw tooLarge }
+        }
+        var code = Z_OK
+        gzerror(stream, &code)
+        guard code == Z_OK else { throw unreadable("its checksum is wrong or missing") }
+    }
+
+    private var tooLarge: BundleError {
+        BundleError("the archive passes the limit with entries that are left out, such as .git; make it without them")
+    }
+
+    private func unreadable(_ cause: String? = nil) -> BundleError {
+        let cause = cause ?? archive_error_string(archive).map { String(cString: $0) } ?? "it ends early"
+        return BundleError(
+            "the archive is damaged, or is no tar or zip file (\(cause.filter { !$0.isNewline })); make it again")
+    }
+}
