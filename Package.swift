@@ -209,6 +209,7 @@ addWing(
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "TOSCAModel"),
+        .target(name: "Operations", dependencies: ["AssemblyFile", "EtcdClient", "LaunchModel", "Placement"]),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Placement", "Retry", logging]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
@@ -270,7 +271,8 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Retry", argumentParser, yams,
+                "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
+                yams,
             ] + nio),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
         .target(name: "GulpctlDiscovery", dependencies: ["DiscoveryProtocol", "GulpctlInvocation", "WebClient"]),

@@ -122,10 +122,13 @@ public struct EngineStatus: Record {
         }
     }
     public var brake: Brake?
+    /// The names of the ``Feature``s that the engine knows; nil for the first release.
+    public var features: [String]?
 
     public init(leader: String, since: Timestamp, brake: Brake? = nil) {
         self.leader = leader
         self.since = since
         self.brake = brake
+        features = [Feature.revisions.rawValue]
     }
 }

@@ -14,7 +14,7 @@ extension Record {
 }
 
 /// Any JSON value.
-private enum JSONTree: Record {
+package enum JSONTree: Record {
     case object([String: JSONTree])
     case array([JSONTree])
     case text(String)
@@ -48,7 +48,7 @@ private enum JSONTree: Record {
 
     private var name: JSONTree? { if case .object(let fields) = self { fields["name"] } else { nil } }
 
-    init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         // The stack of a task is small, and no record nests this deeply.
         guard decoder.codingPath.count <= 32 else { throw RecordError("the value nests too deeply") }
         let value = try decoder.singleValueContainer()
@@ -70,7 +70,7 @@ private enum JSONTree: Record {
             }
     }
 
-    func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         var value = encoder.singleValueContainer()
         switch self {
         case .object(let fields): try value.encode(fields)

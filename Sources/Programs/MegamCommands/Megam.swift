@@ -10,6 +10,8 @@ struct Megam: ParsableCommand {
             A day with it:
               megam launch hello.yaml --wait
               megam list; megam show hello; megam logs hello -f
+              megam plan hello.yaml; megam update hello.yaml --wait
+              megam why hello; megam rollback hello --wait
               megam destroy hello --wait
 
             \(CommandStatus.help)
@@ -18,6 +20,8 @@ struct Megam: ParsableCommand {
         subcommands: [
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, NodesCommand.self, VolumesCommand.self,
+            UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
+            DrainCommand.self, MoveCommand.self, RequestsCommand.self,
         ])
 
     @OptionGroup var global: GlobalOptions

@@ -1,19 +1,19 @@
 import ArgumentParser
 import EtcdClient
 import Foundation
+import Operations
 import Synchronization
 
 /// # MegamCommands: the user's command line
 ///
 /// ```
-///   megam launch FILE ──▶ AssemblyFile ──▶ /megam/assemblies/NAME/{spec,wanted}        (LaunchStore)
-///   megam list, show, events, nodes ◀── records of the engine and the agents            (Inventory)
+///   megam launch, plan, update FILE ──▶ AssemblySource ──▶ Operations ──▶ the store
+///   megam list, show, why, nodes …  ◀── Operations ◀── records of the engine and the agents
 ///   megam … --wait, events -w       ◀── watches, from the revision that was read or written
 ///   megam logs                      ◀── the agents' own service, on the nodes that have the runs (AgentLogs)
 /// ```
 ///
-/// Each command is a file with its flags and what it prints. They decide nothing about a launch: users' wishes are
-/// written in transactions that compare what they were based on, and the engine does the rest.
+/// A command has its flags and what it prints. The module Operations reads and changes the store for it.
 ///
 /// Everything goes through a ``Console``, so that tests run the commands in their own process. What a command has to
 /// say goes to standard output: a table for people, or a document (`-o json`, `-o yaml`) whose shape is part of the
@@ -53,6 +53,10 @@ public enum MegamCommands {
         } catch let failure as CommandFailure {
             console.complain(failure.text)
             return failure.status
+        } catch let error as OperationError {
+            let failure = CommandFailure(error)
+            console.complain(failure.text)
+            return failure.status
         } catch let error as EtcdError {
             let failure = CommandFailure(error)
             console.complain(failure.text)
@@ -90,8 +94,7 @@ struct Session: Sendable {
     let format: OutputFormat
     let timeout: Duration
     let losses = Losses()
-
-    var store: LaunchStore { LaunchStore(client: client, console: console) }
+    let store: LaunchStore
 
     init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) throws {
         let text = options.endpoints ?? environment["MEGAM_ENDPOINTS"].flatMap { $0.isEmpty ? nil : $0 }
@@ -104,9 +107,18 @@ struct Session: Sendable {
         do {
             client = try EtcdClient(endpoints: endpoints, options: clientOptions)
         } catch { throw CommandFailure(.usage, error.message) }
+        store = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
         self.console = console
         format = options.output
         timeout = options.timeout
+    }
+
+    /// The person at the keyboard, as far as this machine knows. No name server is asked, because it may be slow.
+    private static var caller: String {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        let host = String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return "\(NSUserName())@\(host)"
     }
 
     /// Tells how a change goes. The command goes on if nobody hears it, for its exit code says how it went in the end.

@@ -1,6 +1,7 @@
 import EtcdClient
 import Foundation
 import LaunchModel
+import Operations
 import TestSupport
 import Testing
 
@@ -365,7 +366,7 @@ extension WithStore {
             let launch = try await store.launch("hello")
             for event in 1...5 { try await store.enter("hello", .running, launch: launch, event: event) }
             try await store.client.compact(to: try await store.client.get("x").header.revision)
-            let changes = LaunchStore(client: store.client, console: TestConsole())
+            let changes = LaunchStore(client: store.client)
             var told: [Int] = []
             try await changes.changes(of: .prefix(Keys.events("hello")), after: launch) { change in
                 switch change {

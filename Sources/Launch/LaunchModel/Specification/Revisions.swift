@@ -17,6 +17,8 @@ public struct RevisionNote: Record {
     public var restores: Int?
     /// Why the engine went back.
     public var reason: String?
+    /// The revision before this one never had all its instances running, so a rollback passes over it.
+    public var followsUnsettled: Bool?
 
     public init(
         number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil

@@ -5,6 +5,8 @@ public struct AssemblySpecification: Record {
     public var name: String
     /// The inputs of the launch, including defaults.
     public var inputs: [String: String]
+    /// The names of the inputs that a person gave, which an update keeps; nil if an earlier release wrote this.
+    public var givenInputs: [String]?
     /// The components, in the order of the file.
     public var components: [ComponentSpecification]
     public var policies: [Policy]?

@@ -1,11 +1,14 @@
 import EtcdClient
 import LaunchModel
+import Operations
 
 /// Follows one launch of an assembly until it is where it should be, and shows its events meanwhile.
 struct AssemblyWait: Sendable {
     enum Goal: Sendable {
         /// Every instance of this generation runs. An error state is a failure.
         case running(generation: Int)
+        /// Every instance runs this revision, or the assembly is stopped. An error state is a failure.
+        case settled(revision: Int)
         case stopped
         /// Nothing of it is left.
         case gone
@@ -34,6 +37,13 @@ struct AssemblyWait: Sendable {
         guard isDone == nil else { return }
         let complaint = await WaitComplaint(session: session, name: name).text
         throw CommandFailure(.timedOut, "\(name) was not \(goalText) within \(Words.duration(limit))\(complaint)")
+    }
+
+    /// Returns when the goal is reached, which it may be already.
+    func runFromNow(limit: Duration) async throws {
+        let (assembly, inventory) = try await session.store.read(name, with: [])
+        if try isReached(assembly.record, isGone: assembly.launch != launch) { return }
+        try await run(after: inventory.revision, limit: limit)
     }
 
     private struct View: Sendable {
@@ -78,7 +88,7 @@ struct AssemblyWait: Sendable {
         for (sequence, event) in (inventory.events[name] ?? [:]).sorted(by: { $0.key < $1.key })
         where sequence > view.lastEvent {
             view.lastEvent = sequence
-            show(event)
+            session.progress(EventsCommand.line(event))
         }
         if let record = inventory.states[name]?.value, record.launch == launch { view.record = record }
         view.isGone = isGone
@@ -96,29 +106,28 @@ struct AssemblyWait: Sendable {
         case .stopped: return record.state == .stopped
         case .running(let generation):
             guard record.generation >= generation else { return false }
-            switch record.state {
-            case .running: return true
-            case .preerror, .posterror:
-                throw CommandFailure(
-                    .assemblyError, "\(name) is in \(record.state): \(record.reason ?? "megam show \(name) says more")")
-            case .stopped: throw CommandFailure(.failed, "\(name) was stopped meanwhile")
-            default: return false
-            }
+            try refuseError(record)
+            if record.state == .stopped { throw CommandFailure(.failed, "\(name) was stopped meanwhile") }
+            return record.state == .running
+        case .settled(let revision):
+            if record.revision ?? 1 > revision { throw CommandFailure(.failed, "\(name) was changed meanwhile") }
+            guard record.revision ?? 1 == revision, record.rollout == nil else { return record.state == .stopped }
+            try refuseError(record)
+            return record.state == .running || record.state == .stopped
         }
+    }
+
+    private func refuseError(_ record: AssemblyRecord) throws {
+        guard record.state == .preerror || record.state == .posterror else { return }
+        throw CommandFailure(
+            .assemblyError, "\(name) is in \(record.state): \(record.reason ?? "megam show \(name) says more")")
     }
 
     private var goalText: String {
         switch goal {
-        case .running: "running"
+        case .running, .settled: "running"
         case .stopped: "stopped"
         case .gone: "destroyed"
         }
-    }
-
-    /// Progress is for people: beside a document it goes to standard error.
-    private func show(_ event: AssemblyEvent) {
-        let line = EventsCommand.line(event) + "\n"
-        guard session.format == .table else { return session.console.writeError(line) }
-        session.tell { try session.console.write(line) }
     }
 }

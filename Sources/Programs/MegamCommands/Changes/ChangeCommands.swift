@@ -1,6 +1,6 @@
 import ArgumentParser
-import AssemblyFile
 import LaunchModel
+import Operations
 
 struct StopCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -14,13 +14,9 @@ struct StopCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let changed = try await session.store.change(name) { wanted in
-            try refuseDestroyed(wanted, name)
-            return wanted.state == .stopped ? nil : wanted.changed(to: .stopped)
-        }
-        let isStopped = changed.state?.state == .stopped && changed.state?.launch == changed.launch
+        let change = try await session.store.stop(name)
         try await session.finish(
-            name, changed, isStopped ? nil : .stopped, waiting, said: "stopping \(name)")
+            change, change.formerState == .stopped ? nil : .stopped, waiting, said: "stopping \(name)\n")
     }
 }
 
@@ -46,33 +42,9 @@ struct StartCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        try await checkComponents(session)
-        let changed = try await session.store.change(name) { wanted in
-            try refuseDestroyed(wanted, name)
-            var new = wanted.changed(to: .running)
-            new.generation += 1
-            for component in again {
-                new.again = (new.again ?? [:]).merging([component: new.generation]) { _, new in new }
-            }
-            return new
-        }
+        let change = try await session.store.start(name, again: again)
         try await session.finish(
-            name, changed, .running(generation: changed.wanted.generation), waiting, said: "starting \(name)")
-    }
-
-    private func checkComponents(_ session: Session) async throws {
-        guard !again.isEmpty else { return }
-        let inventory = try await session.store.inventory([.key(Keys.specification(name))])
-        guard let specification = inventory.specifications[name]?.value else {
-            throw try await session.store.notFound(name)
-        }
-        let names = specification.components.map(\.name)
-        for component in again where !names.contains(component) {
-            let near = Spelling.nearest(to: component, among: names).map { "did you mean \($0)?" }
-            throw CommandFailure(
-                .failed,
-                "\(name) has no component \"\(component)\"; \(near ?? "it has \(names.joined(separator: ", "))")")
-        }
+            change, .running(generation: change.wanted.generation), waiting, said: "starting \(name)\n")
     }
 }
 
@@ -81,7 +53,8 @@ struct DestroyCommand: StoreCommand {
         commandName: "destroy", abstract: "Stop an assembly and forget it.",
         discussion: """
             Its working directories and logs are deleted on every node that has or had any of it; a node that is lost does so \
-            when it is back. --wait ends when nothing of it is left on the others, and its name is free.
+            when it is back. --wait ends when nothing of it is left on the others, and its name is free. Its volumes \
+            stay unless --volumes is given, and a later launch of the same name finds them.
 
             \(CommandStatus.help)
             """)
@@ -89,52 +62,33 @@ struct DestroyCommand: StoreCommand {
     @Argument(help: "The assembly.")
     var name: String
 
+    @Flag(help: "Also delete its volumes, and its keys and queues under /app/NAME/.")
+    var volumes = false
+
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let changed = try await session.store.change(name) { wanted in
-            wanted.state == .destroyed ? nil : wanted.changed(to: .destroyed)
+        let change = try await session.store.destroy(name, withVolumes: volumes)
+        let fates = (change.volumes ?? []).map {
+            $0.state == .deleting
+                ? "deleting volume \($0.directory) on \($0.node)\n"
+                : "leaving volume \($0.directory) on \($0.node); megam volumes rm deletes it\n"
         }
-        try await session.finish(name, changed, .gone, waiting, said: "destroying \(name)")
-    }
-}
-
-extension Wanted {
-    fileprivate func changed(to state: State) -> Wanted {
-        var new = self
-        new.state = state
-        return new
-    }
-}
-
-private func refuseDestroyed(_ wanted: Wanted, _ name: String) throws {
-    if wanted.state == .destroyed {
-        throw CommandFailure(.failed, "\(name) is being destroyed; launch it anew when it is gone")
+        try await session.finish(change, .gone, waiting, said: "destroying \(name)\n" + fates.joined())
     }
 }
 
 extension Session {
     /// - Parameter goal: what `--wait` waits for; nil: it is there already.
     fileprivate func finish(
-        _ name: String, _ changed: LaunchStore.Changed, _ goal: AssemblyWait.Goal?, _ waiting: WaitOptions,
-        said text: String
+        _ change: WantedChange, _ goal: AssemblyWait.Goal?, _ waiting: WaitOptions, said text: String
     ) async throws {
-        if format == .table { tell { try console.write("\(text)\n") } }
-        await store.warnWithoutEngine()
+        await announce(text)
         if waiting.wait, let goal {
-            try await AssemblyWait(session: self, name: name, launch: changed.launch, goal: goal)
-                .run(after: changed.revision, limit: waiting.waitTimeout)
+            try await AssemblyWait(session: self, name: change.name, launch: change.launch, goal: goal)
+                .run(after: change.position, limit: waiting.waitTimeout)
         }
-        if format != .table {
-            tell { try print(ChangeDocument(name: name, launch: changed.launch, wanted: changed.wanted)) { "" } }
-        }
+        conclude(change)
     }
-}
-
-/// The JSON or YAML output of stop, start and destroy.
-private struct ChangeDocument: Encodable {
-    var name: String
-    var launch: Int64
-    var wanted: Wanted
 }

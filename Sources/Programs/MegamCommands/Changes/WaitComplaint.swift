@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Operations
 
 /// Why an assembly is not where it should be when the time to wait for it is over: how its instances ended, and what they wrote last.
 struct WaitComplaint: Sendable {
@@ -17,8 +18,9 @@ struct WaitComplaint: Sendable {
             guard let inventory = try? await session.store.inventory(ranges) else { return "" }
             let state = inventory.states[name]?.value
             var text = state.map { "; it is \($0.state)\($0.reason.map { ": \($0)" } ?? "")" } ?? ""
+            if let rollout = state?.rollout { text += "; \(rollout)" }
             guard let (slot, report) = trouble(inventory) else { return text }
-            let why = report.lastEnd?.text ?? report.reason
+            let why = report.unhealthy.map { "is unhealthy: \($0)" } ?? report.lastEnd?.text ?? report.reason
             if let why, !text.contains(why) { text += "; \(slot.instance) on \(slot.node) \(why)" }
             let lines = await lastLines(slot, inventory)
             if !lines.isEmpty { text += "; it wrote: \(lines.joined(separator: " / "))" }
@@ -26,11 +28,11 @@ struct WaitComplaint: Sendable {
         }
     }
 
-    /// The first instance that ended by itself.
+    /// The first instance that ended by itself or is unhealthy.
     private func trouble(_ inventory: Inventory) -> (Slot, Report)? {
         inventory.slots(of: name).lazy.compactMap { slot -> (Slot, Report)? in
             guard let report = inventory.reports[slot], report.state != .running, report.state != .completed,
-                report.lastEnd != nil || report.reason != nil
+                report.lastEnd != nil || report.reason != nil || report.unhealthy != nil
             else { return nil }
             return (slot, report)
         }.first

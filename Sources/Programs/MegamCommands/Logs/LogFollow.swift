@@ -3,6 +3,7 @@ import EtcdClient
 import Foundation
 import GRPC
 import LaunchModel
+import Operations
 import Retry
 import Synchronization
 

@@ -2,6 +2,7 @@ import AgentAPI
 import Foundation
 import GRPC
 import LaunchModel
+import Operations
 
 /// Merges an assembly's log lines from several agents by time.
 struct LogMerge {

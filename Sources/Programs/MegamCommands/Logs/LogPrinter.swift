@@ -1,5 +1,6 @@
 import AgentAPI
 import LaunchModel
+import Operations
 
 /// Writes lines of logs, with whose they are if they are of several.
 struct LogPrinter: Sendable {
@@ -8,6 +9,8 @@ struct LogPrinter: Sendable {
     let prefixWidth: Int?
     /// Instances that are on several nodes.
     let ambiguous: Set<InstanceID>
+    /// The instance whose lines need no prefix. Others may join it by an update.
+    private let sole: InstanceID?
 
     /// - Parameters:
     ///   - instances: all whose lines are to be printed.
@@ -19,6 +22,7 @@ struct LogPrinter: Sendable {
         self.ambiguous = ambiguous
         let names = slots.map { Self.name(of: $0, ambiguous) } + instances.map { "\($0.component).\($0.index)" }
         prefixWidth = instances.count > 1 || slots.count > 1 ? names.map(\.count).max() : nil
+        sole = prefixWidth == nil ? slots.first?.instance ?? instances.first : nil
     }
 
     func print(_ lines: [Megam_LogLine], of slot: Slot) throws {
@@ -58,9 +62,9 @@ struct LogPrinter: Sendable {
     }
 
     private func prefix(of slot: Slot) -> [UInt8] {
-        guard let prefixWidth else { return [] }
+        if slot.instance == sole { return [] }
         let name = Self.name(of: slot, ambiguous)
-        let text = name + String(repeating: " ", count: max(0, prefixWidth - name.count)) + " | "
+        let text = name + String(repeating: " ", count: max(0, (prefixWidth ?? 0) - name.count)) + " | "
         guard session.console.isTerminal else { return Array(text.utf8) }
         // The same colour for an instance wherever it is.
         let sum = slot.instance.component.utf8.reduce(slot.instance.index) { $0 &+ Int($1) }

@@ -1,7 +1,7 @@
 import ArgumentParser
-import AssemblyFile
 import EtcdClient
 import LaunchModel
+import Operations
 
 struct LogsCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -9,7 +9,8 @@ struct LogsCommand: StoreCommand {
         discussion: """
             The lines are asked of the agents that have them. Lines that begin with "-- " are the agents' own. \
             With several instances each line begins with its component and index. With -o json each is an object. \
-            A line of more than 1 MiB comes in pieces.
+            A line of more than 1 MiB comes in pieces. Lines from before an update are included, for as long as \
+            their nodes keep them.
 
             With -f it goes on through restarts of components and agents, and follows instances to other nodes, \
             until the assembly is gone. Without, an agent that cannot be asked makes the exit code 1.
@@ -35,21 +36,18 @@ struct LogsCommand: StoreCommand {
     func run(in session: Session) async throws {
         let parts = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
         let assembly = parts[0]
-        let inventory = try await session.store.inventory([
-            .key(Keys.specification(assembly)), .prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports),
-        ])
-        guard let specification = inventory.specifications[assembly] else {
-            throw try await session.store.notFound(assembly)
-        }
-        let instances = try select(parts, specification.value)
-        let component = parts.count > 1 ? parts[1] : nil
-        let index = parts.count > 2 ? Int(parts[2]) : nil
-        let wants: @Sendable (InstanceID) -> Bool = {
-            $0.assembly == assembly && (component == nil || $0.component == component)
-                && (index == nil || $0.index == index)
-        }
-        let slots = inventory.slots(of: assembly).filter { wants($0.instance) }
+        let (current, inventory) = try await session.store.read(
+            assembly, with: [Keys.nodes, Keys.agents, Keys.reports, Keys.kept].map { .prefix($0) })
+        let wants: @Sendable (InstanceID) -> Bool = { [$0.assembly, $0.component, "\($0.index)"].starts(with: parts) }
+        var slots = inventory.slots(of: assembly).filter { wants($0.instance) }
         let placed = Set(slots.map(\.instance))
+        // The last lines of an instance are on its present node.
+        let former = inventory.retiredSlots(of: current).filter {
+            wants($0.instance) && (tail == nil || !placed.contains($0.instance))
+        }
+        slots = Set(slots + former).sorted()
+        let instances = current.steered.instances.filter(wants)
+        if instances.isEmpty, slots.isEmpty { try refuse(parts, current.steered) }
         for instance in instances where !placed.contains(instance) {
             session.console.complain("\(instance) is on no node")
         }
@@ -63,7 +61,7 @@ struct LogsCommand: StoreCommand {
             if follow {
                 try await LogFollow(
                     session: session, agents: agents, printer: printer, assembly: assembly,
-                    launch: specification.createRevision, wants: wants
+                    launch: current.launch, wants: wants
                 ).run(from: inventory, ends)
             } else if ends.values.contains(where: { if case .unknown = $0 { true } else { false } }) {
                 throw CommandFailure(.failed, "these are not all lines of \(name): not every agent could be asked")
@@ -74,25 +72,14 @@ struct LogsCommand: StoreCommand {
         try result.get()
     }
 
-    /// The instances meant by `ASSEMBLY[.COMPONENT[.INDEX]]`.
-    private func select(_ parts: [String], _ specification: AssemblySpecification) throws -> [InstanceID] {
+    /// Throws why `ASSEMBLY[.COMPONENT[.INDEX]]` names no instance.
+    private func refuse(_ parts: [String], _ specification: AssemblySpecification) throws {
         guard parts.count <= 3 else {
             throw CommandFailure(.usage, "\"\(name)\" is not ASSEMBLY, ASSEMBLY.COMPONENT or ASSEMBLY.COMPONENT.INDEX")
         }
-        guard parts.count > 1 else { return specification.instances }
-        let components = specification.components.map(\.name)
-        guard let component = specification.component(parts[1]) else {
-            let hint =
-                Spelling.nearest(to: parts[1], among: components).map { "did you mean \($0)?" }
-                ?? "it has \(components.joined(separator: ", "))"
-            throw CommandFailure(.failed, "\(parts[0]) has no component \"\(parts[1])\"; \(hint)")
-        }
-        let instances = specification.instances.filter { $0.component == component.name }
-        guard parts.count > 2 else { return instances }
-        guard let instance = instances.first(where: { "\($0.index)" == parts[2] }) else {
-            throw CommandFailure(
-                .failed, "\(parts[0]).\(component.name) has the instances 0 to \(component.count - 1), not \(parts[2])")
-        }
-        return [instance]
+        guard parts.count > 1 else { return }
+        let last = max(1, try specification.requireComponent(parts[1]).count) - 1
+        guard parts.count > 2 else { return }
+        throw CommandFailure(.failed, "\(parts[0]).\(parts[1]) has the instances 0 to \(last), not \(parts[2])")
     }
 }

@@ -53,6 +53,12 @@ struct Table {
         if !notes.isEmpty { self.notes[rows.count - 1] = notes.map(printable) }
     }
 
+    /// Leaves out a column that has nothing to tell.
+    mutating func remove(column title: String) {
+        guard let column = rows.first?.firstIndex(of: title) else { return }
+        for index in rows.indices { rows[index].remove(at: column) }
+    }
+
     /// - Parameter limit: the width of the terminal that it is for, if there is one. What does not fit is cut, in the
     ///   widest columns first.
     func text(within limit: Int? = nil) -> String {
@@ -92,6 +98,9 @@ enum Words {
         default: "\(seconds / 86_400)d"
         }
     }
+
+    /// `1 instance`, `2 instances`
+    static func count(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
     /// `90s`, `500ms`
     static func duration(_ duration: Duration) -> String {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import EtcdClient
 import LaunchModel
+import Operations
 
 struct EventsCommand: StoreCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 import ArgumentParser
-import EtcdClient
 import LaunchModel
+import Operations
 
 struct ShowCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -12,106 +12,72 @@ struct ShowCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let inventory = try await session.store.inventory([
-            .key(Keys.specification(name)), .key(Keys.wanted(name)), .key(Keys.state(name)), .prefix(Keys.agents),
-            .prefix(Keys.reports),
-        ])
-        guard let document = Document(name, inventory) else { throw try await session.store.notFound(name) }
-        try session.print(document) { document.text(within: session.console.width) }
+        let detail = try await session.store.show(name)
+        try session.print(detail) { detail.text(within: session.console.width) }
+    }
+}
+
+extension AssemblyDetail {
+    fileprivate func text(within width: Int?) -> String {
+        var lines = ["name      \(name)"]
+        if let state {
+            lines.append("state     \(state.state) for \(Words.age(since: state.since))")
+            if let reason = state.reason { lines.append("reason    \(printable(reason))") }
+        } else {
+            lines.append("state     accepted, not looked at by an engine yet")
+        }
+        if let wanted { lines.append("wanted    \(wanted.state), generation \(wanted.generation)") }
+        lines.append("launch    \(launch)")
+        let origin = specification.revision.map { ", \($0.summary), \(Words.age(since: $0.time)) ago" } ?? ""
+        lines.append("revision  \(revision)\(origin)")
+        if let rollout = state?.rollout { lines.append("rollout   \(printable(rollout))") }
+        if !specification.inputs.isEmpty {
+            let inputs = specification.inputs.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+            lines.append("inputs    \(printable(inputs.joined(separator: ", ")))")
+        }
+        return lines.map { $0 + "\n" }.joined() + "\n" + componentsText(within: width) + "\n"
+            + instancesText(within: width)
     }
 
-    /// An instance on one node. It appears twice if a replacement runs while the old node is away.
-    struct Instance: Encodable {
-        var instance: InstanceID
-        var node: String?
-        /// The revision that made the assignment.
-        var token: Int64?
-        /// `unplaced`, `lost` (its node is), `assigned` (not reported yet), or the report's state.
-        var state: String
-        var report: Report?
+    private func componentsText(within width: Int?) -> String {
+        var table = Table(
+            "COMPONENT", "COUNT", "CORES", "MEMORY", "RESTART", "ON-DISCONNECT", "DEPENDS-ON", "COMMAND")
+        for component in specification.components {
+            let resources = component.requirements.resources
+            let words = [component.container?.image, component.command.isEmpty ? nil : component.command]
+            let command = (words.compactMap(\.self) + component.arguments).joined(separator: " ")
+            let policy = specification.scalingPolicy(of: component.name)
+            table.add(
+                component.name, "\(counts[component.name] ?? component.count)",
+                resources.millicores == 0 ? "-" : Words.cores(resources.millicores),
+                resources.memoryBytes == 0 ? "-" : Words.bytes(resources.memoryBytes),
+                component.restart.when.rawValue, component.onDisconnect.rawValue,
+                component.prerequisites.isEmpty ? "-" : component.prerequisites.joined(separator: ","),
+                Words.shortened(command, to: 50), notes: policy.map { ["count chosen by policy \($0.name)"] } ?? [])
+        }
+        return table.text(within: width)
     }
 
-    struct Document: Encodable {
-        var name: String
-        var launch: Int64
-        var specification: AssemblySpecification
-        var wanted: Wanted?
-        var state: AssemblyRecord?
-        var instances: [Instance]
-
-        init?(_ name: String, _ inventory: Inventory) {
-            guard let stored = inventory.specifications[name] else { return nil }
-            self.name = name
-            launch = stored.createRevision
-            specification = stored.value
-            wanted = inventory.wanted[name]?.value
-            state = inventory.states[name]?.value
-            let slots = Dictionary(grouping: inventory.slots(of: name), by: \.instance)
-            instances = Set(slots.keys).union(stored.value.instances).sorted().flatMap { instance in
-                let places = (slots[instance] ?? []).map { slot in
-                    let report = inventory.reports[slot]
-                    let isUp = inventory.presences[slot.node] != nil
-                    return Instance(
-                        instance: instance, node: slot.node,
-                        token: inventory.assignments[slot]?.createRevision ?? report?.token,
-                        state: report?.state.rawValue ?? (isUp ? "assigned" : "lost"), report: report)
-                }
-                return places.isEmpty ? [Instance(instance: instance, state: "unplaced")] : places
+    private func instancesText(within width: Int?) -> String {
+        var table = Table("INSTANCE", "STATE", "NODE", "PID", "RESTARTS", "UPTIME", "TOKEN", "REVISION")
+        for place in instances {
+            let report = place.report
+            let isUp = report?.state == .running || report?.state == .starting
+            var notes = (report?.outputs ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+            notes += (place.addresses ?? [:]).sorted { $0.key < $1.key }.map { "port \($0.key): \($0.value)" }
+            if place.healthy != nil { notes.append("health: \(report?.unhealthy ?? "passes")") }
+            if let hindrance = state?.hindrances?["\(place.instance)"] { notes.append("waits: \(hindrance)") }
+            if let reason = report?.reason { notes.append("reason: \(reason)") }
+            if let end = report?.lastEnd {
+                notes.append("last end: \(end.text), \(Words.age(since: end.time)) ago")
             }
+            table.add(
+                "\(place.instance.component).\(place.instance.index)", place.state, place.node ?? "-",
+                isUp ? report?.pid.map { "\($0)" } ?? "-" : "-", report.map { "\($0.restarts)" } ?? "-",
+                isUp ? report?.startedAt.map { Words.age(since: $0) } ?? "-" : "-",
+                place.token.map { "\($0)" } ?? "-", place.revision.map { "\($0)" } ?? "-", notes: notes)
         }
-
-        func text(within width: Int?) -> String {
-            var lines = ["name      \(name)"]
-            if let state {
-                lines.append("state     \(state.state) for \(Words.age(since: state.since))")
-                if let reason = state.reason { lines.append("reason    \(printable(reason))") }
-            } else {
-                lines.append("state     accepted, not looked at by an engine yet")
-            }
-            if let wanted { lines.append("wanted    \(wanted.state), generation \(wanted.generation)") }
-            lines.append("launch    \(launch)")
-            if !specification.inputs.isEmpty {
-                let inputs = specification.inputs.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-                lines.append("inputs    \(printable(inputs.joined(separator: ", ")))")
-            }
-            return lines.map { $0 + "\n" }.joined() + "\n" + componentsText(within: width) + "\n"
-                + instancesText(within: width)
-        }
-
-        private func componentsText(within width: Int?) -> String {
-            var table = Table(
-                "COMPONENT", "COUNT", "CORES", "MEMORY", "RESTART", "ON-DISCONNECT", "DEPENDS-ON", "COMMAND")
-            for component in specification.components {
-                let resources = component.requirements.resources
-                let command = ([component.command] + component.arguments).joined(separator: " ")
-                table.add(
-                    component.name, "\(component.count)",
-                    resources.millicores == 0 ? "-" : Words.cores(resources.millicores),
-                    resources.memoryBytes == 0 ? "-" : Words.bytes(resources.memoryBytes),
-                    component.restart.when.rawValue, component.onDisconnect.rawValue,
-                    component.dependsOn.isEmpty ? "-" : component.dependsOn.joined(separator: ","),
-                    Words.shortened(command, to: 50))
-            }
-            return table.text(within: width)
-        }
-
-        private func instancesText(within width: Int?) -> String {
-            var table = Table("INSTANCE", "STATE", "NODE", "PID", "RESTARTS", "UPTIME", "TOKEN")
-            for place in instances {
-                let report = place.report
-                let isUp = report?.state == .running || report?.state == .starting
-                var notes = (report?.outputs ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-                if let reason = report?.reason { notes.append("reason: \(reason)") }
-                if let end = report?.lastEnd {
-                    notes.append("last end: \(end.text), \(Words.age(since: end.time)) ago")
-                }
-                table.add(
-                    "\(place.instance.component).\(place.instance.index)", place.state, place.node ?? "-",
-                    isUp ? report?.pid.map { "\($0)" } ?? "-" : "-", report.map { "\($0.restarts)" } ?? "-",
-                    isUp ? report?.startedAt.map { Words.age(since: $0) } ?? "-" : "-",
-                    place.token.map { "\($0)" } ?? "-", notes: notes)
-            }
-            return table.text(within: width)
-        }
+        if revision == 1 { table.remove(column: "REVISION") }
+        return table.text(within: width)
     }
 }

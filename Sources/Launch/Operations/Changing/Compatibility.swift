@@ -1,0 +1,58 @@
+import EtcdClient
+import LaunchModel
+
+/// Agents and engines of the first release drop the fields that they do not know, so they must not be given any.
+extension Inventory {
+    static let engineRanges: [KeyRange] = [.prefix(Keys.engineElection + "/"), .key(Keys.engineStatus)]
+
+    /// A sentence about the leading engine, if it is of the first release.
+    var oldEngineComplaint: String? {
+        // The status outlasts its writer, so it counts only if the present leader wrote it.
+        guard let leader = engineLeader, let status = engineStatus, status.modRevision > leader.createRevision,
+            leader.value.elementsEqual(status.value.leader.utf8),
+            status.value.features?.contains(Feature.revisions.rawValue) != true
+        else { return nil }
+        return
+            "the leading megamd, \(status.value.leader), is an older one that only launches, starts, stops and destroys"
+    }
+
+    static let oldEngineAdvice = "stop every older megamd, then start new ones"
+}
+
+extension AssemblySpecification {
+    /// The first field that the first release does not know.
+    var firstNewerField: String? {
+        let fields = components.compactMap { component in
+            component.newerField.map { "components.\(component.name).\($0)" }
+        }
+        return fields.first ?? (policies?.isEmpty == false ? "policies" : nil)
+    }
+}
+
+extension LaunchStore {
+    /// Returns why the cluster is too old for something, or nil if it is not.
+    func upgradeComplaint(about subject: String) async throws -> String? {
+        let cluster = try await inventory([.prefix(Keys.nodes)] + Inventory.engineRanges)
+        var old = cluster.nodes.filter { !$0.value.value.has(.revisions) }.keys.sorted()
+        if !old.isEmpty {
+            let presences = try await inventory([.prefix(Keys.agents)]).presences
+            old.removeAll { presences[$0] == nil }
+        }
+        guard old.isEmpty else {
+            return
+                "\(subject) needs a newer gulpd on \(old.joined(separator: ", ")); upgrade gulpd there, and megamd after it"
+        }
+        return cluster.oldEngineComplaint.map { "\(subject) needs a newer megamd: \($0); \(Inventory.oldEngineAdvice)" }
+    }
+
+    func requireUpgrade(for subject: String) async throws {
+        if let complaint = try await upgradeComplaint(about: subject) { throw OperationError(.refused, complaint) }
+    }
+
+    /// Returns a warning if no engine leads, or an old one. It never fails, because it follows a change that is made.
+    public func engineWarning() async -> String? {
+        guard let inventory = try? await inventory(Inventory.engineRanges) else { return nil }
+        if inventory.engineLeader == nil { return "no megamd leads; this is stored, and done as soon as one does" }
+        return inventory.oldEngineComplaint.map { "\($0); \(Inventory.oldEngineAdvice)" }
+    }
+}

@@ -1,0 +1,69 @@
+import EtcdClient
+import LaunchModel
+
+/// The result of a launch.
+public struct Launched: Codable, Sendable {
+    public var name: String
+    /// The store's revision that stored it, which tells this launch of the name from others.
+    public var launch: Int64
+    public var instances: [InstanceID]
+    public var request: TrackedRequest
+    public var warnings: [String]
+}
+
+extension LaunchStore {
+    /// Stores a new assembly, if nothing of its name is left in the store.
+    ///
+    /// - Parameter prepare: runs after the checks and before the write, to send the assembly's files.
+    public func launch(_ specification: AssemblySpecification, prepare: () async throws -> Void = {}) async throws
+        -> Launched
+    {
+        let name = specification.name
+        try specification.requireSound()
+        if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
+        if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
+        try await prepare()
+
+        var request = newRequest(.launch, name)
+        (request.revision, request.generation) = (1, 1)
+        var specification = specification
+        specification.revision = RevisionNote(number: 1, cause: .launch, time: request.time, by: caller)
+        let json = specification.json
+        // An empty range meets any compare; a key that exists was created after revision 0.
+        let launch = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0))
+            .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
+        var submitted: TrackedRequest?
+        var warnings: [String] = []
+        do {
+            submitted = try await submit(request, with: launch.then(.put(Keys.revision(name, 1), json)))
+        } catch let error as OperationError where error.kind == .tooLarge {
+            // The first release stored one copy, and its files must still launch. `spec` then stands for revision 1.
+            submitted = try await submit(request, with: launch)
+            warnings = ["\(name) cannot be updated or scaled: \(Self.sizeComplaint(bytes: 2 * json.count))"]
+        }
+        guard let submitted else { throw try await nameTaken(name) }
+        return Launched(
+            name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
+            request: submitted, warnings: warnings)
+    }
+
+    private func nameTaken(_ name: String) async throws -> OperationError {
+        let record = try await inventory([.key(Keys.state(name))]).states[name]?.value
+        let state = record.map { "in state \($0.state)" } ?? "not looked at by an engine yet"
+        return OperationError(
+            .refused,
+            "assembly \(name) exists already, \(state); change it (megam update FILE), destroy it (megam destroy \(name) "
+                + "--wait) or launch under another name (--name)")
+    }
+
+    static func sizeComplaint(bytes: Int) -> String {
+        "the specification and its history need \(bytes >> 10) KiB in one transaction, which is too large for the store; "
+            + "move long texts into `files`, or raise the store's --max-request-bytes"
+    }
+}
+
+extension AssemblySpecification {
+    func requireSound(named name: String? = nil) throws(OperationError) {
+        if let complaint = complaint(named: name) { throw OperationError(.invalid, complaint.description) }
+    }
+}

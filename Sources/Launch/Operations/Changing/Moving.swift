@@ -1,0 +1,92 @@
+import EtcdClient
+import LaunchModel
+
+/// A move that was ordered.
+public struct Moving: Codable, Sendable {
+    public var instance: InstanceID
+    public var from: String
+    /// The node that was named, or else the likely one.
+    public var to: String
+    public var request: TrackedRequest
+    public var warnings: [String]
+}
+
+extension LaunchStore {
+    /// Orders an instance to another node, if one can take it.
+    ///
+    /// - Parameter withoutData: needed for an instance with volumes, unless it returns to volumes that it has left.
+    public func move(_ instance: InstanceID, to node: String? = nil, withoutData: Bool = false) async throws -> Moving {
+        let name = instance.assembly
+        while true {
+            let (assembly, inventory) = try await read(name, with: Layout.ranges)
+            var wanted = assembly.wanted ?? Wanted(.running)
+            try wanted.refuseDestroyed(name)
+            let layout = Layout(inventory)
+            let route = try Route(of: instance, in: assembly, to: node, withoutData: withoutData, layout)
+            // Orders whose instances have moved mean nothing, and would pile up.
+            var moves = (wanted.moves ?? [:]).filter { instance, order in
+                InstanceID(instance).flatMap { layout.holdings[$0] }?.contains { $0.token == order.token } ?? true
+            }
+            moves["\(instance)"] = route.order
+            wanted.moves = moves
+            var request = newRequest(.move, name)
+            request.instance = instance
+            let write = Transaction.if(
+                .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
+                .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1)
+            ).then(.put(Keys.wanted(name), wanted.json(keepingUnknownFieldsOf: inventory.wanted[name]?.bytes)))
+            guard let request = try await submit(request, with: write) else { continue }
+            return Moving(
+                instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings)
+        }
+    }
+}
+
+/// A move that is possible now.
+private struct Route {
+    var from: String
+    var to: String
+    var order: MoveOrder
+    var warnings: [String] = []
+
+    init(of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, _ layout: Layout)
+        throws(OperationError)
+    {
+        let component = try assembly.steered.requireComponent(instance.component)
+        guard instance.index < component.count else {
+            throw OperationError(.notFound, "there is no \(instance); megam show \(assembly.name) lists the instances")
+        }
+        let held = layout.holdings[instance] ?? []
+        let data = layout.nodesWithData(of: instance, component)
+        guard let origin = held.first.map({ (node: $0.node, token: $0.token) }) ?? data.first else {
+            throw OperationError(.refused, "\(instance) is on no node; megam why \(assembly.name) says why")
+        }
+        if held.count > 1 { throw OperationError(.refused, "\(instance) is being replaced; move it when that is done") }
+        if held.first?.report?.isFinal == true {
+            throw OperationError(.refused, "\(instance) has ended, so there is nothing to move")
+        }
+        from = origin.node
+        if let node {
+            try layout.inventory.requireNode(node)
+            if node == from { throw OperationError(.refused, "\(instance) is on \(node) already") }
+            if layout.inventory.drains[node] != nil {
+                throw OperationError(.refused, "\(node) is drained; megam drain \(node) --cancel ends that")
+            }
+        }
+        guard !component.hasVolumes || withoutData || data.contains(where: { $0.node == node }) else {
+            throw OperationError(
+                .refused,
+                "the volumes of \(instance) are on \(from) and do not travel; --without-data starts it empty elsewhere")
+        }
+        switch layout.placement.place(instance, component, in: assembly.steered, only: node, excluding: [from]) {
+        case .success(let node): to = node
+        case .failure(let refusal): throw OperationError(.refused, refusal.description)
+        }
+        // The node decides which data the instance gets, so the engine must take the one that the warning names.
+        order = MoveOrder(
+            token: origin.token, node: component.hasVolumes ? to : node, withoutData: component.hasVolumes)
+        guard component.hasVolumes else { return }
+        let finds = data.map(\.node).contains(to) ? "finds the volumes that it left" : "starts with empty volumes"
+        warnings = ["\(instance) \(finds) on \(to); its present ones stay on \(from)"]
+    }
+}

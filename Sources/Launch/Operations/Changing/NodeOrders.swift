@@ -1,0 +1,100 @@
+import EtcdClient
+import LaunchModel
+
+/// A drain that was ordered, with its likely effect.
+public struct Draining: Codable, Sendable {
+    /// An instance that cannot leave the node.
+    public struct Stay: Codable, Sendable {
+        public var instance: InstanceID
+        public var reason: String
+    }
+
+    public var node: String
+    public var moving: [InstanceID]
+    public var staying: [Stay]
+    public var request: TrackedRequest
+}
+
+extension LaunchStore {
+    /// Orders a node to be drained. If a drain is under way, it returns that one's request.
+    public func drain(_ node: String) async throws -> Draining {
+        while true {
+            var inventory = try await inventory(Layout.ranges + [.prefix(Keys.requests)])
+            try inventory.requireNode(node)
+            let isDrained = inventory.drains[node] != nil
+            var request = inventory.queue.last {
+                isDrained && $0.value.action == .drain && $0.value.subject == node && !$0.value.state.isFinal
+            }
+            let drain = inventory.drains[node] ?? Drain(since: .now, by: caller)
+            inventory.drains[node] = drain
+            let (moving, staying) = try await foresee(drainOf: node, Layout(inventory))
+            if request == nil {
+                let order = Transaction.if(.exists(Keys.node(node))).then(.put(Keys.drain(node), drain.json))
+                request = try await submit(newRequest(.drain, node), with: order)
+            }
+            if let request { return Draining(node: node, moving: moving, staying: staying, request: request) }
+        }
+    }
+
+    private func foresee(drainOf node: String, _ layout: Layout) async throws -> ([InstanceID], [Draining.Stay]) {
+        var layout = layout
+        var (moving, staying): ([InstanceID], [Draining.Stay]) = ([], [])
+        var assembly: Assembly?
+        for (instance, held) in layout.holdings.sorted(by: { $0.key < $1.key }) {
+            guard let holding = held.first(where: { $0.node == node }), holding.report?.isFinal != true else {
+                continue
+            }
+            if assembly?.name != instance.assembly {
+                assembly = Assembly(instance.assembly, in: try await inventory(Assembly.ranges(instance.assembly)))
+            }
+            let component = holding.assignment.component
+            if component.hasVolumes {
+                let reason = "its volumes are here; megam move \(instance) --without-data starts it empty elsewhere"
+                staying.append(.init(instance: instance, reason: reason))
+            } else if held.count == 1,
+                case .failure(let refusal) = layout.place(instance, component, in: assembly?.steered)
+            {
+                staying.append(.init(instance: instance, reason: refusal.description))
+            } else {
+                moving.append(instance)
+            }
+        }
+        return (moving, staying)
+    }
+
+    /// Lets a node take instances again. It is no error if the node is not drained.
+    public func endDrain(of node: String) async throws {
+        let delete = Transaction.if(.exists(Keys.drain(node))).then(.delete(.key(Keys.drain(node))))
+        if try await client.change(delete, mayRepeat: true).succeeded { return }
+        try await inventory([.prefix(Keys.nodes)]).requireNode(node)
+    }
+
+    /// Deletes the record and the drain of a node that is down. The records of its volumes stay.
+    public func forget(node: String) async throws {
+        let result = try await client.change(
+            Transaction.if(.exists(Keys.node(node)), .isAbsent(Keys.alive(node)))
+                .then(.delete(.key(Keys.node(node))), .delete(.key(Keys.drain(node))))
+                .else(.get(.prefix(Keys.nodes))))
+        if result.succeeded { return }
+        var inventory = Inventory()
+        inventory.add(result.get(0)?.kvs ?? [])
+        try inventory.requireNode(node)
+        throw OperationError(.refused, "node \(node) is up; end its gulpd first, then forget it")
+    }
+
+    /// Lets an agent that has data of another cluster work for this one.
+    public func adopt(node: String) async throws {
+        let result = try await client.change(
+            Transaction.if(.exists(Keys.refusal(node)))
+                .then(.put(Keys.adoption(node), NodeAdoption(since: .now, by: caller).json))
+                .else(.get(.key(Keys.node(node)))),
+            mayRepeat: true)
+        if result.succeeded { return }
+        guard result.get(0)?.first == nil else {
+            throw OperationError(
+                .refused, "node \(node) works for this cluster already, or its agent is not there to be adopted")
+        }
+        throw OperationError(
+            .notFound, "no agent of the name \"\(node)\" waits to be adopted; megam nodes lists those that do")
+    }
+}

@@ -1,0 +1,101 @@
+import EtcdClient
+import LaunchModel
+
+/// The result of a command that asks for a new revision.
+public struct Revised: Codable, Sendable {
+    public var name: String
+    /// The store's revision that created the specification.
+    public var launch: Int64
+    /// The assembly's current revision.
+    public var revision: Int
+    /// false if the assembly had this content already, so that nothing was written.
+    public var changed = false
+    public var restores: Int?
+    public var changes: [FieldChange] = []
+    /// The new request; without a change, the open request of the current revision.
+    public var request: TrackedRequest?
+    /// Consequences that the person may not expect.
+    public var warnings: [String] = []
+}
+
+/// The content that a command wants for the next revision.
+struct RevisionDraft {
+    var specification: AssemblySpecification
+    /// The stored value that it was made from, whose unknown fields it keeps.
+    var origin: [UInt8]?
+    var restores: Int?
+    var warnings: [String] = []
+}
+
+extension LaunchStore {
+    /// Writes a new revision by changing the current one. It writes nothing if the change makes no difference.
+    ///
+    /// - Parameter change: called again if somebody else changes the assembly meanwhile.
+    public func revise(
+        _ name: String, cause: RevisionNote.Cause, _ change: (inout AssemblySpecification) throws -> Void
+    ) async throws -> Revised {
+        try await writeRevision(of: name, cause: cause) { assembly in
+            var draft = RevisionDraft(specification: assembly.specification, origin: assembly.stored.bytes)
+            try change(&draft.specification)
+            return draft
+        }
+    }
+
+    func writeRevision(
+        of name: String, cause: RevisionNote.Cause, prepare: () async throws -> Void = {},
+        _ makeDraft: (Assembly) async throws -> RevisionDraft
+    ) async throws -> Revised {
+        while true {
+            let (assembly, inventory) = try await read(name, with: [])
+            try assembly.wanted?.refuseDestroyed(name)
+            let draft = try await makeDraft(assembly)
+            try draft.specification.requireSound(named: name)
+            var result = Revised(name: name, launch: assembly.launch, revision: assembly.specification.revisionNumber)
+            result.changed = !draft.specification.hasContent(of: assembly.specification)
+            if result.changed { try await requireUpgrade(for: "a new revision of \(name)") }
+            try await prepare()
+            guard result.changed else {
+                result.request = try await openRequest(of: assembly)
+                return result
+            }
+            // A destroy that comes in between changes `wanted`.
+            let unchanged = Transaction.if(
+                .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
+                .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1))
+            result.request = try await commit(draft, after: assembly, cause: cause, if: unchanged)
+            guard result.request != nil else { continue }
+            result.revision += 1
+            result.restores = draft.restores
+            result.changes = FieldChange.between(assembly.specification, draft.specification)
+            result.warnings = draft.warnings + assembly.warnings(about: draft.specification)
+            return result
+        }
+    }
+
+    private func commit(
+        _ draft: RevisionDraft, after assembly: Assembly, cause: RevisionNote.Cause, if unchanged: Transaction
+    ) async throws -> TrackedRequest? {
+        let (name, current) = (assembly.name, assembly.specification.revisionNumber)
+        guard (1..<Int.max).contains(current) else {
+            throw OperationError(.refused, "\(name) has the invalid revision \(current); destroy it and launch it anew")
+        }
+        var request = newRequest(Request.Action(rawValue: cause.rawValue) ?? .update, name)
+        request.revision = current + 1
+        var note = RevisionNote(
+            number: current + 1, cause: cause, time: request.time, by: caller, restores: draft.restores)
+        if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
+        var specification = draft.specification
+        specification.revision = note
+        let json = specification.json(keepingUnknownFieldsOf: draft.origin)
+        var values = [(Keys.revision(name, note.number), json), (Keys.specification(name), json)]
+        if current == 1, try await client.get(.key(Keys.revision(name, 1))).first == nil {
+            values.append((Keys.revision(name, 1), assembly.stored.bytes))
+        }
+        do {
+            return try await submit(request, with: unchanged.then(values.map { .put($0, $1) }))
+        } catch let error as OperationError where error.kind == .tooLarge {
+            let bytes = values.reduce(0) { $0 + $1.1.count }
+            throw OperationError(.tooLarge, "\(name) is not changed: \(Self.sizeComplaint(bytes: bytes))")
+        }
+    }
+}

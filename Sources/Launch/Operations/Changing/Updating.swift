@@ -1,0 +1,102 @@
+import LaunchModel
+
+/// The ways to a new revision.
+extension LaunchStore {
+    /// Makes a file's specification the next revision.
+    ///
+    /// - Parameters:
+    ///   - earlier: the specification whose inputs were carried over. The update is refused if those have changed since.
+    ///   - prepare: runs after the checks, to send the assembly's files; also if nothing has changed.
+    public func update(
+        _ specification: AssemblySpecification, inputsFrom earlier: AssemblySpecification? = nil,
+        prepare: () async throws -> Void = {}
+    ) async throws -> Revised {
+        try await writeRevision(of: specification.name, cause: .update, prepare: prepare) { assembly in
+            if let earlier, ![earlier.inputs, specification.inputs].contains(assembly.specification.inputs) {
+                throw OperationError(
+                    .refused, "the inputs of \(assembly.name) were changed meanwhile; see megam history, and try again")
+            }
+            return try await draft(specification, replacing: assembly)
+        }
+    }
+
+    /// Returns the revision that a file would make, with a warning for each command's change that it takes back.
+    func draft(_ file: AssemblySpecification, replacing assembly: Assembly) async throws -> RevisionDraft {
+        let current = assembly.specification
+        var draft = RevisionDraft(specification: file)
+        for (index, component) in file.components.enumerated() {
+            // The first release did not mark a limit as the user's own. The mark alone is no reason to replace a run.
+            guard let old = current.component(component.name)?.restart, old.limit == component.restart.limit else {
+                continue
+            }
+            var restart = component.restart
+            restart.hasOwnLimit = old.hasOwnLimit
+            if restart == old { draft.specification.components[index].restart = old }
+        }
+        if !current.isFromFile {
+            draft.warnings = file.overrides(current, lastFromFile: try await history(of: assembly).lastFromFile)
+        }
+        return draft
+    }
+
+    /// Calls off the update under way, by a revision that restores the last one at which everything ran.
+    public func cancelUpdate(_ name: String) async throws -> Revised {
+        try await writeRevision(of: name, cause: .cancel) { assembly in
+            guard let settled = assembly.settledRevision else {
+                throw OperationError(
+                    .refused,
+                    "no revision of \(name) has run yet, so there is none to go back to; use megam update FILE")
+            }
+            guard settled != assembly.specification.revisionNumber else {
+                throw OperationError(
+                    .refused, "no update of \(name) is under way; megam rollback \(name) takes a finished one back")
+            }
+            return try await history(of: assembly).restoring(settled)
+        }
+    }
+
+    /// Writes a new revision with the content of an earlier one.
+    ///
+    /// - Parameter number: nil for the last revision that ran and was not taken back.
+    public func rollBack(_ name: String, to number: Int? = nil) async throws -> Revised {
+        try await writeRevision(of: name, cause: .rollback) { assembly in
+            let history = try await history(of: assembly)
+            guard let target = number ?? history.rollbackTarget else {
+                throw OperationError(
+                    .refused,
+                    "\(name) has no earlier revision that ran and was not taken back; megam history \(name) lists all, "
+                        + "and --to N chooses one")
+            }
+            var draft = try history.restoring(target)
+            if history.status(of: target) == .failed { draft.warnings.append("revision \(target) has failed before") }
+            return draft
+        }
+    }
+
+    /// Sets the counts of components.
+    public func scale(_ name: String, to counts: [String: Int]) async throws -> Revised {
+        try await revise(name, cause: .scale) { specification in
+            for component in counts.keys.sorted() {
+                try specification.requireComponent(component)
+                guard let policy = specification.scalingPolicy(of: component), let rule = policy.scale else { continue }
+                throw OperationError(
+                    .refused,
+                    "policy \(policy.name) chooses the count of \(component), from \(rule.minimum) to \(rule.maximum); "
+                        + "change its minimum or maximum, or remove it (megam policy --help)")
+            }
+            for (index, component) in specification.components.enumerated() {
+                specification.components[index].count = counts[component.name] ?? component.count
+            }
+        }
+    }
+}
+
+extension History {
+    fileprivate func restoring(_ number: Int) throws(OperationError) -> RevisionDraft {
+        guard let stored = revisions[number] else {
+            throw OperationError(
+                .notFound, "\(current.name) has no revision \(number); megam history \(current.name) lists them")
+        }
+        return RevisionDraft(specification: stored.value, origin: stored.bytes, restores: number)
+    }
+}

@@ -1,0 +1,126 @@
+import LaunchModel
+
+/// A field that differs between two specifications, named as in an assembly's file.
+public struct FieldChange: Codable, Hashable, Sendable {
+    /// Such as `components.web.env.PORT`.
+    public var field: String
+    /// nil if the field is added.
+    public var old: String?
+    /// nil if the field is removed.
+    public var new: String?
+
+    /// Returns all differences. A component or policy that is added or removed is one difference.
+    static func between(_ old: AssemblySpecification, _ new: AssemblySpecification) -> [FieldChange] {
+        let components = between(
+            old.components, new.components, in: "components", name: \.name, fields: \.fields,
+            summary: { "count \($0.count)" })
+        let policies = between(
+            old.policies ?? [], new.policies ?? [], in: "policies", name: \.name, fields: { flatten($0) },
+            summary: { "for \($0.components.joined(separator: ", "))" })
+        return between(old.inputs, new.inputs, in: "inputs") + components + policies
+    }
+
+    /// Returns the names of the fields for which a run must be replaced.
+    static func reasons(toReplace old: ComponentSpecification, by new: ComponentSpecification) -> [String] {
+        var old = old
+        (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
+        return between(old.fields, new.fields, in: "").map(\.field)
+    }
+
+    private static func between(_ old: [String: String], _ new: [String: String], in parent: String) -> [FieldChange] {
+        Set(old.keys).union(new.keys).sorted().filter { old[$0] != new[$0] }
+            .map { FieldChange(field: path(parent, $0), old: old[$0], new: new[$0]) }
+    }
+
+    private static func between<Part: Equatable>(
+        _ old: [Part], _ new: [Part], in parent: String, name: (Part) -> String, fields: (Part) -> [String: String],
+        summary: (Part) -> String
+    ) -> [FieldChange] {
+        let before = Dictionary(old.map { (name($0), $0) }) { first, _ in first }
+        let after = Dictionary(new.map { (name($0), $0) }) { first, _ in first }
+        let changes = Set(before.keys).union(after.keys).sorted().filter { before[$0] != after[$0] }.flatMap { key in
+            if let old = before[key], let new = after[key] {
+                return between(fields(old), fields(new), in: path(parent, key))
+            }
+            return [FieldChange(field: path(parent, key), old: before[key].map(summary), new: after[key].map(summary))]
+        }
+        let orders = [old, new].map { $0.map(name).joined(separator: ", ") }
+        return changes.isEmpty && orders[0] != orders[1]
+            ? [FieldChange(field: parent, old: orders[0], new: orders[1])] : changes
+    }
+}
+
+extension ComponentSpecification {
+    fileprivate var fields: [String: String] {
+        var whole = self
+        whole.update = update ?? UpdateRule()
+        var fields = flatten(whole)
+        fields["command"] = ([command] + arguments).map { $0.isEmpty || $0.contains(" ") ? "\"\($0)\"" : $0 }.joined(
+            separator: " ")
+        fields["restart.attempts"] = restart.limit.map(String.init)
+        fields["files"] = files.map { "\($0.digest.prefix(12)) (\($0.bytes) bytes)" }
+        for told in ["arguments", "restart.has-own-limit", "files.digest", "files.bytes"] { fields[told] = nil }
+        return fields
+    }
+}
+
+private func path(_ parent: String, _ child: String) -> String {
+    [parent, child].filter { !$0.isEmpty }.joined(separator: ".")
+}
+
+/// Returns a record's values by their paths. It goes by the JSON form, so it covers fields that are added later.
+private func flatten(_ record: some Record) -> [String: String] {
+    var fields: [String: String] = [:]
+    (try? JSONTree(json: record.json))?.flatten(at: "", into: &fields)
+    return fields
+}
+
+extension JSONTree {
+    /// Stored keys that the file spells differently. The file has no level for the empty ones.
+    private static let spellings = [
+        "environment": "env", "resources": "", "container": "", "millicores": "cores", "memoryBytes": "memory",
+        "number": "",
+    ]
+
+    fileprivate func flatten(at parent: String, into fields: inout [String: String]) {
+        switch self {
+        case .object(let children):
+            let hasUsersKeys = parent == "env" || parent == "requirements.labels"
+            for (key, child) in children {
+                let place = path(parent, hasUsersKeys ? key : Self.spelling(of: key))
+                if case .whole(let number) = child {
+                    fields[place] = Self.quantity(number, key: key)
+                } else {
+                    child.flatten(at: place, into: &fields)
+                }
+            }
+        case .array(let elements):
+            var words: [String] = []
+            for (index, element) in elements.enumerated() {
+                guard case .object(var children) = element else {
+                    words.append(element.word)
+                    continue
+                }
+                let key = ["name", "variable", "component"].first { children[$0] != nil }
+                let name = key.flatMap { children.removeValue(forKey: $0) }?.word ?? "\(index)"
+                words.append(name)
+                JSONTree.object(children).flatten(at: path(parent, name), into: &fields)
+            }
+            if !words.isEmpty { fields[parent] = "[\(words.joined(separator: ", "))]" }
+        default: fields[parent] = word
+        }
+    }
+
+    private var word: String { if case .text(let text) = self { text } else { String(decoding: json, as: UTF8.self) } }
+
+    private static func spelling(of key: String) -> String {
+        let stem = key.hasSuffix("Milliseconds") ? key.dropLast("Milliseconds".count) : key[...]
+        return spellings[key] ?? stem.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
+    }
+
+    private static func quantity(_ number: Int64, key: String) -> String {
+        if key.hasSuffix("Milliseconds") { return number % 1_000 == 0 ? "\(number / 1_000)s" : "\(number)ms" }
+        if key == "millicores" { return "\(Double(number) / 1_000)" }
+        return key == "memoryBytes" && number % (1 << 20) == 0 ? "\(number >> 20)MiB" : "\(number)"
+    }
+}

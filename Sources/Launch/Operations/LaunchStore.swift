@@ -1,0 +1,112 @@
+import EtcdClient
+import LaunchModel
+
+/// Reads and writes the store on behalf of one person.
+public struct LaunchStore: Sendable {
+    public let client: EtcdClient
+    let caller: String?
+    let warn: @Sendable (String) -> Void
+
+    /// - Parameters:
+    ///   - caller: the person that revisions, requests and orders name.
+    ///   - warn: gets a sentence for each record that cannot be read.
+    public init(client: EtcdClient, caller: String? = nil, warn: @escaping @Sendable (String) -> Void = { _ in }) {
+        self.client = client
+        self.caller = caller
+        self.warn = warn
+    }
+
+    // MARK: Reading
+
+    /// Reads ranges as of one revision. Unreadable records are left out, with a warning.
+    public func inventory(_ ranges: [KeyRange]) async throws -> Inventory {
+        let result = try await client.commit(Transaction().then(ranges.map { .get($0) }))
+        var inventory = Inventory()
+        inventory.revision = result.header.revision
+        for index in ranges.indices { inventory.add(result.get(index)?.kvs ?? []) }
+        for complaint in inventory.complaints { warn(complaint) }
+        return inventory
+    }
+
+    /// The names of all assemblies, in order.
+    public func names() async throws -> [String] {
+        var options = GetOptions()
+        options.keysOnly = true
+        let keys = try await client.get(.prefix(Keys.assemblies), options: options).kvs
+        return keys.compactMap { kv in
+            if case .specification(let name) = ParsedKey(key: kv.key) { name } else { nil }
+        }
+    }
+
+    /// Why there is nothing of this name.
+    public func notFound(_ name: String) async throws -> OperationError {
+        let names = try await names()
+        if names.contains(name) {
+            return OperationError(
+                .refused, "the specification of \(name) cannot be read; megam destroy \(name) removes the assembly")
+        }
+        let some = "there are \(names.prefix(8).joined(separator: ", "))\(names.count > 8 ? " …" : "")"
+        return .missing(
+            "there is no assembly", name, among: names, otherwise: names.isEmpty ? "there is none at all" : some)
+    }
+
+    // MARK: Watching
+
+    /// News of a watched range.
+    public enum Change: Sendable {
+        case events([WatchEvent])
+        /// Changes were compacted away: all that there is now.
+        case everything([KeyValue], revision: Int64)
+    }
+
+    /// Tells the changes of a range after a revision, through outages of the store, until `isDone` says so.
+    public func changes(
+        of range: KeyRange, after revision: Int64, until isDone: (Change) async throws -> Bool
+    ) async throws {
+        var revision = revision
+        while true {
+            for try await update in client.watch(range, from: revision + 1) {
+                switch update {
+                case .events(let events): if try await isDone(.events(events)) { return }
+                case .started, .progress, .compacted: break
+                }
+            }
+            // The watch ends when its next changes have been compacted, or with its task.
+            try Task.checkCancellation()
+            do {
+                let all = try await client.get(range)
+                revision = all.header.revision
+                if try await isDone(.everything(all.kvs, revision: revision)) { return }
+            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
+                continue
+            }
+        }
+    }
+}
+
+extension LaunchStore.Change {
+    /// The last revision that it tells of.
+    public var revision: Int64 {
+        switch self {
+        case .events(let events): events.last?.kv.modRevision ?? 0
+        case .everything(_, let revision): revision
+        }
+    }
+
+    /// Returns the changed keys, and whether this launch of the assembly is gone.
+    public func read(of name: String, launch: Int64?) -> (Inventory, isGone: Bool) {
+        var inventory = Inventory()
+        switch self {
+        case .events(let events):
+            inventory.add(events.filter { $0.kind == .put }.map(\.kv))
+            let isGone = events.contains { event in
+                event.kind == .delete && ParsedKey(key: event.kv.key) == .specification(assembly: name)
+            }
+            return (inventory, isGone)
+        case .everything(let kvs, _):
+            inventory.add(kvs)
+            let isThere = kvs.contains { $0.keyText == Keys.specification(name) && $0.createRevision == launch }
+            return (inventory, !isThere)
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import AssemblyFile
+import EtcdClient
+
+/// Why an operation was not done.
+public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringConvertible {
+    public enum Kind: String, Codable, Sendable {
+        /// The arguments are wrong.
+        case invalid
+        case notFound
+        /// The state of the cluster does not allow it.
+        case refused
+        /// The store takes no transaction of this size.
+        case tooLarge
+        /// The store does not answer.
+        case unreachable
+    }
+
+    public var kind: Kind
+    /// Says what happened and what to do, in one line.
+    public var description: String
+
+    public init(_ kind: Kind, _ description: String) {
+        self.kind = kind
+        self.description = description
+    }
+
+    /// - Parameter isChange: whether the store was asked to change something, which it may have done unheard.
+    public init(_ error: EtcdError, isChange: Bool = false) {
+        let doubt =
+            isChange && error.mayHaveBeenExecuted
+            ? "; it may have been done all the same, look before you repeat it" : ""
+        switch error.code {
+        case .unavailable, .deadlineExceeded:
+            self.init(.unreachable, "the store cannot be reached: \(error.message)\(doubt)")
+        // Far beyond the store's limit, gRPC refuses the message before the store sees it.
+        case .invalidArgument where error.reason == .requestTooLarge,
+            .resourceExhausted where isChange && error.message.contains("larger than max"):
+            self.init(.tooLarge, "the store refuses a record of this size; make the assembly smaller")
+        case .resourceExhausted where error.reason == .noSpace:
+            self.init(
+                .refused,
+                """
+                the store is full; make room: delete what is not needed, or destroy assemblies; then gulpctl \
+                compaction REVISION, gulpctl defrag --cluster and gulpctl alarm disarm; or start its members with a \
+                larger --quota-backend-bytes
+                """)
+        default: self.init(.refused, "the store refused: \(error.message)\(doubt)")
+        }
+    }
+
+    /// Returns the error for an unknown name, with the nearest known one or else the hint.
+    static func missing(_ opening: String, _ name: String, among known: [String], otherwise hint: String) -> Self {
+        let near = Spelling.nearest(to: name, among: known).map { "did you mean \($0)?" }
+        return Self(.notFound, "\(opening) \"\(name)\"; \(near ?? hint)")
+    }
+}

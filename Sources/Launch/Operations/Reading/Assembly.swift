@@ -1,0 +1,83 @@
+import EtcdClient
+import LaunchModel
+
+/// The present records of one launch of an assembly, without its revisions and events.
+public struct Assembly: Sendable {
+    public let name: String
+    let stored: Stored<AssemblySpecification>
+    public let wanted: Wanted?
+    /// nil until an engine has looked at this launch.
+    public let record: AssemblyRecord?
+    public let steering: Steering?
+    /// The specification with the counts that hold now.
+    public let steered: AssemblySpecification
+
+    public var specification: AssemblySpecification { stored.value }
+    /// The store's revision that created the specification.
+    public var launch: Int64 { stored.createRevision }
+
+    /// Returns nil if the inventory has no readable specification of that name.
+    public init?(_ name: String, in inventory: Inventory) {
+        guard let stored = inventory.specifications[name] else { return nil }
+        self.name = name
+        self.stored = stored
+        wanted = inventory.wanted[name]?.value
+        record = inventory.states[name].flatMap { $0.value.launch == stored.createRevision ? $0.value : nil }
+        steering = inventory.steerings[name].flatMap { $0.value.launch == stored.createRevision ? $0.value : nil }
+        var steered = stored.value.steered(by: steering)
+        // Anybody can write the key, and the instances are listed one by one.
+        for index in steered.components.indices {
+            steered.components[index].count = min(
+                steered.components[index].count, AssemblySpecification.maximumInstances)
+        }
+        self.steered = steered
+    }
+
+    static func ranges(_ name: String) -> [KeyRange] {
+        [Keys.specification(name), Keys.wanted(name), Keys.state(name), Keys.steering(name)].map { .key($0) }
+    }
+
+    /// The last revision at which every instance ran. An engine of the first release noted none.
+    var settledRevision: Int? {
+        record.flatMap { $0.settledRevision ?? ($0.state == .running && $0.revision == nil ? 1 : nil) }
+    }
+
+    var isStopped: Bool { wanted?.state == .stopped }
+}
+
+extension AssemblySpecification {
+    /// Returns the policy that chooses a component's count.
+    public func scalingPolicy(of component: String) -> Policy? {
+        policies?.first { $0.scale != nil && $0.components.first == component }
+    }
+
+    /// Returns the component, or throws an error that suggests another name.
+    @discardableResult
+    public func requireComponent(_ wanted: String) throws(OperationError) -> ComponentSpecification {
+        if let component = component(wanted) { return component }
+        let names = components.map(\.name)
+        throw .missing(
+            "\(name) has no component", wanted, among: names, otherwise: "it has \(names.joined(separator: ", "))")
+    }
+
+    /// Whether both want the same, however they came about.
+    func hasContent(of other: AssemblySpecification) -> Bool {
+        var other = other
+        other.revision = revision
+        other.givenInputs = givenInputs
+        return other == self
+    }
+}
+
+extension LaunchStore {
+    /// Reads an assembly, or throws why there is none.
+    public func assembly(_ name: String) async throws -> Assembly { try await read(name, with: []).assembly }
+
+    /// Reads an assembly and further ranges as of one revision.
+    public func read(_ name: String, with ranges: [KeyRange]) async throws -> (assembly: Assembly, inventory: Inventory)
+    {
+        let inventory = try await inventory(Assembly.ranges(name) + ranges)
+        guard let assembly = Assembly(name, in: inventory) else { throw try await notFound(name) }
+        return (assembly, inventory)
+    }
+}

@@ -1,0 +1,75 @@
+import LaunchModel
+
+/// An assembly with its instances.
+public struct AssemblyDetail: Codable, Sendable {
+    /// An instance on one node. It appears twice while a replacement stands beside it.
+    public struct Instance: Codable, Sendable {
+        public var instance: InstanceID
+        public var node: String?
+        /// The store's revision that made the assignment.
+        public var token: Int64?
+        /// `unplaced`, `lost` (its node is), `assigned` (not reported yet), `unhealthy`, or the report's state.
+        public var state: String
+        /// The assembly's revision that last changed how it runs.
+        public var revision: Int?
+        /// Whether its health check passes; nil without a check or a verdict.
+        public var healthy: Bool?
+        /// `HOST:PORT` by the port's name.
+        public var addresses: [String: String]?
+        public var report: Report?
+    }
+
+    public var name: String
+    public var launch: Int64
+    public var revision: Int
+    public var specification: AssemblySpecification
+    /// The count of each component that holds now, after scaling.
+    public var counts: [String: Int]
+    public var wanted: Wanted?
+    public var state: AssemblyRecord?
+    public var instances: [Instance]
+
+    init(_ assembly: Assembly, _ inventory: Inventory) {
+        name = assembly.name
+        launch = assembly.launch
+        revision = assembly.specification.revisionNumber
+        specification = assembly.specification
+        counts = Dictionary(assembly.steered.components.map { ($0.name, $0.count) }) { first, _ in first }
+        wanted = assembly.wanted
+        state = assembly.record
+        let slots = Dictionary(grouping: inventory.slots(of: name), by: \.instance)
+        instances = Set(slots.keys).union(assembly.steered.instances).sorted().flatMap { instance in
+            slots[instance]?.map { Instance($0, inventory) } ?? [Instance(instance: instance, state: "unplaced")]
+        }
+    }
+}
+
+extension AssemblyDetail.Instance {
+    fileprivate init(_ slot: Slot, _ inventory: Inventory) {
+        let assignment = inventory.assignments[slot]
+        instance = slot.instance
+        node = slot.node
+        report = inventory.reports[slot]
+        token = assignment?.createRevision ?? report?.token
+        revision = (report == nil ? assignment?.value.revision : report?.revision) ?? 1
+        state = report?.state.rawValue ?? (inventory.presences[slot.node] != nil ? "assigned" : "lost")
+        if report?.unhealthy != nil {
+            (state, healthy) = ("unhealthy", false)
+        } else if report?.state == .running, assignment?.value.component.health != nil {
+            healthy = true
+        }
+        guard let host = inventory.nodes[slot.node]?.value.address else { return }
+        addresses = report?.ports?.mapValues {
+            Endpoints.Instance(instance: slot.instance, host: host, port: $0).address
+        }
+    }
+}
+
+extension LaunchStore {
+    /// Describes one assembly.
+    public func show(_ name: String) async throws -> AssemblyDetail {
+        let (assembly, inventory) = try await read(
+            name, with: [.prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports)])
+        return AssemblyDetail(assembly, inventory)
+    }
+}

@@ -1,0 +1,87 @@
+import LaunchModel
+
+/// The revisions of an assembly that the store has.
+public struct History: Sendable {
+    /// How a revision has fared.
+    public enum Status: String, Codable, Sendable {
+        case current, replaced
+        /// The engine went back from it.
+        case failed
+        case cancelled
+        /// It was replaced before all its instances ran.
+        case unfinished
+    }
+
+    /// One revision.
+    public struct Entry: Codable, Sendable {
+        public var revision: Int
+        public var status: Status
+        /// nil for a launch by the first release.
+        public var note: RevisionNote?
+        /// The differences from the revision before it.
+        public var changes: [FieldChange]
+    }
+
+    let current: AssemblySpecification
+    let revisions: [Int: Stored<AssemblySpecification>]
+
+    init(current: Stored<AssemblySpecification>, earlier: [Int: Stored<AssemblySpecification>]) {
+        self.current = current.value
+        revisions = earlier.merging([max(1, current.value.revisionNumber): current]) { _, current in current }
+    }
+
+    /// The revisions, the oldest first.
+    public var entries: [Entry] {
+        revisions.sorted { $0.key < $1.key }.map { number, stored in
+            Entry(
+                revision: number, status: status(of: number), note: stored.value.revision,
+                changes: revisions[number - 1].map { FieldChange.between($0.value, stored.value) } ?? [])
+        }
+    }
+
+    func status(of number: Int) -> Status {
+        guard number < current.revisionNumber else { return .current }
+        guard let next = revisions[number + 1]?.value.revision else { return .replaced }
+        return switch next.cause {
+        case .failure: .failed
+        case .cancel: .cancelled
+        default: next.followsUnsettled == true ? .unfinished : .replaced
+        }
+    }
+
+    /// The current revision and those that it stems from, the newest first. A revision that restores another stems from
+    /// that one, so everything that was taken back is left out.
+    private var ancestry: [(number: Int, specification: AssemblySpecification)] {
+        var line: [(Int, AssemblySpecification)] = []
+        var number = current.revisionNumber
+        while let specification = revisions[number]?.value {
+            line.append((number, specification))
+            number = min(specification.revision?.restores ?? number, number - 1)
+        }
+        return line
+    }
+
+    /// The revision for a plain rollback: the newest ancestor that ran and differs from the current one.
+    var rollbackTarget: Int? {
+        ancestry.first { status(of: $0.number) == .replaced && !$0.specification.hasContent(of: current) }?.number
+    }
+
+    /// The newest ancestor that came from a file, or else the oldest that is left. Commands made all changes since.
+    var lastFromFile: AssemblySpecification {
+        let line = ancestry.map(\.specification)
+        return line.first(where: \.isFromFile) ?? line.last ?? current
+    }
+}
+
+extension AssemblySpecification {
+    var isFromFile: Bool { [nil, .launch, .update].contains(revision?.cause) }
+}
+
+extension LaunchStore {
+    /// Reads all revisions of an assembly.
+    public func history(of assembly: Assembly) async throws -> History {
+        let earlier = try await inventory([.prefix(Keys.revisions(assembly.name))]).revisions[assembly.name] ?? [:]
+        return History(
+            current: assembly.stored, earlier: earlier.filter { $0.key < assembly.specification.revisionNumber })
+    }
+}

@@ -1,0 +1,115 @@
+import EtcdClient
+import LaunchModel
+
+/// A record with its revisions.
+public struct Stored<Value: Record>: Sendable {
+    public var value: Value
+    public var createRevision: Int64
+    public var modRevision: Int64
+    /// The value as it is stored, with the fields of newer releases.
+    var bytes: [UInt8] = []
+}
+
+/// Where an instance is, or was.
+public struct Slot: Hashable, Comparable, Sendable {
+    public var instance: InstanceID
+    public var node: String
+
+    public init(instance: InstanceID, node: String) {
+        self.instance = instance
+        self.node = node
+    }
+
+    public static func < (a: Self, b: Self) -> Bool { (a.instance, a.node) < (b.instance, b.node) }
+}
+
+/// The records that were read from the store, grouped by kind.
+public struct Inventory: Sendable {
+    public var revision: Int64 = 0
+    public var specifications: [String: Stored<AssemblySpecification>] = [:]
+    public var wanted: [String: Stored<Wanted>] = [:]
+    public var states: [String: Stored<AssemblyRecord>] = [:]
+    public var steerings: [String: Stored<Steering>] = [:]
+    public var revisions: [String: [Int: Stored<AssemblySpecification>]] = [:]
+    public var requests: [String: Stored<Request>] = [:]
+    public var events: [String: [Int: AssemblyEvent]] = [:]
+    public var nodes: [String: Stored<NodeRecord>] = [:]
+    public var presences: [String: NodePresence] = [:]
+    public var assignments: [Slot: Stored<Assignment>] = [:]
+    public var reports: [Slot: Report] = [:]
+    public var engineStatus: Stored<EngineStatus>?
+    /// The oldest key of the engines' election, which is the leader's.
+    var engineLeader: KeyValue?
+    public var cluster: ClusterIdentity?
+    /// By node.
+    public var refusals: [String: NodeRefusal] = [:]
+    public var kept: [String: [KeptDirectory.ID: KeptDirectory]] = [:]
+    public var volumes: [String: [VolumeRecord.ID: VolumeRecord]] = [:]
+    public var drains: [String: Drain] = [:]
+    public var deletions: [String: Set<Deletion.Subject>] = [:]
+    /// A sentence for each value that cannot be read.
+    public var complaints: [String] = []
+
+    public init() {}
+
+    /// Sorts keys in. Keys that are not the platform's are ignored.
+    public mutating func add(_ kvs: [KeyValue]) {
+        for kv in kvs {
+            do throws(RecordError) { try add(kv) } catch { complaints.append("\(kv.keyText): \(error)") }
+        }
+    }
+
+    private mutating func add(_ kv: KeyValue) throws(RecordError) {
+        switch ParsedKey(key: kv.key) {
+        case .specification(let name): specifications[name] = try stored(kv)
+        case .wanted(let name): wanted[name] = try stored(kv)
+        case .state(let name): states[name] = try stored(kv)
+        case .event(let name, let sequence): events[name, default: [:]][sequence] = try AssemblyEvent(json: kv.value)
+        case .node(let node): nodes[node] = try stored(kv)
+        case .alive(let node): presences[node] = try NodePresence(json: kv.value)
+        case .assignment(let node, let instance):
+            assignments[Slot(instance: instance, node: node)] = try stored(kv)
+        case .report(let node, let instance):
+            reports[Slot(instance: instance, node: node)] = try Report(json: kv.value)
+        case .engineStatus: engineStatus = try stored(kv)
+        case .cluster: cluster = try ClusterIdentity(json: kv.value)
+        case .refusal(let node): refusals[node] = try NodeRefusal(json: kv.value)
+        case .kept(let node, let id): kept[node, default: [:]][id] = try KeptDirectory(json: kv.value)
+        case .deletion(let node, let subject): deletions[node, default: []].insert(subject)
+        case .revision(let name, let number): revisions[name, default: [:]][number] = try stored(kv)
+        case .steering(let name): steerings[name] = try stored(kv)
+        case .volume(let node, let id): volumes[node, default: [:]][id] = try VolumeRecord(json: kv.value)
+        case .drain(let node): drains[node] = try Drain(json: kv.value)
+        case .request(let id): requests[id] = try stored(kv)
+        case .engineCandidate: if kv.createRevision < engineLeader?.createRevision ?? .max { engineLeader = kv }
+        case .adoption, nil: break
+        }
+    }
+
+    private func stored<Value: Record>(_ kv: KeyValue) throws(RecordError) -> Stored<Value> {
+        Stored(
+            value: try Value(json: kv.value), createRevision: kv.createRevision, modRevision: kv.modRevision,
+            bytes: kv.value)
+    }
+
+    /// The places of an assembly's instances: what is assigned, and what is reported and not assigned any more.
+    public func slots(of assembly: String) -> [Slot] {
+        Set(assignments.keys).union(reports.keys).filter { $0.instance.assembly == assembly }.sorted()
+    }
+
+    /// The places on live nodes that an update or a scale-down of this launch has left. They still have their logs.
+    public func retiredSlots(of assembly: Assembly) -> [Slot] {
+        kept.filter { presences[$0.key] != nil }.flatMap { node, directories in
+            directories.filter { id, directory in
+                id.instance.assembly == assembly.name && id.token > assembly.launch
+                    && (directory.until != nil || deletions[node]?.contains(.retired(id)) == true)
+            }.map { Slot(instance: $0.key.instance, node: node) }
+        }
+    }
+
+    /// Throws unless the node has a record.
+    func requireNode(_ name: String) throws(OperationError) {
+        guard nodes[name] == nil else { return }
+        throw .missing("there is no node", name, among: nodes.keys.sorted(), otherwise: "megam nodes lists them")
+    }
+}

@@ -1,0 +1,81 @@
+import EtcdClient
+import LaunchModel
+
+/// A volume, or the working directory that an instance has left on a node.
+public struct NodeData: Codable, Sendable {
+    public enum Kind: String, Codable, Sendable { case volume, directory }
+
+    public enum State: String, Codable, Sendable {
+        /// An instance has the volume, even if it is stopped or its node is lost.
+        case inUse = "in-use"
+        case kept
+        /// A person has ordered its deletion, and its node has not carried that out yet.
+        case deleting
+        /// It is of another cluster than the store.
+        case foreign
+    }
+
+    public var kind: Kind
+    /// `INSTANCE:VOLUME` or `INSTANCE@TOKEN`.
+    public var directory: String
+    public var instance: InstanceID
+    public var node: String
+    public var bytes: Int64?
+    public var since: Timestamp
+    /// When the agent deletes a directory that an update or a scale-down has left.
+    public var until: Timestamp?
+    public var state: State
+}
+
+extension Inventory {
+    static let dataRanges: [KeyRange] =
+        [Keys.volumes, Keys.kept, Keys.agents, Keys.reports].map { .prefix($0) } + [.key(Keys.cluster)]
+
+    var volumeRows: [NodeData] {
+        volumes.sorted { $0.key < $1.key }.flatMap { node, volumes in
+            volumes.sorted { $0.key < $1.key }.map { id, volume in
+                NodeData(
+                    kind: .volume, directory: "\(id)", instance: id.instance, node: node, bytes: volume.bytes,
+                    since: volume.since,
+                    state: isInUse(id, on: node) ? .inUse : isDoomed(id, on: node) ? .deleting : .kept)
+            }
+        }
+    }
+
+    var directoryRows: [NodeData] {
+        kept.sorted { $0.key < $1.key }.flatMap { node, directories in
+            directories.sorted { $0.key < $1.key }.map { id, directory in
+                let orders = deletions[node] ?? []
+                let isForeign = directory.cluster != nil && directory.cluster != cluster?.id
+                let isOrdered =
+                    orders.contains(.directory(id)) || (!isForeign && orders.contains(.assembly(id.instance.assembly)))
+                return NodeData(
+                    kind: .directory, directory: "\(id)", instance: id.instance, node: node, bytes: directory.bytes,
+                    since: directory.since, until: directory.until,
+                    state: isOrdered ? .deleting : isForeign ? .foreign : .kept)
+            }
+        }
+    }
+
+    /// Whether a person has ordered the volume's deletion.
+    func isDoomed(_ volume: VolumeRecord.ID, on node: String) -> Bool {
+        deletions[node]?.isDisjoint(with: [.volume(volume), .volumes(assembly: volume.instance.assembly)]) == false
+    }
+
+    private func isInUse(_ volume: VolumeRecord.ID, on node: String) -> Bool {
+        let slot = Slot(instance: volume.instance, node: node)
+        let assignment = assignments[slot]?.value
+        if assignment?.component.volumes?.contains(where: { $0.name == volume.name }) == true { return true }
+        // A run that has not ended yet may still have a volume that its assignment has lost.
+        guard let report = reports[slot], report.state == .running || report.state == .starting else { return false }
+        return assignment == nil || assignment?.revision ?? 1 != report.revision ?? 1
+    }
+}
+
+extension LaunchStore {
+    /// Lists the volumes, then the kept directories.
+    public func data() async throws -> [NodeData] {
+        let inventory = try await inventory(Inventory.dataRanges)
+        return inventory.volumeRows + inventory.directoryRows
+    }
+}

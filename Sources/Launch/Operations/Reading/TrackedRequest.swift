@@ -1,0 +1,82 @@
+import EtcdClient
+import LaunchModel
+
+/// A request with its id. In JSON, `id` and `position` stand beside the request's own fields.
+public struct TrackedRequest: Sendable {
+    public var id: String
+    /// The store's revision that created it, which is its place in the queue.
+    public var position: Int64
+    public var value: Request
+}
+
+extension TrackedRequest: Codable {
+    private enum CodingKeys: CodingKey { case id, position }
+
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        id = try fields.decode(String.self, forKey: .id)
+        position = try fields.decode(Int64.self, forKey: .position)
+        value = try Request(from: decoder)
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        try value.encode(to: encoder)
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        try fields.encode(id, forKey: .id)
+        try fields.encode(position, forKey: .position)
+    }
+}
+
+extension Inventory {
+    /// The requests, the oldest first.
+    var queue: [TrackedRequest] {
+        requests.map { TrackedRequest(id: $0.key, position: $0.value.createRevision, value: $0.value.value) }
+            .sorted { ($0.position, $0.id) < ($1.position, $1.id) }
+    }
+}
+
+extension LaunchStore {
+    /// Lists the requests that the store still has, the oldest first.
+    public func requests() async throws -> [TrackedRequest] { try await inventory([.prefix(Keys.requests)]).queue }
+
+    /// Finds a request by its id, or by the beginning of it.
+    public func request(_ id: String) async throws -> TrackedRequest {
+        let found = try await inventory([.prefix(Keys.request(id))]).queue
+        if let request = found.first(where: { $0.id == id || found.count == 1 }) { return request }
+        if found.isEmpty { throw OperationError(.notFound, "there is no request \"\(id)\"; megam requests lists them") }
+        throw OperationError(.invalid, "\(found.count) requests begin with \"\(id)\"; give more of the id")
+    }
+
+    /// Waits for the end of a request, through outages of the store and changes of the engine.
+    public func end(of request: TrackedRequest) async throws -> TrackedRequest {
+        var request = request
+        if request.value.state.isFinal { return request }
+        try await changes(of: .key(Keys.request(request.id)), after: request.position) { change in
+            let values: [[UInt8]?] =
+                switch change {
+                case .events(let events): events.map { $0.kind == .put ? $0.kv.value : nil }
+                case .everything(let kvs, _): [kvs.first?.value]
+                }
+            for value in values {
+                guard let value, let new = try? Request(json: value) else {
+                    throw OperationError(
+                        .notFound, "request \(request.id) is gone or unreadable; megam list shows how things stand")
+                }
+                request.value = new
+                if new.state.isFinal { return true }
+            }
+            return false
+        }
+        return request
+    }
+
+    /// Returns the request that was written with the assembly's current revision, unless it has ended.
+    func openRequest(of assembly: Assembly) async throws -> TrackedRequest? {
+        var options = GetOptions()
+        options.minCreateRevision = assembly.stored.modRevision
+        options.maxCreateRevision = assembly.stored.modRevision
+        var inventory = Inventory()
+        inventory.add(try await client.get(.prefix(Keys.requests), options: options).kvs)
+        return inventory.queue.first { !$0.value.state.isFinal }
+    }
+}

@@ -1,0 +1,87 @@
+import EtcdClient
+import LaunchModel
+import Operations
+
+extension Session {
+    /// With `--wait`, follows a request to its end and throws unless it is done. Without, returns it as it is.
+    func follow(_ request: TrackedRequest, _ waiting: WaitOptions) async throws -> TrackedRequest {
+        guard waiting.wait else { return request }
+        let wait = RequestWait(session: self, request: request)
+        guard let ended = try await within(waiting.waitTimeout, { try await wait.run() }) else {
+            throw CommandFailure(
+                .timedOut,
+                "\(request.title) was not done within \(Words.duration(waiting.waitTimeout))\(await wait.complaint()); "
+                    + "it goes on, and megam requests \(request.id) --wait follows it")
+        }
+        let reason = ended.value.reason.map { ": \(printable($0))" } ?? ""
+        switch ended.value.state {
+        case .failed: throw CommandFailure(.assemblyError, "\(request.title) has failed\(reason)")
+        case .superseded: throw CommandFailure(.failed, "\(request.title) was superseded\(reason)")
+        default: progress("\(request.title) is done\(reason)")
+        }
+        return ended
+    }
+}
+
+/// Waits for the end of a request, and shows the events of its assembly meanwhile.
+private actor RequestWait {
+    let session: Session
+    let request: TrackedRequest
+    private var lastEvent = 0
+
+    init(session: Session, request: TrackedRequest) {
+        self.session = session
+        self.request = request
+    }
+
+    private var isAboutNode: Bool { request.value.action == .drain }
+
+    func run() async throws -> TrackedRequest {
+        if isAboutNode || request.value.state.isFinal { return try await session.store.end(of: request) }
+        let events = KeyRange.prefix(Keys.events(request.value.subject))
+        let ended = try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { [session, request] in
+                try await session.store.changes(of: events, after: request.position) { change in
+                    switch change {
+                    case .events(let events): await self.show(events.filter { $0.kind == .put }.map(\.kv))
+                    case .everything(let kvs, _): await self.show(kvs)
+                    }
+                    return false
+                }
+            }
+            defer { group.cancelAll() }
+            return try await session.store.end(of: request)
+        }
+        // The two watches keep no order between them, so the last events may not have come yet.
+        if let rest = try? await session.client.get(events) { show(rest.kvs) }
+        return ended
+    }
+
+    private func show(_ kvs: [KeyValue]) {
+        var inventory = Inventory()
+        inventory.add(kvs.filter { $0.modRevision > request.position })
+        for (sequence, event) in inventory.events.values.joined().sorted(by: { $0.key < $1.key })
+        where sequence > lastEvent {
+            lastEvent = sequence
+            session.progress(EventsCommand.line(event))
+        }
+    }
+
+    /// Says what the request waits for, to be put behind a sentence.
+    func complaint() async -> String {
+        let state = isAboutNode ? "" : await WaitComplaint(session: session, name: request.value.subject).text
+        guard let reason = try? await session.store.request(request.id).value.reason, !state.contains(reason) else {
+            return state
+        }
+        return "; \(reason)\(state)"
+    }
+}
+
+extension TrackedRequest {
+    var target: String { value.instance?.description ?? value.subject }
+
+    fileprivate var title: String {
+        let nouns: [Request.Action: String] = [.scale: "scaling", .policy: "policy change", .cancel: "way back"]
+        return "the \(nouns[value.action] ?? value.action.rawValue) of \(target)"
+    }
+}

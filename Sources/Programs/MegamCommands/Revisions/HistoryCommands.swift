@@ -1,0 +1,60 @@
+import ArgumentParser
+import LaunchModel
+import Operations
+
+struct HistoryCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "history", abstract: "List the revisions of an assembly, and what each changed.",
+        discussion: CommandStatus.help)
+
+    @Argument(help: "The assembly.")
+    var name: String
+
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let entries = try await session.store.history(of: session.store.assembly(name)).entries
+        try session.print(entries) {
+            var table = Table("REVISION", "STATUS", "TIME", "CAUSE", "BY (UNVERIFIED)")
+            for entry in entries {
+                let note = entry.note
+                table.add(
+                    "\(entry.revision)", entry.status.rawValue, note.map { Words.time($0.time) } ?? "-",
+                    note?.summary ?? "launch", note?.by ?? "-",
+                    notes: (note?.reason.map { ["reason: \($0)"] } ?? []) + entry.changes.map(\.line))
+            }
+            return table.text(within: session.console.width)
+        }
+    }
+}
+
+struct RollbackCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rollback", abstract: "Go back to an earlier revision of an assembly.",
+        discussion: """
+            It writes a new revision with the old content. Completed jobs do not run again, and the data in volumes \
+            stays as it is. A second rollback goes further back.
+
+            \(CommandStatus.help)
+            """)
+
+    @Argument(help: "The assembly.")
+    var name: String
+
+    @Option(
+        help: ArgumentHelp("The revision (default: the last one that ran and was not taken back).", valueName: "number")
+    )
+    var to: Int?
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        try await session.finish(session.store.rollBack(name, to: to), waiting)
+    }
+}
+
+extension RevisionNote {
+    /// `update`, `rollback (restores 2)`
+    var summary: String { cause.rawValue + (restores.map { " (restores \($0))" } ?? "") }
+}
