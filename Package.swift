@@ -225,9 +225,13 @@ addWing(
         .target(name: "CGuard"),
         .target(name: "Guard", dependencies: ["CGuard", "Retry", "RunModel"]),
         .target(
+            name: "NodeKit",
+            dependencies: ["AgentCore", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel", logging] + nio),
+        .target(
             name: "Agent",
             dependencies: [
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
+                "NodeKit",
             ] + nio),
         .testTarget(name: "GuardTests", dependencies: ["Guard", "gulp-guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),

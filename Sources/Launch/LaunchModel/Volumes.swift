@@ -31,6 +31,8 @@ public struct VolumeRecord: Record {
     public var token: Int64
     /// Its disk use when it was last measured.
     public var bytes: Int64?
+    /// The node's disk does not have it any more. Its instance does not start until it is back or a person deletes it.
+    public var isMissing: Bool?
 
     public init(since: Timestamp, token: Int64, bytes: Int64? = nil) {
         self.since = since

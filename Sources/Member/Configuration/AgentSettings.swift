@@ -22,6 +22,10 @@ public struct AgentSettings: Hashable, Sendable {
     public var leaseSeconds: Int64
     /// The guard's program; nil: `gulp-guard` beside gulpd.
     public var guardPath: String?
+    /// The ports that the agent gives to components; nil for the default.
+    public var ports: ClosedRange<Int>?
+    /// How long a directory stays that an update or a scale-down has left; nil for the default.
+    public var keep: Duration?
 
     public init(
         endpoints: [String]? = nil, dataDirectory: String? = nil,
@@ -63,6 +67,10 @@ public struct AgentSettings: Hashable, Sendable {
         Flag(
             "agent-lease-ttl", .duration, "10s",
             "How long the agent may be silent before its node counts as lost; whole seconds from 5s to 1h."),
+        Flag("agent-ports", .text, "61000-65535", "FIRST-LAST: the ports that components get for `auto`."),
+        Flag(
+            "agent-keep", .text, "7d",
+            "How long a working directory stays that an update or a scale-down has left, such as 12h or 30d."),
         Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
     ]
 
@@ -97,6 +105,8 @@ public struct AgentSettings: Hashable, Sendable {
         try readAddresses(settings)
         try readLabels(settings)
         try readCapacity(settings)
+        try readPorts(settings)
+        try readKeep(settings)
         if let text = settings.given("agent-lease-ttl") {
             let (seconds, rest) = ((try? GoDuration.nanoseconds(text)) ?? 0).quotientAndRemainder(
                 dividingBy: 1_000_000_000)
@@ -151,6 +161,26 @@ public struct AgentSettings: Hashable, Sendable {
             guard labels.updateValue(parts[1], forKey: parts[0]) == nil else {
                 throw settings.invalid("agent-labels", "\(parts[0]) stands there twice")
             }
+        }
+    }
+
+    private mutating func readPorts(_ settings: Settings) throws(ConfigurationError) {
+        guard let text = settings.given("agent-ports") else { return }
+        let ends = text.split(separator: "-", omittingEmptySubsequences: false).map { Int(UInt16($0) ?? 0) }
+        guard ends.count == 2, ends[0] >= 1_024, ends[0] <= ends[1] else {
+            throw settings.invalid("agent-ports", "write FIRST-LAST between 1024 and 65535, such as 61000-65535")
+        }
+        ports = ends[0]...ends[1]
+    }
+
+    private mutating func readKeep(_ settings: Settings) throws(ConfigurationError) {
+        guard let text = settings.given("agent-keep") else { return }
+        if text.hasSuffix("d"), let days = UInt16(text.dropLast()) {
+            keep = .seconds(Int(days) * 86_400)
+        } else if let nanoseconds = try? GoDuration.nanoseconds(text), nanoseconds >= 0 {
+            keep = .nanoseconds(nanoseconds)
+        } else {
+            throw settings.invalid("agent-keep", "write a time such as 12h or 30d")
         }
     }
 

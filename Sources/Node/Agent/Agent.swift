@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import Logging
+import NodeKit
 
 /// # Agent: the components on one node
 ///
@@ -12,12 +13,12 @@ import Logging
 ///     │                        │                       │
 ///     └─ Registrar ── wishes ──► NodeLoop ◄────► RunSupervisor
 ///                                  │  ▲                │
-///                           events ▼  │ effects        └──► InstanceStore ──► DataDirectory ◄── LogServer
+///                           events ▼  │ effects        └──► InstanceStore ──► DataDirectory ◄── AgentServer
 ///                           NodePlan (AgentCore)
 /// ```
 ///
 /// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportBook` and `KeptBook` about
-/// writes to the store. `NodeLoop` connects them to the store, the disk and time. A new kind of run goes into `Runtimes/`.
+/// writes to the store. `NodeLoop` connects them to the store, the disk and time. `Parts` lists the extensions.
 ///
 /// **Promises.**
 /// - Attempt n+1 of an instance starts only when attempt n is certainly dead.
@@ -67,40 +68,48 @@ public final class Agent: Sendable {
     /// The store may be unreachable at any time. While its port is in use, the agent supervises its runs but does not
     /// register the node. Any other error is fatal, such as a data directory that cannot be read.
     public func run() async throws {
-        let inbox = AsyncInbox<NodeLoop.Message>()
-        let runtime = try ProcessRuntime(data, configuration, logger: logger)
-        let runs = RunSupervisor(data, runtime: runtime, logger: logger) { inbox.post(.plan($0)) }
         let options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
+        let context = NodeContext(configuration, data: data, client: client, logger: logger)
         let result: Result<Void, any Error>
-        do { result = .success(try await work(inbox, runs, client)) } catch { result = .failure(error) }
+        do { result = .success(try await work(context)) } catch { result = .failure(error) }
         await client.close()
-        await runs.close()
         data.release()
         try result.get()
     }
 
-    private func work(_ inbox: AsyncInbox<NodeLoop.Message>, _ runs: RunSupervisor, _ client: EtcdClient) async throws {
-        let loop = NodeLoop(
-            client: client, node: configuration.nodeName, runs: runs, inbox: inbox, logger: logger)
-        // Adoption comes first, because it must not depend on an answer from the store.
-        await loop.adopt(try await runs.findInstances(), kept: data.movedAway())
-
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { await loop.run() }
-            group.addTask { try await self.listenAndRegister(inbox, client) }
-            defer { group.cancelAll() }
-            try await group.next()
+    private func work(_ context: NodeContext) async throws {
+        let inbox = AsyncInbox<NodeLoop.Message>()
+        let process = try ProcessRuntime(data, configuration, logger: logger)
+        let runtimes = Runtimes(process: process, others: try Parts.runtimes(context, process: process))
+        let parts = try Parts.all(context)
+        let runs = RunSupervisor(context, runtimes: runtimes, parts: parts) { inbox.post(.plan($0)) }
+        let loop = NodeLoop(context, runs: runs, inbox: inbox)
+        do {
+            // Adoption comes first, because it must not depend on an answer from the store.
+            await loop.adopt(try await runs.findInstances(), kept: data.movedAway())
+            try await withThrowingDiscardingTaskGroup { group in
+                group.addTask { await loop.run() }
+                for part in parts { group.addTask { await part.run() } }
+                group.addTask { try await self.listenAndRegister(inbox, context, runtimes, parts) }
+            }
+            throw CancellationError()
+        } catch {
+            await runs.close()
+            throw error
         }
-        try Task.checkCancellation()
     }
 
-    /// Starts the log service, and keeps the node registered with that service's address.
-    private func listenAndRegister(_ inbox: AsyncInbox<NodeLoop.Message>, _ client: EtcdClient) async throws {
-        let service = try await listen()
+    /// Starts the agent's service, and keeps the node registered with that service's address.
+    private func listenAndRegister(
+        _ inbox: AsyncInbox<NodeLoop.Message>, _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart]
+    ) async throws {
+        let service = try await listen(context, parts)
+        context.servicePort = service.port
         logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
         let registrar = Registrar(
-            client: client, configuration: configuration, data: data, record: record(port: service.port),
+            client: context.client, configuration: configuration, data: data,
+            describe: { await self.record(port: service.port, runtimes) },
             logger: logger, tell: { inbox.post(.news($0)) })
         let result: Result<Void, any Error>
         do { result = .success(try await registrar.run()) } catch { result = .failure(error) }
@@ -109,10 +118,10 @@ public final class Agent: Sendable {
     }
 
     /// Retries until the port is free. Giving up would abandon the components, and end a store member in this process.
-    private func listen() async throws -> LogServer {
+    private func listen(_ context: NodeContext, _ parts: [any AgentPart]) async throws -> AgentServer {
         var failures = 0
         while true {
-            do { return try await LogServer(data, configuration, logger: logger) } catch {
+            do { return try await AgentServer(context, parts: parts) } catch {
                 try Task.checkCancellation()
                 failures += 1
                 logger.log(
@@ -124,12 +133,16 @@ public final class Agent: Sendable {
         }
     }
 
-    private func record(port: Int) -> NodeRecord {
+    private func record(port: Int, _ runtimes: Runtimes) async -> NodeRecord {
         let host = configuration.advertiseServiceHost ?? configuration.advertiseHost
-        return NodeRecord(
+        var record = NodeRecord(
             name: configuration.nodeName, address: configuration.advertiseHost,
             agentAddress: "\(host.contains(":") ? "[\(host)]" : host):\(configuration.advertisePort ?? port)",
             zone: configuration.zone, labels: configuration.labels, capacity: configuration.capacity,
             version: configuration.version, onlyUser: ComponentUser.canBeChanged ? nil : ComponentUser.ownNames)
+        var features = [Feature.revisions]
+        for runtime in runtimes.all { features += await runtime.features() }
+        record.features = features.map(\.rawValue)
+        return record
     }
 }

@@ -2,6 +2,7 @@ import AgentCore
 import EtcdClient
 import LaunchModel
 import Logging
+import NodeKit
 import Retry
 import RunModel
 
@@ -20,6 +21,7 @@ actor NodeLoop {
         case wake
     }
 
+    private let context: NodeContext
     private let client: EtcdClient
     private let node: String
     private let runs: RunSupervisor
@@ -55,12 +57,13 @@ actor NodeLoop {
         BackOff(first: writeInterval, longest: writePause).pause(afterDoublings: count)
     }
 
-    init(client: EtcdClient, node: String, runs: RunSupervisor, inbox: AsyncInbox<Message>, logger: Logger) {
-        self.client = client
-        self.node = node
+    init(_ context: NodeContext, runs: RunSupervisor, inbox: AsyncInbox<Message>) {
+        self.context = context
+        client = context.client
+        node = context.configuration.nodeName
         self.runs = runs
         self.inbox = inbox
-        self.logger = logger
+        logger = context.logger
         plan = NodePlan(.current)
         keptBook = KeptBook(node: node)
     }
@@ -79,6 +82,7 @@ actor NodeLoop {
             let now = Now.current
             events += renewals(now)
             runs.perform(plan.handle(events, now))
+            context.liveRuns = plan.liveRuns
             if outputsAt <= now.boot {
                 outputsAt = now.boot + Self.outputsInterval
                 runs.lookAtOutputs(plan.runsUp)

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import LaunchModel
+import NodeKit
 
 extension Agent {
     /// Returns the name for a node without `--name`: its previous name, or else the host's.

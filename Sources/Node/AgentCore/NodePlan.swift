@@ -46,6 +46,8 @@ package struct NodePlan: Sendable {
         machines.values.filter { $0.state.upSince != nil }.compactMap(\.state.run?.key).sorted()
     }
 
+    package var liveRuns: [LiveRun] { machines.values.compactMap(\.liveRun) }
+
     /// Whether the instance has anything here.
     func knows(_ instance: InstanceID) -> Bool { machines[instance] != nil }
 

@@ -274,16 +274,4 @@ struct GuardProcess: ~Copyable {
             copyOutputToLog(&pipes, use)
         }
     }
-
-    /// Kills and reaps until no descendant is left. Each death hands the dead one's children to this guard, the
-    /// subreaper, so killing the own children again and again reaches all.
-    private func endDescendants() {
-        var death = cguard_death()
-        while true {
-            for child in childProcesses(of: getpid()) { kill(child, SIGKILL) }
-            if cguard_find_dead(1, &death) < 0 { return }
-            _ = cguard_reap(death.pid)
-            while cguard_find_dead(0, &death) > 0 { _ = cguard_reap(death.pid) }
-        }
-    }
 }

@@ -46,6 +46,9 @@ extension RunDirectory {
         try guardIdentity()?.signal(SIGUSR1)
     }
 
+    /// Sends a signal to the child alone. It does nothing if the child does not run.
+    public func signal(_ number: Int32) throws(GuardError) { try childIdentity()?.signal(number) }
+
     /// Ends the run at once, whatever guard and child do (a guard stopped by SIGSTOP dies as well), and returns when
     /// nothing of it is left and the outcome is recorded. A run that was not launched cannot be launched any more.
     /// Blocks, mostly for some milliseconds; throws after ten seconds if a process does not die (its system call hangs).

@@ -5,6 +5,7 @@ import Foundation
 import LaunchModel
 import Logging
 import MemberProcess
+import NodeKit
 
 /// The agent as it runs in gulpd: by gulpd's settings, against the member in the same process or a store elsewhere.
 enum AgentProgram {
@@ -24,9 +25,9 @@ enum AgentProgram {
 
     private static func agentConfiguration(_ configuration: MemberConfiguration) throws -> AgentConfiguration? {
         guard let settings = configuration.agent, let address = configuration.agentAddress else { return nil }
-        let detected = Agent.detectedCapacity()
+        let detected = AgentConfiguration.detectedCapacity()
         let dataDirectory = try absolute(directory(configuration, settings))
-        return AgentConfiguration(
+        var agent = AgentConfiguration(
             nodeName: configuration.isNamed ? configuration.name : Agent.nodeName(dataDirectory: dataDirectory),
             dataDirectory: dataDirectory, endpoints: try endpoints(configuration, settings),
             guardExecutable: try guardPath(settings), listenHost: address.listen.host,
@@ -37,6 +38,9 @@ enum AgentProgram {
                 millicores: settings.millicores ?? detected.millicores,
                 memoryBytes: settings.memoryBytes ?? detected.memoryBytes),
             leaseTTL: .seconds(settings.leaseSeconds), version: VersionText.own)
+        agent.portRange = settings.ports ?? agent.portRange
+        agent.keep = settings.keep ?? agent.keep
+        return agent
     }
 
     private static func directory(_ configuration: MemberConfiguration, _ settings: AgentSettings) -> String {

@@ -4,6 +4,7 @@ import Glibc
 import Guard
 import LaunchModel
 import Logging
+import NodeKit
 import TestSupport
 import Testing
 
@@ -71,12 +72,16 @@ extension WithProcesses {
             let events = Shared<[Event]>([])
             let logger = Logger(label: "agent") { _ in LineLog(lines: Shared([])) }
             let runtime = try ProcessRuntime(data, configuration, logger: logger)
-            let runs = RunSupervisor(data, runtime: runtime, logger: logger) { event in
+            // Plain runs never call the store.
+            let client = try EtcdClient(endpoints: [EtcdEndpoint(host: "127.0.0.1", port: 0)])
+            let context = NodeContext(configuration, data: data, client: client, logger: logger)
+            let runs = RunSupervisor(context, runtimes: Runtimes(process: runtime)) { event in
                 events.change { $0.append(event) }
             }
             let result: Result<Void, any Error>
             do { result = .success(try await body(data, runs, events)) } catch { result = .failure(error) }
             await runs.close()
+            await client.close()
             data.release()
             try result.get()
         }

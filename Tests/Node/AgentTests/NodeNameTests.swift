@@ -1,5 +1,6 @@
 import Foundation
 import LaunchModel
+import NodeKit
 import Testing
 
 @testable import Agent

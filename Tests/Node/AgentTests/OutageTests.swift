@@ -4,6 +4,7 @@ import Foundation
 import Glibc
 import Guard
 import LaunchModel
+import NodeKit
 import TestSupport
 import Testing
 

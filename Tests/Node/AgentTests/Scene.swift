@@ -3,6 +3,7 @@ import EtcdClient
 import Foundation
 import Glibc
 import LaunchModel
+import NodeKit
 import TestSupport
 import Testing
 

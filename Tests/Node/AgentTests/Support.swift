@@ -4,6 +4,7 @@ import Foundation
 import Glibc
 import LaunchModel
 import Logging
+import NodeKit
 import Synchronization
 import TestSupport
 import Testing

@@ -1,4 +1,5 @@
 import Glibc
+import NodeKit
 
 /// Reads a component's outputs: the lines NAME=VALUE of the file that MEGAM_OUTPUTS names.
 ///

@@ -1,15 +1,15 @@
 import Glibc
 
 /// A user of this machine, under whom a component runs.
-struct ComponentUser: Hashable, Sendable {
-    var name: String
-    var uid: uid_t
-    var gid: gid_t
-    var home: String
+package struct ComponentUser: Hashable, Sendable {
+    package var name: String
+    package var uid: uid_t
+    package var gid: gid_t
+    package var home: String
 
     /// Whether this process may start others as other users: it has CAP_SETUID and CAP_SETGID, which root in a container
     /// may lack.
-    static var canBeChanged: Bool {
+    package static var canBeChanged: Bool {
         guard let status = try? readSmallFile("/proc/self/status") else { return geteuid() == 0 }
         let lines = String(decoding: status, as: UTF8.self).split(separator: "\n")
         guard let line = lines.first(where: { $0.hasPrefix("CapEff:") }),
@@ -20,11 +20,11 @@ struct ComponentUser: Hashable, Sendable {
     }
 
     /// The name and number by which the agent's own user may be asked for.
-    static var ownNames: [String] { [own?.name, "\(geteuid())"].compactMap { $0 } }
+    package static var ownNames: [String] { [own?.name, "\(geteuid())"].compactMap { $0 } }
 
     /// Looks a user up by name or number, as the guard does. Returns nil for an unknown user, which the guard then
     /// reports.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         guard
             let user = Self.find({ getpwnam_r(text, $0, $1, $2, $3) })
                 ?? uid_t(text).flatMap({ number in Self.find { getpwuid_r(number, $0, $1, $2, $3) } })
@@ -33,7 +33,7 @@ struct ComponentUser: Hashable, Sendable {
     }
 
     /// The agent's own user; nil if the machine has no entry for it.
-    static var own: ComponentUser? { find { getpwuid_r(geteuid(), $0, $1, $2, $3) } }
+    package static var own: ComponentUser? { find { getpwuid_r(geteuid(), $0, $1, $2, $3) } }
 
     private typealias LookUp = (
         UnsafeMutablePointer<passwd>, UnsafeMutablePointer<CChar>, Int,
@@ -63,7 +63,7 @@ struct ComponentUser: Hashable, Sendable {
     /// - Parameters:
     ///   - user: nil: the agent's own.
     ///   - workingDirectory: the component's home if its user has none, as is common for service users.
-    static func variables(of user: ComponentUser?, workingDirectory: String) -> [String: String] {
+    package static func variables(of user: ComponentUser?, workingDirectory: String) -> [String: String] {
         guard let user = user ?? own else { return ["HOME": workingDirectory] }
         var status = stat()
         let hasHome = user.home.hasPrefix("/") && stat(user.home, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
@@ -75,7 +75,7 @@ extension DataDirectory {
     /// Lets other users pass through the member's data directory, which by default contains this one (`DATA-DIR/agent`)
     /// and has mode 0700. The member's data is all in `member`, which stays closed. With any other layout this does
     /// nothing, and the guard reports which directory is closed.
-    func letOthersPass() {
+    package func letOthersPass() {
         let parent = path[..<(path.lastIndex(of: "/") ?? path.startIndex)]
         var outer = stat()
         var inner = stat()

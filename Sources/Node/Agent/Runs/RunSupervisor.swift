@@ -2,6 +2,7 @@ import AgentCore
 import Dispatch
 import LaunchModel
 import Logging
+import NodeKit
 import RunModel
 import Synchronization
 
@@ -12,7 +13,8 @@ import Synchronization
 /// Renewals of deadlines must never wait, so they have a third.
 final class RunSupervisor: Sendable {
     private let data: DataDirectory
-    private let runtime: any Runtime
+    private let runtimes: Runtimes
+    private let setup: RunSetup
     private let instances: InstanceStore
     private let emit: @Sendable (Event) -> Void
     private let logger: Logger
@@ -28,12 +30,16 @@ final class RunSupervisor: Sendable {
     static let lookAgainAfter: DispatchTimeInterval = .seconds(5)
 
     /// - Parameter emit: receives the events on any thread, and must return soon.
-    init(_ data: DataDirectory, runtime: any Runtime, logger: Logger, emit: @escaping @Sendable (Event) -> Void) {
-        self.data = data
-        self.runtime = runtime
-        self.logger = logger
+    init(
+        _ context: NodeContext, runtimes: Runtimes, parts: [any AgentPart] = [],
+        emit: @escaping @Sendable (Event) -> Void
+    ) {
+        data = context.data
+        setup = RunSetup(context: context, parts: parts)
+        self.runtimes = runtimes
+        logger = context.logger
         self.emit = emit
-        instances = InstanceStore(data: data, runtime: runtime, logger: logger, emit: emit)
+        instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
     }
 
     /// Returns the instances that earlier agents left. Surplus runs are killed in the background, so that a process that
@@ -49,7 +55,7 @@ final class RunSupervisor: Sendable {
 
     /// Stops watching and waits for the effects that are under way. The runs continue.
     func close() async {
-        runtime.close()
+        for runtime in runtimes.all { runtime.close() }
         isClosed.withLock { $0 = true }
         await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
         await withCheckedContinuation { continuation in
@@ -80,7 +86,7 @@ final class RunSupervisor: Sendable {
     }
 
     private func renew(_ key: RunKey, _ moment: BootTime) {
-        do { try runtime.renew(key, until: moment) } catch {
+        do { try runtimes.of(key).renew(key, until: moment) } catch {
             logger.error("cannot move a deadline on", metadata: key.metadata.with("error", "\(error)"))
         }
     }
@@ -101,7 +107,7 @@ final class RunSupervisor: Sendable {
         case .watch(let key): adopt(key)
         case .requestStop(let key):
             logger.info("stopping", metadata: key.metadata)
-            do { try runtime.stop(key) } catch {
+            do { try runtimes.of(key).stop(key) } catch {
                 logger.error("cannot reach a run", metadata: key.metadata.with("error", "\(error)"))
             }
         case .renew(let key, let moment): renew(key, moment)
@@ -134,7 +140,9 @@ final class RunSupervisor: Sendable {
         do throws(AgentError) {
             try checkOthers(key)
             instances.prune(key.instance, keeping: Self.runsKept - 1)
-            try runtime.create(key, component, deadline: deadline) { self.forward($0, of: key) }
+            var run = try setup.begin(key, component)
+            try setup.finish(&run)
+            try runtimes.of(component.kind).create(run, deadline: deadline) { self.forward($0, of: key) }
         } catch {
             logger.error("cannot start a run", metadata: key.metadata.with("error", error))
             emit(.startFailed(key, error.description))
@@ -143,7 +151,7 @@ final class RunSupervisor: Sendable {
 
     private func adopt(_ key: RunKey) {
         do {
-            switch try runtime.adopt(key, observer: { self.forward($0, of: key) }) {
+            switch try runtimes.of(key).adopt(key, observer: { self.forward($0, of: key) }) {
             case .watched: logger.info("adopting a run", metadata: key.metadata)
             case .mustBeKilled: beginKill(key)
             }
@@ -159,7 +167,7 @@ final class RunSupervisor: Sendable {
     private func beginKill(_ key: RunKey) {
         slowQueue.async { [self] in
             do {
-                if let outcome = try runtime.kill(key) { emit(.ended(key, outcome)) }
+                if let outcome = try runtimes.of(key).kill(key) { emit(.ended(key, outcome)) }
             } catch {
                 logger.error("cannot kill a run", metadata: key.metadata.with("error", "\(error)"))
                 emit(.killFailed(key))
@@ -184,7 +192,7 @@ final class RunSupervisor: Sendable {
 
     /// Throws if another run of the instance may be alive, and starts to kill that run.
     private func checkOthers(_ key: RunKey) throws(AgentError) {
-        let left = try data.allRuns(of: key.instance).filter { $0 != key && !runtime.isOver($0) }
+        let left = try data.allRuns(of: key.instance).filter { $0 != key && !runtimes.of($0).isOver($0) }
         guard !left.isEmpty else { return }
         for one in left { beginKill(one) }
         throw AgentError(

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
 
-func makeDirectory(_ path: String, mode: mode_t) throws(AgentError) {
+package func makeDirectory(_ path: String, mode: mode_t) throws(AgentError) {
     if mkdir(path, mode) == 0 {
         // The umask may have removed bits from the mode.
         chmod(path, mode)
@@ -11,7 +11,7 @@ func makeDirectory(_ path: String, mode: mode_t) throws(AgentError) {
 }
 
 /// Reads a file; nil if it does not exist.
-func readSmallFile(_ path: String, limitBytes: Int = 8 << 20) throws(AgentError) -> [UInt8]? {
+package func readSmallFile(_ path: String, limitBytes: Int = 8 << 20) throws(AgentError) -> [UInt8]? {
     let file = open(path, O_RDONLY | O_CLOEXEC)
     guard file >= 0 else {
         if errno == ENOENT || errno == ENOTDIR { return nil }
@@ -23,7 +23,7 @@ func readSmallFile(_ path: String, limitBytes: Int = 8 << 20) throws(AgentError)
 }
 
 /// At most `limitBytes` of an open file; nil if it cannot be read.
-func readAll(_ file: CInt, limitBytes: Int) -> [UInt8]? {
+package func readAll(_ file: CInt, limitBytes: Int) -> [UInt8]? {
     var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 16 << 10)
     while bytes.count < limitBytes {
@@ -38,11 +38,16 @@ func readAll(_ file: CInt, limitBytes: Int) -> [UInt8]? {
     return bytes
 }
 
-/// Makes `bytes` the content of a file, readable by its owner alone, in one step.
-func replaceFile(_ path: String, _ bytes: [UInt8]) throws(AgentError) {
+/// Makes `bytes` the content of a file, in one step.
+///
+/// - Parameter isDurable: whether the file and its name must survive a power failure.
+package func replaceFile(_ path: String, _ bytes: [UInt8], mode: mode_t = 0o600, isDurable: Bool = false)
+    throws(AgentError)
+{
     let temporary = "\(path).new"
     let file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard file >= 0 else { throw AgentError(cannot: "create", temporary) }
+    fchmod(file, mode)
     var written = 0
     while written < bytes.count {
         let count = bytes.withUnsafeBytes { write(file, $0.baseAddress?.advanced(by: written), $0.count - written) }
@@ -56,16 +61,26 @@ func replaceFile(_ path: String, _ bytes: [UInt8]) throws(AgentError) {
         written += count
     }
     close(file)
+    if isDurable { try syncFile(temporary) }
     guard rename(temporary, path) == 0 else { throw AgentError(cannot: "rename \(temporary) to", path) }
+    if isDurable { try syncFile((path as NSString).deletingLastPathComponent) }
+}
+
+/// Makes a file's content, or the names in a directory, durable.
+package func syncFile(_ path: String) throws(AgentError) {
+    let file = open(path, O_RDONLY | O_CLOEXEC)
+    guard file >= 0 else { throw AgentError(cannot: "open", path) }
+    defer { close(file) }
+    guard fsync(file) == 0 else { throw AgentError(cannot: "sync", path) }
 }
 
 /// Deletes a file or a directory with its content, if it exists.
-func removeIfPresent(_ path: String) throws {
+package func removeIfPresent(_ path: String) throws {
     if access(path, F_OK) == 0 { try FileManager.default.removeItem(atPath: path) }
 }
 
 /// Returns the disk use of the files below a directory. It follows no links and skips unreadable files.
-func diskUse(of path: String) -> Int64 {
+package func diskUse(of path: String) -> Int64 {
     var bytes: Int64 = 0
     var folders = [path]
     while let folder = folders.popLast() {

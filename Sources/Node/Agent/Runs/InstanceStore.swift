@@ -3,13 +3,14 @@ import Foundation
 import Glibc
 import LaunchModel
 import Logging
+import NodeKit
 
 /// Keeps the instances' directories: it saves and finds their records, and measures, moves and deletes them.
 ///
 /// All methods block. `RunSupervisor` chooses their queue, and the runtime handles the runs inside the directories.
 struct InstanceStore: Sendable {
     let data: DataDirectory
-    let runtime: any Runtime
+    let runtimes: Runtimes
     let logger: Logger
     let emit: @Sendable (Event) -> Void
 
@@ -55,14 +56,15 @@ struct InstanceStore: Sendable {
         }
         let mayHaveData = access("\(data.folder(of: instance))/work", F_OK) == 0 || errno != ENOENT
         return FoundInstance(
-            instance: instance, record: record, runs: keys.map(runtime.inspect), mayHaveData: mayHaveData)
+            instance: instance, record: record, runs: keys.map { runtimes.of($0).inspect($0) }, mayHaveData: mayHaveData
+        )
     }
 
     /// Deletes all but the newest runs of an instance, which are over.
     func prune(_ instance: InstanceID, keeping count: Int) {
         let keys = data.runs(of: instance)
         for key in keys.dropLast(count) {
-            do { try runtime.clear(key) } catch {
+            do { try runtimes.of(key).clear(key) } catch {
                 logger.error("cannot remove an old run", metadata: key.metadata.with("error", "\(error)"))
             }
             unlink(data.outputs(of: key))
@@ -77,7 +79,7 @@ struct InstanceStore: Sendable {
             if unlink(data.state(of: instance)) != 0, errno != ENOENT {
                 throw AgentError(cannot: "remove", data.state(of: instance))
             }
-            for key in try data.allRuns(of: instance) { try runtime.clear(key) }
+            for key in try data.allRuns(of: instance) { try runtimes.of(key).clear(key) }
             try removeIfPresent(folder)
             logger.info("cleaned up", metadata: ["instance": "\(instance)"])
             emit(.cleared(instance, true))
@@ -108,7 +110,7 @@ struct InstanceStore: Sendable {
             // Save the record before the move, so that every directory in `kept/` describes itself.
             try replaceFile(data.state(of: instance), record.json)
             let place = try data.keep(instance, as: id)
-            runtime.forgetRuns(of: instance)
+            for runtime in runtimes.all { runtime.forgetRuns(of: instance) }
             logger.info(
                 "a directory makes room for another launch of that name; it is kept (megam volumes shows it)",
                 metadata: ["instance": "\(instance)", "path": "\(place)"])

@@ -3,6 +3,7 @@ import EtcdClient
 import Glibc
 import LaunchModel
 import Logging
+import NodeKit
 import Retry
 
 /// A time in which the node is registered: its `alive` key is there, under a lease that is kept.
@@ -57,7 +58,8 @@ struct Registrar: Sendable {
     let client: EtcdClient
     let configuration: AgentConfiguration
     let data: DataDirectory
-    let record: NodeRecord
+    /// Returns the node's record as it is now.
+    let describe: @Sendable () async -> NodeRecord
     let logger: Logger
     let tell: @Sendable (News) -> Void
 
@@ -90,11 +92,12 @@ struct Registrar: Sendable {
             number += 1
             var registeredAt: ContinuousClock.Instant?
             do {
+                let record = await describe()
                 let keeper = try await acquireLease()
                 defer { keeper.stop() }
                 let check = ClusterCheck(client: client, configuration: configuration, data: data, logger: logger)
                 let cluster = try await check.cluster(for: record, keeper)
-                let (revision, presence) = try await register(keeper, isHeld: held == keeper.lease)
+                let (revision, presence) = try await register(record, keeper, isHeld: held == keeper.lease)
                 held = keeper.lease
                 registeredAt = .now
                 logger.info("registered", metadata: ["lease": "\(keeper.lease)", "revision": "\(revision)"])
@@ -167,7 +170,9 @@ struct Registrar: Sendable {
     ///
     /// - Parameter isHeld: this process was registered under the lease before.
     /// - Returns: a revision at which the node was registered, and what `alive` holds.
-    private func register(_ keeper: LeaseKeeper, isHeld: Bool) async throws -> (Int64, presence: [UInt8]) {
+    private func register(_ record: NodeRecord, _ keeper: LeaseKeeper, isHeld: Bool) async throws -> (
+        Int64, presence: [UInt8]
+    ) {
         let nodeKey = Keys.node(configuration.nodeName)
         var holder: LeaseID??
         while true {
@@ -336,11 +341,10 @@ extension Wish {
             return
         }
         // Validate the component alone. Its dependencies are the engine's concern.
-        var component = assignment.component
-        component.dependsOn = []
+        let component = assignment.component
         if assignment.instance != instance || component.name != instance.component {
             self = unreadable("it is of \(assignment.instance), component \(component.name)")
-        } else if let complaint = AssemblySpecification(name: instance.assembly, components: [component]).complaint() {
+        } else if let complaint = component.complaint {
             self = unreadable(complaint.description)
         } else {
             self = .assigned(token: kv.createRevision, assignment)

@@ -8,26 +8,49 @@ import RunModel
 import Synchronization
 
 /// Runs each component as a process under its own guard, which it controls through the run's directory.
-final class ProcessRuntime: Runtime {
+package final class ProcessRuntime: Runtime {
     private let data: DataDirectory
-    private let configuration: AgentConfiguration
+    let configuration: AgentConfiguration
     private let logger: Logger
     private let watch: GuardWatch
     private let runs = Mutex<[RunKey: RunDirectory]>([:])
     /// The runs whose end was reported. Their directories may be too damaged to show it.
     private let over = Mutex<Set<RunKey>>([])
 
-    init(_ data: DataDirectory, _ configuration: AgentConfiguration, logger: Logger) throws {
+    package init(_ data: DataDirectory, _ configuration: AgentConfiguration, logger: Logger) throws {
         self.data = data
         self.configuration = configuration
         self.logger = logger
         watch = try GuardWatch()
     }
 
-    func create(_ key: RunKey, _ component: ComponentSpecification, deadline: BootTime?, observer: @escaping Observer)
+    package var kind: ComponentSpecification.Kind { .process }
+
+    /// The agent asks this runtime last, so it has all runs that no other claims.
+    package func owns(_ key: RunKey) -> Bool { true }
+
+    package func create(_ run: PreparedRun, deadline: BootTime?, observer: @escaping Observer) throws(AgentError) {
+        let component = run.component
+        var defaults = ComponentUser.variables(
+            of: component.user.flatMap(ComponentUser.init), workingDirectory: run.work)
+        defaults["PATH"] =
+            ProcessInfo.processInfo.environment["PATH"]
+            ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+        let specification = RunSpecification(
+            runID: data.runID(run.key), command: component.command, arguments: component.arguments,
+            environment: defaults.merging(run.environment) { _, own in own },
+            workingDirectory: component.workingDirectory ?? run.files ?? run.work, user: component.user,
+            stopGrace: .milliseconds(component.stopGraceMilliseconds), logLimitBytes: configuration.logLimitBytes,
+            stopSignal: component.stopSignal.flatMap(StopSignal.number) ?? SIGTERM)
+        try launch(run.key, specification, deadline: deadline, observer: observer)
+    }
+
+    /// Starts and watches any command under a guard. Its `runID` must be that of the data directory.
+    package func launch(
+        _ key: RunKey, _ specification: RunSpecification, deadline: BootTime?, observer: @escaping Observer
+    )
         throws(AgentError)
     {
-        let specification = try prepare(key, component)
         let run: RunDirectory
         do { run = try RunDirectory.create(at: data.run(key), specification, deadline: deadline) } catch {
             // Nothing was launched, so the incomplete directory can go.
@@ -43,7 +66,7 @@ final class ProcessRuntime: Runtime {
         beginWatch(run, key, observer)
     }
 
-    func inspect(_ key: RunKey) -> FoundInstance.Run {
+    package func inspect(_ key: RunKey) -> FoundInstance.Run {
         var found = FoundInstance.Run(key: key, deadline: nil, stopGrace: .seconds(10), mayLive: !isOver(key))
         do throws(GuardError) {
             let run = try directory(key)
@@ -61,7 +84,7 @@ final class ProcessRuntime: Runtime {
         return found
     }
 
-    func adopt(_ key: RunKey, observer: @escaping Observer) throws -> RunAdoption {
+    package func adopt(_ key: RunKey, observer: @escaping Observer) throws -> RunAdoption {
         let run: RunDirectory
         do { run = try directory(key) } catch {
             guard isUseless(data.run(key)) else { throw error }
@@ -73,14 +96,16 @@ final class ProcessRuntime: Runtime {
         return .watched
     }
 
-    func renew(_ key: RunKey, until moment: BootTime) throws {
+    package func renew(_ key: RunKey, until moment: BootTime) throws {
         // A run that is still being created gets the next renewal.
         try runs.withLock { $0[key] }?.renew(until: moment)
     }
 
-    func stop(_ key: RunKey) throws { try directory(key).requestStop() }
+    package func stop(_ key: RunKey) throws { try directory(key).requestStop() }
 
-    func kill(_ key: RunKey) throws -> RunOutcome? {
+    package func signal(_ key: RunKey, _ number: Int32) throws { try directory(key).signal(number) }
+
+    package func kill(_ key: RunKey) throws -> RunOutcome? {
         do {
             try directory(key).killNow()
             return nil
@@ -102,12 +127,12 @@ final class ProcessRuntime: Runtime {
         }
     }
 
-    func isOver(_ key: RunKey) -> Bool {
+    package func isOver(_ key: RunKey) -> Bool {
         // The file `exit` appears only when all of the run's processes are dead.
         over.withLock { $0.contains(key) } || access("\(data.run(key))/exit", F_OK) == 0
     }
 
-    func clear(_ key: RunKey) throws {
+    package func clear(_ key: RunKey) throws {
         do { try directory(key).remove() } catch {
             // The directory may be damaged, so make sure by the marker that no process is left.
             try RunDirectory.sweep(runID: data.runID(key))
@@ -116,15 +141,15 @@ final class ProcessRuntime: Runtime {
         forget(key)
     }
 
-    func forgetRuns(of instance: InstanceID) {
+    package func forgetRuns(of instance: InstanceID) {
         for key in runs.withLock({ Array($0.keys) }) where key.instance == instance { forget(key) }
     }
 
-    func close() { watch.close() }
+    package func close() { watch.close() }
 
     // MARK: Run directories
 
-    private func directory(_ key: RunKey) throws(GuardError) -> RunDirectory {
+    package func directory(_ key: RunKey) throws(GuardError) -> RunDirectory {
         if let known = runs.withLock({ $0[key] }) { return known }
         let run = try RunDirectory(adopting: data.run(key))
         runs.withLock { $0[key] = run }
@@ -165,47 +190,5 @@ final class ProcessRuntime: Runtime {
         }
         do throws(GuardError) { _ = try RunDirectory(adopting: path) } catch { return true }
         return false
-    }
-
-    // MARK: Preparing a run
-
-    /// Creates the directories that the run needs and returns its specification.
-    private func prepare(_ key: RunKey, _ component: ComponentSpecification) throws(AgentError) -> RunSpecification {
-        let folder = data.folder(of: key.instance)
-        let user = component.user.flatMap(ComponentUser.init)
-        if let user, geteuid() == 0, user.uid != 0 { data.letOthersPass() }
-        for name in ["work", "outputs"] {
-            try makeDirectory("\(folder)/\(name)", mode: 0o755)
-            // An agent that is not root skips this. The guard then reports that it cannot change the user.
-            if let user, geteuid() == 0, lchown("\(folder)/\(name)", user.uid, user.gid) != 0 {
-                throw AgentError(cannot: "give \(user.name) the directory", "\(folder)/\(name)")
-            }
-        }
-        return RunSpecification(
-            runID: data.runID(key), command: component.command, arguments: component.arguments,
-            environment: environment(key, component, user),
-            workingDirectory: component.workingDirectory ?? "\(folder)/work", user: component.user,
-            stopGrace: .milliseconds(component.stopGraceMilliseconds), logLimitBytes: configuration.logLimitBytes,
-            stopSignal: component.stopSignal.flatMap(StopSignal.number) ?? SIGTERM)
-    }
-
-    private func environment(
-        _ key: RunKey, _ component: ComponentSpecification, _ user: ComponentUser?
-    ) -> [String: String] {
-        var environment = [
-            "PATH": ProcessInfo.processInfo.environment["PATH"]
-                ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-        ]
-        environment.merge(
-            ComponentUser.variables(of: user, workingDirectory: "\(data.folder(of: key.instance))/work")
-        ) { _, new in new }
-        environment.merge(component.environment) { _, own in own }
-        let ours = [
-            "MEGAM_ASSEMBLY": key.instance.assembly, "MEGAM_COMPONENT": key.instance.component,
-            "MEGAM_INSTANCE": "\(key.instance)", "MEGAM_INDEX": "\(key.instance.index)",
-            "MEGAM_NODE": configuration.nodeName, "MEGAM_NODE_ADDRESS": configuration.advertiseHost,
-            "MEGAM_FENCING_TOKEN": "\(key.token)", "MEGAM_OUTPUTS": data.outputs(of: key),
-        ]
-        return environment.merging(ours) { _, ours in ours }
     }
 }

@@ -4,6 +4,7 @@ import Foundation
 import Glibc
 import Guard
 import LaunchModel
+import NodeKit
 
 /// Reads the kept output of an instance's runs on this node, from the oldest run to the newest.
 struct InstanceLog: Sendable {

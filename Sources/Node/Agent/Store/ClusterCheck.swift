@@ -2,6 +2,7 @@ import AgentCore
 import EtcdClient
 import LaunchModel
 import Logging
+import NodeKit
 
 /// Checks that the store belongs to the same cluster as this node's runs and directories.
 ///

@@ -25,14 +25,14 @@ import Synchronization
 ///
 /// Other users may pass through the directories (0711), because components can run as another user. Only the agent's
 /// user can read files that contain environment variables.
-final class DataDirectory: Sendable {
-    let path: String
+package final class DataDirectory: Sendable {
+    package let path: String
     /// Sixteen hexadecimal digits.
-    let identity: String
+    package let identity: String
     private let lock: Mutex<CInt?>
 
     /// Creates the directory if it is missing, and locks it.
-    init(_ path: String) throws(AgentError) {
+    package init(_ path: String) throws(AgentError) {
         var path = path
         while path.count > 1 && path.hasSuffix("/") { path.removeLast() }
         self.path = path
@@ -54,27 +54,27 @@ final class DataDirectory: Sendable {
     deinit { release() }
 
     /// Unlocks the directory for another agent.
-    func release() {
+    package func release() {
         guard let lock = lock.withLock({ $0.take() }) else { return }
         // A process that is being started just now may have a copy of the descriptor, which would keep the lock a while longer.
         flock(lock, LOCK_UN)
         close(lock)
     }
 
-    var runs: String { "\(path)/runs" }
-    func folder(of instance: InstanceID) -> String { "\(runs)/\(instance)" }
-    func state(of instance: InstanceID) -> String { "\(folder(of: instance))/state" }
-    func run(_ key: RunKey) -> String { "\(folder(of: key.instance))/\(key.directoryName)" }
-    func outputs(of key: RunKey) -> String { "\(folder(of: key.instance))/outputs/\(key.directoryName)" }
+    package var runs: String { "\(path)/runs" }
+    package func folder(of instance: InstanceID) -> String { "\(runs)/\(instance)" }
+    package func state(of instance: InstanceID) -> String { "\(folder(of: instance))/state" }
+    package func run(_ key: RunKey) -> String { "\(folder(of: key.instance))/\(key.directoryName)" }
+    package func outputs(of key: RunKey) -> String { "\(folder(of: key.instance))/outputs/\(key.directoryName)" }
 
     /// The marker of a run's processes: no other run on the machine has it.
-    func runID(_ key: RunKey) -> String { "\(key)@\(identity)" }
+    package func runID(_ key: RunKey) -> String { "\(key)@\(identity)" }
 
-    var keptDirectories: String { "\(path)/kept" }
-    func keptDirectory(_ id: KeptDirectory.ID) -> String { "\(keptDirectories)/\(id)" }
+    package var keptDirectories: String { "\(path)/kept" }
+    package func keptDirectory(_ id: KeptDirectory.ID) -> String { "\(keptDirectories)/\(id)" }
 
     /// Moves an instance's directory to `kept/` and returns its new path.
-    func keep(_ instance: InstanceID, as id: KeptDirectory.ID) throws(AgentError) -> String {
+    package func keep(_ instance: InstanceID, as id: KeptDirectory.ID) throws(AgentError) -> String {
         let place = keptDirectory(id)
         guard rename(folder(of: instance), place) == 0 else {
             throw AgentError(cannot: "move \(folder(of: instance)) to", place)
@@ -83,7 +83,7 @@ final class DataDirectory: Sendable {
     }
 
     /// Moves a file or directory to `damaged/`, where a person can inspect it.
-    func setAside(_ path: String, as name: String, because reason: String, killed: Int = 0, logger: Logger) {
+    package func setAside(_ path: String, as name: String, because reason: String, killed: Int = 0, logger: Logger) {
         let metadata: Logger.Metadata = ["path": "\(path)", "reason": "\(reason)", "killed": "\(killed)"]
         do throws(AgentError) {
             try moveToDamaged(path, as: name)
@@ -127,46 +127,9 @@ final class DataDirectory: Sendable {
     }
 }
 
-/// The agent's lease, saved so that the next agent can resume it.
-struct LeaseNote: Record {
-    var lease: Int64
-    /// The value of ``NodePresence/since``.
-    var since: Timestamp
-    /// The node that owns the lease. The directory may have been copied to another machine, or the node renamed.
-    var node: String?
-    /// The kernel's boot ID at the time of writing; nil if it is unknown.
-    var boot: String?
-
-    /// The kernel's current boot ID.
-    static let presentBoot = (try? readSmallFile("/proc/sys/kernel/random/boot_id")).flatMap { bytes in
-        bytes.map { String(decoding: $0, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines) }
-    }
-
-    /// Whether the next agent of that node may resume the lease.
-    func isFor(_ node: String) -> Bool { self.node == node && boot != nil && boot == Self.presentBoot }
-}
-
-extension DataDirectory {
-    /// Returns nil if the file is missing or unreadable. The agent then gets a new lease.
-    func readLease() -> LeaseNote? {
-        guard let bytes = try? readSmallFile("\(path)/lease") else { return nil }
-        return try? LeaseNote(json: bytes)
-    }
-
-    /// Saves the lease. A failed write removes the file, so that no stale lease remains.
-    func write(_ note: LeaseNote) throws(AgentError) {
-        do { try replaceFile("\(path)/lease", note.json) } catch {
-            dropLease()
-            throw error
-        }
-    }
-
-    func dropLease() { unlink("\(path)/lease") }
-}
-
 extension DataDirectory {
     /// Returns nil if the agent has not yet worked for a cluster with an ID.
-    func readCluster() throws(AgentError) -> ClusterNote? {
+    package func readCluster() throws(AgentError) -> ClusterNote? {
         guard let bytes = try readSmallFile("\(path)/cluster") else { return nil }
         do throws(RecordError) { return try ClusterNote(json: bytes) } catch {
             throw AgentError(
@@ -174,10 +137,10 @@ extension DataDirectory {
         }
     }
 
-    func write(_ note: ClusterNote) throws(AgentError) { try replaceFile("\(path)/cluster", note.json) }
+    package func write(_ note: ClusterNote) throws(AgentError) { try replaceFile("\(path)/cluster", note.json) }
 
     /// The instances that have a directory, with the tokens of their assignments as far as they are noted.
-    func tokens() -> [InstanceID: Int64?] {
+    package func tokens() -> [InstanceID: Int64?] {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: runs)) ?? []
         let instances = names.compactMap { InstanceID($0) }
         return Dictionary(
@@ -186,7 +149,7 @@ extension DataDirectory {
     }
 
     /// Whether an instance's directory is kept although it is not assigned to this node any more.
-    func isKept(_ instance: InstanceID) -> Bool {
+    package func isKept(_ instance: InstanceID) -> Bool {
         record(at: state(of: instance))?.kept != nil
     }
 
@@ -196,7 +159,7 @@ extension DataDirectory {
     }
 
     /// Lists the directories in `kept/` with their records.
-    func movedAway() -> [KeptDirectory.ID: KeptDirectory] {
+    package func movedAway() -> [KeptDirectory.ID: KeptDirectory] {
         let names = (try? FileManager.default.contentsOfDirectory(atPath: keptDirectories)) ?? []
         var found: [KeptDirectory.ID: KeptDirectory] = [:]
         for id in names.compactMap({ KeptDirectory.ID($0) }) {
@@ -208,10 +171,10 @@ extension DataDirectory {
 
 extension DataDirectory {
     /// The runs of an instance that have a directory, oldest first; none if they cannot be listed.
-    func runs(of instance: InstanceID) -> [RunKey] { (try? allRuns(of: instance)) ?? [] }
+    package func runs(of instance: InstanceID) -> [RunKey] { (try? allRuns(of: instance)) ?? [] }
 
     /// Lists the runs like ``runs(of:)``, but throws if they cannot be listed.
-    func allRuns(of instance: InstanceID) throws(AgentError) -> [RunKey] {
+    package func allRuns(of instance: InstanceID) throws(AgentError) -> [RunKey] {
         let folder = folder(of: instance)
         do {
             let names = try FileManager.default.contentsOfDirectory(atPath: folder)
@@ -224,7 +187,7 @@ extension DataDirectory {
 }
 
 /// Returns sixteen random hexadecimal digits.
-func randomHexName() -> String {
+package func randomHexName() -> String {
     let digits = String(UInt64.random(in: .min ... .max), radix: 16)
     return String(repeating: "0", count: 16 - digits.count) + digits
 }

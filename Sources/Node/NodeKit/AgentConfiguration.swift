@@ -36,12 +36,16 @@ public struct AgentConfiguration: Sendable {
     public var version: String
     /// The size at which a run's log rotates. Two files are kept.
     public var logLimitBytes: Int
+    /// The ports that the agent gives to components.
+    public var portRange = 61_000...65_535
+    /// How long a directory stays that an update or a scale-down has left.
+    public var keep: Duration = .seconds(7 * 86_400)
 
     public init(
         nodeName: String, dataDirectory: String, endpoints: [EtcdEndpoint], guardExecutable: String,
         listenHost: String = "0.0.0.0", listenPort: Int = 0, advertiseHost: String,
         advertiseServiceHost: String? = nil, advertisePort: Int? = nil, zone: String? = nil,
-        labels: [String: String] = [:], capacity: Resources = Agent.detectedCapacity(),
+        labels: [String: String] = [:], capacity: Resources = Self.detectedCapacity(),
         leaseTTL: Duration = .seconds(10), version: String, logLimitBytes: Int = 10 << 20
     ) {
         self.nodeName = nodeName
@@ -87,15 +91,15 @@ public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Says what happened, on what, and what to do.
     public var description: String
 
-    init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 
     /// The failure of a system call.
-    init(cannot action: String, _ subject: String, _ error: CInt = errno) {
+    package init(cannot action: String, _ subject: String, _ error: CInt = errno) {
         description = "cannot \(action) \(subject): \(String(cString: strerror(error)))"
     }
 }
 
-extension Agent {
+extension AgentConfiguration {
     /// The cores and the memory of this machine.
     public static func detectedCapacity() -> Resources {
         let info = ProcessInfo.processInfo

@@ -5,40 +5,8 @@ import GRPC
 import LaunchModel
 import Logging
 import NIOCore
-import NIOPosix
+import NodeKit
 import Synchronization
-
-/// The agent's service: the lines that components wrote, over gRPC (`megam.Agent/Logs`), and over plain HTTP for
-/// curl: `GET /logs/INSTANCE?tail=N` and `GET /health`.
-final class LogServer: Sendable {
-    /// The port that it listens on.
-    let port: Int
-    private let server: RPCServer
-    private let calls: LogCalls
-
-    /// Listens. Throws ``AgentError`` if it cannot.
-    init(_ data: DataDirectory, _ configuration: AgentConfiguration, logger: Logger) async throws {
-        let calls = LogCalls(data, logger: logger)
-        self.calls = calls
-        let methods = [RPCMethod(path: AgentMethod.logs, serverStreaming: true)]
-        server = try await RPCServer(group: MultiThreadedEventLoopGroup.singleton, methods: methods) { _ in
-            LogService(calls)
-        }
-        let place = "\(configuration.listenHost):\(configuration.listenPort)"
-        do {
-            let address = try await server.listen(host: configuration.listenHost, port: configuration.listenPort)
-            port = address.port ?? configuration.listenPort
-        } catch {
-            throw AgentError("the agent cannot listen on \(place): \(error); free it, or choose another address")
-        }
-    }
-
-    /// Ends the calls under way.
-    func close() async {
-        calls.close()
-        await server.shutdown(deadline: .seconds(2))
-    }
-}
 
 /// Serves the log calls of all event loops and limits their number.
 final class LogCalls: Sendable {
@@ -91,12 +59,6 @@ final class LogCalls: Sendable {
         for task in tasks { task.cancel() }
     }
 
-    private func onQueue<Answer: Sendable>(_ body: @escaping @Sendable () throws -> Answer) async throws -> Answer {
-        try await withCheckedThrowingContinuation { continuation in
-            queue.async { continuation.resume(with: Result { try body() }) }
-        }
-    }
-
     /// Answers one call to its end.
     func answer(_ call: RPCCall, _ request: Megam_LogsRequest) async {
         let (code, message): (GRPCStatus.Code, String)
@@ -117,7 +79,7 @@ final class LogCalls: Sendable {
         let notFound = (GRPCStatus.Code.notFound, "no run of \(instance) is on this node")
         var cursor: InstanceLog.Cursor
         if request.cursor.isEmpty {
-            guard let start = try await onQueue({ try log.start(tail: request.tail) }) else { return notFound }
+            guard let start = try await queue.result(of: { try log.start(tail: request.tail) }) else { return notFound }
             cursor = start
         } else {
             guard let given = InstanceLog.Cursor(bytes: Array(request.cursor)) else {
@@ -128,7 +90,7 @@ final class LogCalls: Sendable {
         var isFirst = true
         while true {
             try Task.checkCancellation()
-            guard let step = try await onQueue({ [cursor] in try log.read(from: cursor) }) else {
+            guard let step = try await queue.result(of: { [cursor] in try log.read(from: cursor) }) else {
                 return isFirst ? notFound : (.ok, "")
             }
             isFirst = false
@@ -141,7 +103,9 @@ final class LogCalls: Sendable {
             }
             guard step.isAtEnd else { continue }
             // An instance that is only kept writes no more lines, so stop following it.
-            guard request.follow, try await !onQueue({ [data] in data.isKept(instance) }) else { return (.ok, "") }
+            guard request.follow, try await !queue.result(of: { [data] in data.isKept(instance) }) else {
+                return (.ok, "")
+            }
             try await Task.sleep(for: Self.lookInterval)
         }
     }
@@ -165,9 +129,9 @@ final class LogCalls: Sendable {
         var status = 200
         let log = InstanceLog(data: data, instance: instance)
         do {
-            if var cursor = try await onQueue({ try log.start(tail: tail) }) {
+            if var cursor = try await queue.result(of: { try log.start(tail: tail) }) {
                 while body.readableBytes < Self.mostHTTPBytes,
-                    let step = try await onQueue({ [cursor] in try log.read(from: cursor) })
+                    let step = try await queue.result(of: { [cursor] in try log.read(from: cursor) })
                 {
                     for line in step.lines {
                         body.writeBytes((line.stream == .agent ? "# " : "").utf8 + line.text + [10])

@@ -1,0 +1,14 @@
+import NodeKit
+
+/// Lists the runtimes and parts that an agent is made of.
+enum Parts {
+    /// Returns the runtimes beside the one for processes.
+    static func runtimes(_ context: NodeContext, process: ProcessRuntime) throws -> [any Runtime] {
+        []
+    }
+
+    /// Returns the parts, in the order in which they prepare and amend a run.
+    static func all(_ context: NodeContext) throws -> [any AgentPart] {
+        []
+    }
+}

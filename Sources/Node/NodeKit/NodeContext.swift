@@ -1,0 +1,33 @@
+import AgentCore
+import EtcdClient
+import Logging
+import Synchronization
+
+/// The surroundings of an agent's runtimes and parts.
+package final class NodeContext: Sendable {
+    package let configuration: AgentConfiguration
+    package let data: DataDirectory
+    package let client: EtcdClient
+    package let logger: Logger
+    private let runs = Mutex<[LiveRun]>([])
+    private let port = Mutex<Int?>(nil)
+
+    package init(_ configuration: AgentConfiguration, data: DataDirectory, client: EtcdClient, logger: Logger) {
+        self.configuration = configuration
+        self.data = data
+        self.client = client
+        self.logger = logger
+    }
+
+    /// The port of the agent's service; nil until it listens. Only the agent sets it.
+    package var servicePort: Int? {
+        get { port.withLock { $0 } }
+        set { port.withLock { $0 = newValue } }
+    }
+
+    /// The runs that are up, in no order. Only the agent sets them. Reading copies nothing.
+    package var liveRuns: [LiveRun] {
+        get { runs.withLock { $0 } }
+        set { runs.withLock { $0 = newValue } }
+    }
+}

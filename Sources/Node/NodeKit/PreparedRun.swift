@@ -1,0 +1,64 @@
+import AgentCore
+import EtcdClient
+import Glibc
+import LaunchModel
+
+/// Everything that a runtime needs to create a run. Paths are absolute paths of the node.
+///
+/// It holds secrets: never log it, and write it only to files that others cannot read.
+package struct PreparedRun: Sendable {
+    /// Receives a few words on a slow step, such as "pulling nginx:1.27", for the instance's report.
+    package typealias Progress = @Sendable (String) -> Void
+
+    package let key: RunKey
+    package let component: ComponentSpecification
+    /// The user who must own the run's directories; nil if they stay the agent's. A container has nil, because only its
+    /// runtime knows the users of its image.
+    package var owner: ComponentUser?
+    /// The variables that do not follow from the fields below. See ``environment``.
+    package var variables: [String: String] = [:]
+    /// The numbers of the ports at the node's address, by name.
+    package var ports: [String: Int] = [:]
+    /// The volumes' directories, by name. A new one has mode 0700.
+    package var volumes: [String: String] = [:]
+    /// The instance's copy of the component's files.
+    package var files: String?
+    /// The instance's own working directory.
+    package var work: String
+    /// The file for the run's outputs. Only its directory exists.
+    package var outputs: String
+    /// The file of the bound variables, if the component binds others. It is replaced by a rename, so a container must
+    /// mount its directory.
+    package var bindings: String?
+    /// The store, as the node reaches it.
+    package var endpoints: [EtcdEndpoint] = []
+
+    package init(_ key: RunKey, _ component: ComponentSpecification, in data: DataDirectory) {
+        self.key = key
+        self.component = component
+        work = "\(data.folder(of: key.instance))/work"
+        outputs = data.outputs(of: key)
+    }
+
+    /// The run's environment, without the defaults of its runtime (PATH, HOME). A runtime whose runs see other paths,
+    /// ports or endpoints changes those fields in a copy first.
+    package var environment: [String: String] {
+        var all = variables
+        let store = endpoints.map { "http://\($0)" }.joined(separator: ",")
+        all["MEGAM_ENDPOINTS"] = store
+        all["ETCDCTL_ENDPOINTS"] = all["ETCDCTL_ENDPOINTS"] ?? store
+        all["MEGAM_OUTPUTS"] = outputs
+        all["MEGAM_FILES"] = files
+        all["MEGAM_BINDINGS"] = bindings
+        for (name, path) in volumes { all["MEGAM_VOLUME_\(Names.variable(name))"] = path }
+        for (name, number) in ports { all["MEGAM_PORT_\(Names.variable(name))"] = String(number) }
+        if all["PORT"] == nil, let first = component.ports?.first { all["PORT"] = ports[first.name].map(String.init) }
+        return all
+    }
+
+    /// Gives a file or directory, but not its content, to ``owner``.
+    package func handOver(_ path: String) throws(AgentError) {
+        guard let owner, lchown(path, owner.uid, owner.gid) != 0 else { return }
+        throw AgentError(cannot: "give user \(owner.name)", path)
+    }
+}
