@@ -221,6 +221,9 @@ addWing(
     "Node",
     [
         .target(name: "RunModel"),
+        .target(name: "Docker", dependencies: ["WebClient"] + nio),
+        .target(name: "Containers", dependencies: ["Docker", "NodeKit", "Retry", "WebClient"] + nio),
+        .testTarget(name: "ContainersTests", dependencies: ["Containers", "SeededRandom"]),
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
         .target(name: "CGuard"),
         .target(name: "Guard", dependencies: ["CGuard", "Retry", "RunModel"]),
@@ -231,7 +234,7 @@ addWing(
             name: "Agent",
             dependencies: [
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
-                "NodeKit",
+                "NodeKit", "Containers",
             ] + nio),
         .testTarget(name: "GuardTests", dependencies: ["Guard", "gulp-guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),

@@ -18,6 +18,8 @@ packages=(git ca-certificates pkg-config libarchive-dev librocksdb-dev libjemall
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
+# A container engine with its bridge, a registry, and the content of an image.
+test_packages+=(podman runc containernetworking-plugins iptables docker-registry busybox-static)
 deb_packages=(dpkg-dev)
 case $level in
 run) ;;
@@ -66,10 +68,12 @@ install_packages() {
     as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
         --no-install-recommends "${missing[@]}" </dev/null >/dev/null ||
         die "apt-get could not install: ${missing[*]}"
-    # The package starts a service on all addresses. The tests start their own on loopback.
-    if [[ " ${missing[*]} " = *" etcd-discovery "* ]] && [ -d /run/systemd/system ]; then
-        as_root systemctl --quiet disable --now etcd-discovery || true
-    fi
+    # These packages start a service on all addresses. The tests start their own on loopback.
+    for package in etcd-discovery docker-registry; do
+        if [[ " ${missing[*]} " = *" $package "* ]] && [ -d /run/systemd/system ]; then
+            as_root systemctl --quiet disable --now $package || true
+        fi
+    done
 }
 
 # install_venv DIRECTORY REQUIREMENTS: the stamp is a copy of the requirements the environment was made from; it is

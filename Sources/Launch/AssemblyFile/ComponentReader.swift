@@ -54,6 +54,10 @@ extension FileReader {
             stopGraceMilliseconds: try quantity(fields["stop-grace"], Quantity.duration)
                 ?? plain.stopGraceMilliseconds,
             stopSignal: try optionalText(fields["stop-signal"]).flatMap(StopSignal.stored))
+        // Without a stop signal a container gets its image's, so SIGTERM must be stored too.
+        if kind == .container, try optionalText(fields["stop-signal"]) != nil, component.stopSignal == nil {
+            component.stopSignal = "SIGTERM"
+        }
         try readParts(fields, into: &component)
         return component
     }

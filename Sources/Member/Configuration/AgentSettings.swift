@@ -26,6 +26,8 @@ public struct AgentSettings: Hashable, Sendable {
     public var ports: ClosedRange<Int>?
     /// How long a directory stays that an update or a scale-down has left; nil for the default.
     public var keep: Duration?
+    /// `unix:///PATH` or `tcp://HOST:PORT` of the container engine; nil: the agent runs no containers.
+    public var containerEngine: String?
 
     public init(
         endpoints: [String]? = nil, dataDirectory: String? = nil,
@@ -60,6 +62,9 @@ public struct AgentSettings: Hashable, Sendable {
             "agent-advertise-address", .text, "",
             "HOST or HOST:PORT where others reach the agent and this machine's components. Default: where the agent listens, "
                 + "or where the member is reached."),
+        Flag(
+            "agent-container-engine", .text, "",
+            "This machine's Docker or podman, as unix:///run/docker.sock or tcp://HOST:PORT. Default: no containers."),
         Flag("agent-zone", .text, "", "The zone this machine is in."),
         Flag("agent-labels", .text, "", "Labels of this machine, KEY=VALUE separated by commas."),
         Flag("agent-cores", .text, "", "Cores that components may take, such as 1.5. Default: all."),
@@ -104,6 +109,7 @@ public struct AgentSettings: Hashable, Sendable {
         try readEndpoints(settings)
         try readAddresses(settings)
         try readLabels(settings)
+        try readContainerEngine(settings)
         try readCapacity(settings)
         try readPorts(settings)
         try readKeep(settings)
@@ -149,6 +155,20 @@ public struct AgentSettings: Hashable, Sendable {
             }
             advertise = address
         }
+    }
+
+    private mutating func readContainerEngine(_ settings: Settings) throws(ConfigurationError) {
+        let flag = "agent-container-engine"
+        guard let text = settings.given(flag) else { return }
+        let address = text.hasPrefix("/") ? "unix://\(text)" : text
+        if address.hasPrefix("unix:///") {
+            guard address.utf8.count - "unix://".count <= 107 else {
+                throw settings.invalid(flag, "the path of a socket has at most 107 bytes")
+            }
+        } else if !address.hasPrefix("tcp://") || HostAndPort(String(address.dropFirst(6)))?.port ?? 0 == 0 {
+            throw settings.invalid(flag, "write unix:///PATH, or tcp://HOST:PORT of an engine without TLS")
+        }
+        containerEngine = address
     }
 
     private mutating func readLabels(_ settings: Settings) throws(ConfigurationError) {

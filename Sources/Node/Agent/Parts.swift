@@ -1,10 +1,11 @@
+import Containers
 import NodeKit
 
 /// Lists the runtimes and parts that an agent is made of.
 enum Parts {
     /// Returns the runtimes beside the one for processes.
     static func runtimes(_ context: NodeContext, process: ProcessRuntime) throws -> [any Runtime] {
-        []
+        try ContainerRuntime(context, process: process).map { [$0] } ?? []
     }
 
     /// Returns the parts, in the order in which they prepare and amend a run.

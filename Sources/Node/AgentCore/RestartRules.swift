@@ -92,7 +92,7 @@ extension RunOutcome {
             case .notStarted(_, let message): "was not started: \(message)"
             case .lost: "ended when its guard was killed or the machine restarted"
             }
-        return cause == .deadlinePassed ? "\(text) at the deadline of its node's lease" : text
+        return (detail ?? text) + (cause == .deadlinePassed ? " at the deadline of its node's lease" : "")
     }
 
     /// The outcome as it appears in a report.

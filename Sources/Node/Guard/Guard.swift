@@ -17,6 +17,7 @@
 /// | `lock` | launch | locked by the guard for as long as it lives; the kernel unlocks it whatever kills the guard |
 /// | `guard` | launch and guard | the guard's pid, start time and boot |
 /// | `child` | guard | the child's pid, start time and boot, once its command was executed (`child.room` is the room for it) |
+/// | `attended` | an attendant | the same of a container's first process (Attendance.swift) |
 /// | `stop` | requestStop | nothing: its being there is the request |
 /// | `exit` | guard | the outcome; appears when nothing of the run is alive (`exit.room` is the room for it) |
 /// | `log.N` | guard | what the child wrote; N is the number of log bytes written before this file |

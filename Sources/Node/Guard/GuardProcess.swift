@@ -105,6 +105,7 @@ struct GuardProcess: ~Copyable {
         pipes.closeWriting()
         var failure: cguard_start_failure?
         let death = untilDead(pid, &pipes, &failure)
+        run.signalAttended(SIGKILL)
         // Reap the child last. Until then the kernel cannot reuse its pid, which is also its group's ID.
         if failure == nil { letRestEnd(pid, &pipes) }
         kill(-pid, SIGKILL)
@@ -230,6 +231,11 @@ struct GuardProcess: ~Copyable {
     /// Kills the child and its process group, which it may not have yet. The rest follows when the child is dead.
     private mutating func killGroup(_ pid: pid_t) {
         isForced = true
+        if run.specification.isAttendant {
+            kill(pid, RunDirectory.attendantKillSignal)
+            run.signalAttended(SIGKILL)
+            return
+        }
         kill(-pid, SIGKILL)
         kill(pid, SIGKILL)
     }

@@ -51,7 +51,7 @@ public struct RunDirectory: Hashable, Sendable {
     public func status() throws(GuardError) -> RunStatus {
         if let outcome = try outcome() { return .ended(outcome) }
         if try isLocked() {
-            guard let record = try record("child") else { return .preparing }
+            guard let record = try record(specification.isAttendant ? "attended" : "child") else { return .preparing }
             return .running(
                 pid: try record.number("pid"), startedAt: try record.number("started-at"),
                 stopping: fileExists(file("stop")))

@@ -35,6 +35,9 @@ public struct RunSpecification: Hashable, Sendable {
     /// this and, for each of the two, a line of up to 1 MiB or some 100 KiB of shorter ones.
     public var logLimitBytes: Int
 
+    /// Whether the child only attends a process that is not its own; see Attendance.swift.
+    public var isAttendant = false
+
     /// A run of `command` that is stopped within ten seconds and keeps 10 to 20 MiB of log, unless said otherwise.
     public init(
         runID: String, command: String, arguments: [String] = [], environment: [String: String] = [:],
@@ -87,6 +90,7 @@ extension RunSpecification {
         record.add("stop-signal", String(stopSignal))
         record.add("grace", String(stopGrace.clampedNanoseconds))
         record.add("log-limit", String(logLimitBytes))
+        if isAttendant { record.add("attendant", "") }
         return record
     }
 
@@ -103,5 +107,6 @@ extension RunSpecification {
             logLimitBytes: try record.number("log-limit"),
             // Earlier releases did not record the stop signal.
             stopSignal: record.first("stop-signal") == nil ? SIGTERM : try record.number("stop-signal"))
+        isAttendant = record.first("attendant") != nil
     }
 }

@@ -15,6 +15,10 @@ public struct AgentConfiguration: Sendable {
     public var followsMembers = true
     /// The path of the program `gulp-guard`.
     public var guardExecutable: String
+    /// The path of gulpd, whose hidden commands run under guards.
+    public var ownExecutable = "gulpd"
+    /// `unix:///PATH` or `tcp://HOST:PORT` of the container engine; nil: the node runs no containers.
+    public var containerEngine: String?
     /// Where the agent's own service (logs) listens; port 0 takes a free one.
     public var listenHost: String
     public var listenPort: Int

@@ -29,6 +29,8 @@ public struct RunOutcome: Hashable, Sendable {
     public var cause: Cause
     /// Unix milliseconds on the wall clock; for a lost run, when that was found out.
     public var endedAt: Int64
+    /// A runtime's own words for the ending, such as "ran out of memory". The guard stores none.
+    public var detail: String?
 
     /// Creates an outcome.
     public init(ending: Ending, cause: Cause, endedAt: Int64) {

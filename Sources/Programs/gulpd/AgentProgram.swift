@@ -19,6 +19,8 @@ enum AgentProgram {
         guard var agent = try agentConfiguration(configuration) else { return }
         // The proxy follows the members. An agent that did so too would open a connection to every voter.
         agent.followsMembers = !isBesideProxy
+        agent.ownExecutable = ownPath
+        agent.containerEngine = configuration.agent?.containerEngine
         if let warning = configuration.agentAddress?.warning { logger.warning("\(warning)") }
         try await Agent(agent, logger: logger).run()
     }
@@ -73,12 +75,16 @@ enum AgentProgram {
         return own
     }
 
-    /// Returns `--agent-guard`, or else the guard beside this program. /proc/self/exe names the folder even after an
-    /// upgrade has replaced the file.
+    /// The path of this program. /proc/self/exe has it, with a suffix, even after an upgrade has replaced the file.
+    private static var ownPath: String {
+        let link = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        return link?.replacingOccurrences(of: " (deleted)", with: "", options: [.anchored, .backwards])
+            ?? CommandLine.arguments[0]
+    }
+
+    /// Returns `--agent-guard`, or else the guard beside this program.
     private static func guardPath(_ settings: AgentSettings) throws -> String {
-        let own =
-            (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? CommandLine.arguments[0]
-        let path = try absolute(settings.guardPath ?? "\((own as NSString).deletingLastPathComponent)/gulp-guard")
+        let path = try absolute(settings.guardPath ?? "\((ownPath as NSString).deletingLastPathComponent)/gulp-guard")
         guard FileManager.default.isExecutableFile(atPath: path) else {
             throw ConfigurationError(
                 "no guard at \(path): components run under it; install gulp-guard beside gulpd, or name it by --agent-guard"

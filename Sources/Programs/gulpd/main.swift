@@ -1,4 +1,5 @@
 import CGuard
+import Containers
 import Foundation
 import MemberProcess
 import StandardLog
@@ -7,6 +8,7 @@ ServiceProcess.prepare()
 // A client's connection is an open file, and so is each table of the store. Without more than was given it serves fewer.
 _ = cguard_raise_open_files()
 Task.detached {
+    if let code = await Containers.attendantMain(CommandLine.arguments) { exit(code) }
     if let code = await ProxyProgram.main() { exit(code) }
     MemberProgram.exit(
         await MemberProgram.main(check: AgentProgram.check) {

@@ -26,7 +26,7 @@ public struct WebClient: Sendable {
     }
 
     private let proxy: WebURL?
-    private let connectTimeout: TimeAmount
+    let connectTimeout: TimeAmount
     private let tls: @Sendable () throws -> TLSClient
 
     /// - Parameter tls: called for each connection that needs TLS.
@@ -128,7 +128,7 @@ public struct WebClient: Sendable {
         return try await answer.get()
     }
 
-    private static func classify(_ error: any Error) -> any Error {
+    static func classify(_ error: any Error) -> any Error {
         switch error {
         case is Failure, is TLSError: error
         case HTTPParserError.invalidEOFState: Failure.unreachable("the connection was closed")

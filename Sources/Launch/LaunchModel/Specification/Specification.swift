@@ -59,7 +59,7 @@ public struct ComponentSpecification: Record {
     public var readyAfterMilliseconds: Int64
     /// How long after its stop signal an instance is killed.
     public var stopGraceMilliseconds: Int64
-    /// The name of the signal that asks an instance to end; nil: SIGTERM. See ``StopSignal``.
+    /// The name of the signal that asks an instance to end; nil: SIGTERM, or its image's. See ``StopSignal``.
     public var stopSignal: String?
     /// Set if and only if the kind is `container`.
     public var container: ContainerSpecification?

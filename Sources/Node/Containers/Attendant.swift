@@ -1,0 +1,173 @@
+import Docker
+import Foundation
+import Guard
+import LaunchModel
+import Retry
+
+/// Takes one container from its creation to its removal.
+actor Attendant {
+    private typealias End = ContainerNote.End
+
+    private let run: RunDirectory
+    private let plan: ContainerPlan
+    private let engine: ContainerEngine
+    private let earlierMemoryKills = Kernel.memoryKills
+    private var id: String?
+    private var stopSignal = SIGTERM
+    /// Whether the engine was asked to start the container, and has answered or failed to.
+    private var isStarted = false
+    private var wasSeenRunning = false
+    private var isAskedToEnd = false
+
+    private static let pauses = BackOff(first: .milliseconds(20), longest: .milliseconds(500))
+
+    init(_ run: RunDirectory, _ plan: ContainerPlan, _ engine: ContainerEngine) {
+        self.run = run
+        self.plan = plan
+        self.engine = engine
+    }
+
+    /// Returns when nothing of the container runs.
+    func attend() async -> ContainerNote.End {
+        plan.notices.forEach(RunLog.say)
+        let end: End
+        do { end = try await runContainer() } catch DockerError.refused(_, let message) {
+            end = End(refusal: "the container engine says: \(message)")
+        } catch {
+            end = End(refusal: "\(error)", isTransient: true)
+        }
+        do { try ContainerNote(id: id, end: end).write(in: run.path) } catch { RunLog.say("\(error)") }
+        // If this fails, the agent removes it later.
+        if let id { try? await engine.remove(id) }
+        return end
+    }
+
+    /// Sends the stop signal or SIGKILL as soon as that is possible.
+    func endContainer(byForce: Bool) async {
+        isAskedToEnd = true
+        var pauses = Self.pauses
+        while true {
+            let signal = byForce ? SIGKILL : stopSignal
+            // The direct way also works while the engine is down.
+            if run.signalAttended(signal) { return }
+            if let id, isStarted || byForce, (try? await engine.signal(id, signal)) != nil, isStarted { return }
+            try? await Task.sleep(for: pauses.next())
+        }
+    }
+
+    // MARK: The start
+
+    /// Throws only if the container has certainly not started.
+    private func runContainer() async throws -> End {
+        let image = try await engine.settings(of: ImageName(plan.settings.image))
+        let imageSignal = image?.stopSignal.flatMap { Int32($0) ?? StopSignal.stored($0).flatMap(StopSignal.number) }
+        stopSignal = plan.stopSignal ?? imageSignal ?? SIGTERM
+        warnOfUnkeptData(at: image?.volumes?.keys.sorted() ?? [])
+        let id = try await engine.create(plan.settings, named: plan.name)
+        self.id = id
+        if let user = plan.settings.user ?? image?.user, !user.isEmpty { await handOverMounts(to: user, of: id) }
+        // Attach first, so that the first line is not lost.
+        let output = try await copyOutput(of: id)
+        try ContainerNote(id: id).write(in: run.path)
+        guard !isAskedToEnd, try run.deadline().map({ $0 > .now }) ?? true else {
+            return End(refusal: "it was stopped before it was started", isTransient: true)
+        }
+        // Without an answer the container may run, and its state will tell.
+        do { try await engine.start(id) } catch DockerError.noAnswer {}
+        isStarted = true
+        return await follow(id, output)
+    }
+
+    private func warnOfUnkeptData(at paths: [String]) {
+        let kept = plan.settings.hostConfig.mounts.map { $0.target.split(separator: "/") }
+        for path in paths where !kept.contains(path.split(separator: "/")) {
+            RunLog.say("the image keeps data in \(path), which goes with each run; add `volumes: {NAME: \(path)}`")
+        }
+    }
+
+    /// Gives the writable directories, but not their content, to the container's user.
+    private func handOverMounts(to name: String, of id: String) async {
+        let passwd = try? await engine.archive(of: "/etc/passwd", in: id)
+        let groups = name.contains(":") ? try? await engine.archive(of: "/etc/group", in: id) : nil
+        // The engine refuses an unknown user. Root needs nothing, and may have given a volume to another user.
+        guard let user = ContainerUser(name, passwd: passwd ?? Data(), groups: groups ?? Data()), user.uid != 0 else {
+            return
+        }
+        for mount in plan.settings.hostConfig.mounts where !mount.readOnly {
+            guard chown(mount.source, user.uid, user.gid) != 0, user.uid != geteuid() else { continue }
+            RunLog.say("user \(name) may not write to \(mount.target); only a gulpd that runs as root can hand it over")
+        }
+    }
+
+    /// Returns once the output flows. The task ends with the container or the connection.
+    private func copyOutput(of id: String) async throws -> Task<Void, Never> {
+        let (attachment, continuation) = AsyncThrowingStream.makeStream(of: Void.self)
+        let task = Task.detached { [engine] in
+            do { try await engine.attach(to: id, attached: { continuation.finish() }, output: RunLog.copy) } catch {
+                continuation.finish(throwing: error)
+            }
+        }
+        for try await _ in attachment {}
+        return task
+    }
+
+    // MARK: Until the end
+
+    /// Waits for the container's end, through any outage of the engine.
+    private func follow(_ id: String, _ firstOutput: Task<Void, Never>) async -> End {
+        var output: Task<Void, Never>? = firstOutput
+        var detachedAt = ContinuousClock.now
+        var pauses = Self.pauses
+        while true {
+            do {
+                if let end = try await findEnd(of: id) {
+                    // Only the first attachment is sure to end, because a later one may have come after the end.
+                    if end.code != nil { await firstOutput.value }
+                    return end
+                }
+                if let flowing = output.take() {
+                    await flowing.value
+                    detachedAt = .now
+                    pauses.reset()
+                } else if !run.isAttendedDead, detachedAt + .seconds(1) < .now {
+                    // The engine may need a moment to see an end, and podman forgets the exit code if we attach then.
+                    output = try await copyOutput(of: id)
+                    RunLog.say("the connection to the container engine was interrupted; lines may be missing here")
+                }
+            } catch {
+                // A job waits for its exit code, because it would otherwise run again.
+                if run.isAttendedDead, isAskedToEnd || !plan.needsExitCode, case DockerError.noAnswer = error {
+                    return End(detail: "ended while the container engine did not answer")
+                }
+            }
+            try? await Task.sleep(for: pauses.next())
+        }
+    }
+
+    /// Returns nil while the container runs.
+    private func findEnd(of id: String) async throws -> End? {
+        guard let state = try await engine.state(of: id) else {
+            return End(detail: "ended when somebody removed its container")
+        }
+        if state.hasEnded { return End(code: state.exitCode, detail: describeMemoryKill(state)) }
+        if state.isNew {
+            // The request to start may still be under way in the engine.
+            try await engine.remove(id)
+            return wasSeenRunning
+                ? End(detail: "ended, and the container engine does not know how")
+                : End(refusal: "the container engine was interrupted", isTransient: true)
+        }
+        if !wasSeenRunning { try run.recordAttended(Kernel.confirm(state.pid, inContainer: id)) }
+        wasSeenRunning = true
+        return nil
+    }
+
+    private func describeMemoryKill(_ state: ContainerState) -> String? {
+        // podman 4 does not always see such a kill. The kernel counts them, but for the whole machine.
+        let isLikely = state.exitCode == 128 + SIGKILL && Kernel.memoryKills > earlierMemoryKills
+        guard let code = state.exitCode, code != 0, !isAskedToEnd, state.ranOutOfMemory || isLikely else { return nil }
+        let limit = plan.settings.hostConfig.memory
+        return "\(state.ranOutOfMemory ? "" : "most likely ")ran out of memory "
+            + "\(limit > 0 ? "(limits.memory is \(limit >> 20)MiB)" : "on its node") and ended with exit code \(code)"
+    }
+}

@@ -1,0 +1,82 @@
+import Docker
+import Foundation
+import LaunchModel
+import NodeKit
+
+/// The attendant's orders. They travel in the environment of the run's specification, which only the agent's user can
+/// read. After an upgrade a newer attendant may read an older plan, so new fields must be optional.
+struct ContainerPlan: Codable, Sendable {
+    var engine: String
+    var name: String
+    var settings: ContainerSettings
+    /// nil for the image's.
+    var stopSignal: Int32?
+    /// Whether the restart policy depends on how the container has ended.
+    var needsExitCode: Bool
+    /// Lines for the beginning of the run's log.
+    var notices: [String] = []
+
+    private static let planVariable = "GULP_CONTAINER"
+    /// Keeps the container's variables, such as LD_PRELOAD, from acting on the attendant.
+    private static let insidePrefix = "GULP_INSIDE_"
+
+    /// Reads the result of ``environment()``.
+    init(environment: [String: String]) throws {
+        self = try JSONDecoder().decode(Self.self, from: Data(environment[Self.planVariable, default: ""].utf8))
+        settings.env = environment.filter { $0.key.hasPrefix(Self.insidePrefix) }.values.sorted()
+    }
+
+    /// Each of the container's variables gets one of its own, because Linux limits a variable to 128 KiB.
+    func environment() throws -> [String: String] {
+        var plan = self
+        plan.settings.env = []
+        var all = [Self.planVariable: String(decoding: try JSONEncoder().encode(plan), as: UTF8.self)]
+        for (index, variable) in settings.env.enumerated() { all["\(Self.insidePrefix)\(index)"] = variable }
+        return all
+    }
+
+    /// Translates a run: paths, ports and addresses become those that the container sees.
+    init(_ run: PreparedRun, _ container: ContainerSpecification, engine: String, name: String, bridge: Bridge) {
+        let component = run.component
+        self.engine = engine
+        self.name = name
+        stopSignal = component.stopSignal.flatMap(StopSignal.number)
+        needsExitCode = component.restart.when != .always
+        settings = ContainerSettings(image: ImageName(container.image))
+        var inside = run
+        mountDirectories(of: &inside)
+        if container.network == .bridge { notices = bridge.connect(&inside, &settings) }
+        settings.entrypoint = component.command.isEmpty ? nil : [component.command]
+        settings.cmd = component.arguments.isEmpty ? nil : component.arguments
+        // An image's own entry point expects the image's directory.
+        settings.workingDir = component.workingDirectory ?? (component.command.isEmpty ? nil : inside.files)
+        settings.user = component.user
+        settings.env = inside.environment.map { "\($0)=\($1)" }
+        settings.limit(millicores: container.limits.millicores, memoryBytes: container.limits.memoryBytes)
+    }
+
+    private mutating func mountDirectories(of run: inout PreparedRun) {
+        run.outputs = mountDirectory(of: run.outputs, at: "/megam/outputs", readOnly: false)
+        run.bindings = run.bindings.map { mountDirectory(of: $0, at: "/megam/bindings", readOnly: true) }
+        if let socket = run.variables["MEGAM_METRICS"] {
+            run.variables["MEGAM_METRICS"] = mountDirectory(of: socket, at: "/megam/metrics", readOnly: true)
+        }
+        run.files = run.files.map { mount($0, at: "/megam/files") }
+        for volume in run.component.volumes ?? [] {
+            let target = volume.path ?? "/volumes/\(volume.name)"
+            run.volumes[volume.name] = run.volumes[volume.name].map { mount($0, at: target) }
+        }
+    }
+
+    private mutating func mount(_ directory: String, at target: String) -> String {
+        settings.mount(directory, at: target)
+        return target
+    }
+
+    /// Returns the file's path inside. A mount of the file itself would not follow its replacement.
+    private mutating func mountDirectory(of file: String, at target: String, readOnly: Bool) -> String {
+        let slash = file.lastIndex(of: "/") ?? file.startIndex
+        settings.mount(String(file[..<slash]), at: target, readOnly: readOnly)
+        return target + file[slash...]
+    }
+}

@@ -1,0 +1,175 @@
+import AgentCore
+import Docker
+import Glibc
+import Guard
+import LaunchModel
+import NIOCore
+import NIOPosix
+import NodeKit
+import Retry
+import RunModel
+
+/// Runs each component as a container, whose attendant the runtime of processes holds.
+package final class ContainerRuntime: Runtime {
+    private let data: DataDirectory
+    private let logLimitBytes: Int
+    private let attendantExecutable: String
+    private let process: ProcessRuntime
+    private let engine: ContainerEngine
+    private let bridge: Bridge
+    private let checks: CommandChecks
+    private let leftovers: LeftoverContainers
+    /// Cancelled when the runtime is closed.
+    private let tidying: Task<Void, Never>
+
+    /// Returns nil if the configuration names no engine. The engine need not be up.
+    package init?(_ context: NodeContext, process: ProcessRuntime) throws(AgentError) {
+        guard let address = context.configuration.containerEngine else { return nil }
+        guard let engine = ContainerEngine(address) else {
+            throw AgentError("the container engine \"\(address)\" must be unix:///PATH or tcp://HOST:PORT")
+        }
+        self.process = process
+        self.engine = engine
+        data = context.data
+        logLimitBytes = context.configuration.logLimitBytes
+        attendantExecutable = context.configuration.ownExecutable
+        bridge = Bridge(context.configuration)
+        checks = CommandChecks(engine)
+        leftovers = LeftoverContainers(context, process, engine)
+        tidying = Task { [leftovers] in await leftovers.run() }
+    }
+
+    package var kind: ComponentSpecification.Kind { .container }
+
+    package func features() async -> [Feature] { [.containers] }
+
+    package func owns(_ key: RunKey) -> Bool {
+        (try? process.directory(key))?.specification.isAttendant ?? (note(key) != nil)
+    }
+
+    // MARK: Starting
+
+    package func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws {
+        guard let container = run.component.container else { return }
+        // An earlier run may have lost its directory, and then only the engine knows of its container.
+        try await leftovers.remove(of: run.key.instance)
+        try await ImagePull.perform(container, on: engine, progress: progress)
+        if container.network == .bridge { try await bridge.prepare(&run) }
+    }
+
+    package func create(_ run: PreparedRun, deadline: BootTime?, observer: @escaping Observer) throws(AgentError) {
+        guard let container = run.component.container else { throw AgentError("the component has no image") }
+        let key = run.key
+        let name = "megam-\(key.instance)-\(key.directoryName)-\(data.identity.prefix(8))"
+        var plan = ContainerPlan(run, container, engine: engine.address, name: name, bridge: bridge)
+        plan.settings.labels = leftovers.labels(for: key)
+        // With the marker, the sweep after a guard's death also finds the container's processes.
+        plan.settings.env.append("GULP_RUN=\(data.runID(key))")
+        var specification = RunSpecification(
+            runID: data.runID(key), command: attendantExecutable,
+            arguments: [Containers.attendantCommand, data.run(key)],
+            stopGrace: .milliseconds(run.component.stopGraceMilliseconds), logLimitBytes: logLimitBytes)
+        specification.isAttendant = true
+        do { specification.environment = try plan.environment() } catch { throw AgentError("\(error)") }
+        try process.launch(key, specification, deadline: deadline, observer: relay(key, to: observer))
+    }
+
+    package func inspect(_ key: RunKey) -> FoundInstance.Run {
+        var found = process.inspect(key)
+        found.mayLive = found.mayLive || mayRun(key)
+        return found
+    }
+
+    package func adopt(_ key: RunKey, observer: @escaping Observer) throws -> RunAdoption {
+        try process.adopt(key, observer: relay(key, to: observer))
+    }
+
+    // MARK: Running
+
+    package func renew(_ key: RunKey, until moment: BootTime) throws { try process.renew(key, until: moment) }
+
+    package func signal(_ key: RunKey, _ number: Int32) throws {
+        guard try !process.directory(key).signalAttended(number), mayRun(key), let id = note(key)?.id else { return }
+        try waitFor { try await self.engine.signal(id, number) }
+    }
+
+    package func check(_ key: RunKey, command: [String], timeout: Duration) async throws -> String? {
+        guard let id = note(key)?.id else { throw AgentError("\(data.run(key)) does not name its container") }
+        return try await checks.check(key, container: id, words: command, timeout: timeout)
+    }
+
+    // MARK: Ending
+
+    package func stop(_ key: RunKey) throws { try process.stop(key) }
+
+    package func kill(_ key: RunKey) throws -> RunOutcome? {
+        // This comes first, because a damaged directory is set aside with its note.
+        if (try? process.directory(key)) == nil, mayRun(key), let id = note(key)?.id {
+            try waitFor { try await self.engine.remove(id) }
+        }
+        let outcome = try process.kill(key)
+        try waitFor { try await self.killContainer(key) }
+        return outcome
+    }
+
+    package func isOver(_ key: RunKey) -> Bool { process.isOver(key) && !mayRun(key) }
+
+    package func clear(_ key: RunKey) throws {
+        if mayRun(key) { _ = try kill(key) }
+        checks.forget(key)
+        try process.clear(key)
+    }
+
+    package func forgetRuns(of instance: InstanceID) {}
+
+    package func close() { tidying.cancel() }
+
+    private func note(_ key: RunKey) -> ContainerNote? { ContainerNote.read(in: data.run(key)) }
+
+    /// Whether the container may run. When its first process ends, the kernel ends all others.
+    private func mayRun(_ key: RunKey) -> Bool {
+        guard let note = note(key), note.end == nil else { return false }
+        return (try? process.directory(key))?.isAttendedDead != true
+    }
+
+    /// Ends the container of a run whose attendant is dead. Throws if it may still run.
+    private func killContainer(_ key: RunKey) async throws {
+        guard mayRun(key) else { return }
+        _ = try? process.directory(key).signalAttended(SIGKILL)
+        try await leftovers.remove(of: key.instance)
+        try ContainerNote(end: ContainerNote.End()).write(in: data.run(key))
+    }
+
+    /// Holds an attendant's end back until its container is dead, and tells the container's end instead.
+    private func relay(_ key: RunKey, to observer: @escaping Observer) -> Observer {
+        { [self] event in
+            guard case .ended(let outcome) = event else { return observer(event) }
+            Task {
+                var pauses = BackOff(first: .milliseconds(20), longest: .seconds(2))
+                while !tidying.isCancelled, (try? await killContainer(key)) == nil {
+                    try? await Task.sleep(for: pauses.next())
+                }
+                guard !tidying.isCancelled else { return }
+                checks.forget(key)
+                leftovers.searchSoon()
+                observer(.ended(containerOutcome(key, attendant: outcome)))
+            }
+        }
+    }
+
+    private func containerOutcome(_ key: RunKey, attendant: RunOutcome) -> RunOutcome {
+        var outcome = attendant
+        if let end = note(key)?.end, end != ContainerNote.End() {
+            outcome.ending = end.ending
+            outcome.detail = end.detail
+        } else if case .signalled = attendant.ending {
+            outcome.detail = "ended when the process that attends its container was killed"
+        }
+        return outcome
+    }
+
+    /// Blocks one of the agent's own threads until the work is done.
+    private func waitFor(_ work: @escaping @Sendable () async throws -> Void) throws {
+        try MultiThreadedEventLoopGroup.singleton.any().makeFutureWithTask(work).wait()
+    }
+}

@@ -1,0 +1,23 @@
+import Glibc
+import NodeKit
+
+/// Reads facts about containers from /proc.
+enum Kernel {
+    /// Returns an engine's pid if it means a process of that container here too. It means another process if gulpd and
+    /// the engine have different namespaces of pids.
+    static func confirm(_ pid: Int32?, inContainer id: String) -> pid_t? {
+        guard let pid, pid > 1, id.count >= 12, read("/proc/\(pid)/cgroup").contains(id) else { return nil }
+        return pid
+    }
+
+    /// How many processes of the machine were killed for lack of memory since its boot.
+    static var memoryKills: Int {
+        let name = "oom_kill "
+        let line = read("/proc/vmstat").split(separator: "\n").first { $0.hasPrefix(name) }
+        return line.flatMap { Int($0.dropFirst(name.count)) } ?? 0
+    }
+
+    private static func read(_ path: String) -> String {
+        String(decoding: (try? readSmallFile(path)) ?? [], as: UTF8.self)
+    }
+}

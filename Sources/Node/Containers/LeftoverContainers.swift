@@ -1,0 +1,79 @@
+import AgentCore
+import Docker
+import Glibc
+import LaunchModel
+import NodeKit
+import Retry
+
+/// Labels this agent's containers, and removes those that have outlived their attendant.
+struct LeftoverContainers: Sendable {
+    private let context: NodeContext
+    private let process: ProcessRuntime
+    private let engine: ContainerEngine
+    private let requests = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    private static let instanceLabel = "io.megam.instance"
+    private static let runLabel = "io.megam.run"
+
+    init(_ context: NodeContext, _ process: ProcessRuntime, _ engine: ContainerEngine) {
+        self.context = context
+        self.process = process
+        self.engine = engine
+    }
+
+    /// The agent's data directory decides whose a container is, because a node may be renamed or adopted by another
+    /// cluster. The path tells the directory from a copy of it.
+    private var ownLabels: [String: String] { ["io.megam.agent": "\(context.data.identity):\(context.data.path)"] }
+
+    func labels(for key: RunKey) -> [String: String] {
+        var labels = ownLabels
+        labels["io.megam.cluster"] = try? context.data.readCluster()?.id
+        labels["io.megam.node"] = context.configuration.nodeName
+        labels[Self.instanceLabel] = "\(key.instance)"
+        labels[Self.runLabel] = key.directoryName
+        return labels
+    }
+
+    /// Removes the leftovers of one instance or of all. Throws if one may remain.
+    func remove(of instance: InstanceID? = nil) async throws {
+        var wanted = ownLabels
+        wanted[Self.instanceLabel] = instance?.description
+        var failure: (any Error)?
+        for container in try await engine.containers(labelled: wanted) {
+            guard let instance = container.labels?[Self.instanceLabel].flatMap({ InstanceID($0) }),
+                let key = container.labels?[Self.runLabel].flatMap({ RunKey(instance, directoryName: $0) }),
+                process.isOver(key) || (access(context.data.run(key), F_OK) != 0 && errno == ENOENT)
+            else { continue }
+            do {
+                try await engine.remove(container.id)
+                context.logger.info("removed a container that was left behind", metadata: key.metadata)
+            } catch { failure = error }
+        }
+        if let failure { throw failure }
+    }
+
+    /// Asks ``run()`` for a search.
+    func searchSoon() { requests.continuation.yield() }
+
+    /// Searches on request, and once a minute: an engine may finish a creation after its attendant was killed.
+    func run() async {
+        let ticks = Task {
+            repeat { searchSoon() } while (try? await Task.sleep(for: .seconds(60))) != nil
+        }
+        defer { ticks.cancel() }
+        for await _ in requests.stream {
+            var pauses = BackOff(first: .milliseconds(250), longest: .seconds(5))
+            for attempt in 0... {
+                do {
+                    try await remove()
+                    break
+                } catch {
+                    guard (try? await Task.sleep(for: pauses.next())) != nil else { return }
+                    if attempt == 1 {
+                        context.logger.warning("cannot tidy containers", metadata: ["error": "\(error)"])
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import Foundation
+import NIOCore
+
+/// The state of a container, or of a command in one.
+package struct ContainerState: Decodable, Sendable {
+    package var running: Bool
+    /// The main process, in the engine's namespace of pids.
+    package var pid: Int32?
+    package var exitCode: Int32?
+    var status: String?
+    var oOMKilled: Bool?
+
+    /// Whether the container has run and ended. A paused one has not, although podman does not call it running.
+    package var hasEnded: Bool { ["exited", "stopped", "dead", "removing"].contains(status) }
+    /// Whether the container waits for its start.
+    package var isNew: Bool { ["created", "configured", "initialized"].contains(status) }
+    /// Whether the kernel has killed one of its processes for lack of memory.
+    package var ranOutOfMemory: Bool { oOMKilled == true }
+}
+
+/// A container in a list.
+package struct ListedContainer: Decodable, Sendable {
+    package var id: String
+    package var labels: [String: String]?
+}
+
+extension ContainerEngine {
+    /// Receives a piece of standard output or standard error.
+    package typealias Output = (ByteBuffer, _ isError: Bool) -> Void
+
+    private struct Created: Decodable { var id: String }
+
+    /// Creates a container without starting it, and returns its id.
+    package func create(_ settings: ContainerSettings, named name: String) async throws -> String {
+        let request = Request(
+            method: .POST, path: "/containers/create", query: ["name": name], body: settings, patience: .minutes(5))
+        return try await decode(Created.self, from: request).id
+    }
+
+    /// Starts a container. A second call could run it a second time.
+    package func start(_ id: String) async throws {
+        try await send(Request(method: .POST, path: "/containers/\(id)/start", patience: .minutes(5)))
+    }
+
+    /// Returns nil if there is no such container.
+    package func state(of id: String) async throws -> ContainerState? {
+        struct Container: Decodable { var state: ContainerState }
+        return try await unlessMissing {
+            try await decode(Container.self, from: Request(path: "/containers/\(id)/json")).state
+        }
+    }
+
+    /// Sends a signal to the main process.
+    package func signal(_ id: String, _ signal: Int32) async throws {
+        try await send(Request(method: .POST, path: "/containers/\(id)/kill", query: ["signal": "\(signal)"]))
+    }
+
+    /// Kills and deletes a container with its unnamed volumes, if it exists. Mounted directories stay.
+    package func remove(_ id: String) async throws {
+        // A forced removal alone would give podman's containers ten seconds.
+        try? await signal(id, SIGKILL)
+        let request = Request(
+            method: .DELETE, path: "/containers/\(id)", query: ["force": "1", "v": "1"], patience: .seconds(30))
+        _ = try await unlessMissing { try await send(request) }
+    }
+
+    /// Lists the containers, running or not, that have all of these labels.
+    package func containers(labelled labels: [String: String]) async throws -> [ListedContainer] {
+        let filter = try JSONEncoder().encode(["label": labels.map { "\($0)=\($1)" }])
+        let request = Request(
+            path: "/containers/json", query: ["all": "1", "filters": String(decoding: filter, as: UTF8.self)])
+        // Callers delete by this list, so it must not depend on the engine's reading of a filter.
+        return try await decode([ListedContainer].self, from: request).filter { container in
+            labels.allSatisfy { container.labels?[$0] == $1 }
+        }
+    }
+
+    /// Returns a tar archive of one of the container's files.
+    package func archive(of path: String, in id: String) async throws -> Data {
+        try await send(Request(path: "/containers/\(id)/archive", query: ["path": path], patience: .minutes(1)))
+    }
+
+    /// Passes on the container's output from the call of `attached` until the container or the connection ends.
+    package func attach(to id: String, attached: () -> Void, output: Output) async throws {
+        let request = Request(
+            method: .POST, path: "/containers/\(id)/attach", query: ["stream": "1", "stdout": "1", "stderr": "1"],
+            patience: .minutes(5), bodyMayIdle: true)
+        try await readFrames(request, attached: attached, output: output)
+    }
+
+    /// Prepares a command in a running container, and returns the command's id.
+    package func createCommand(_ words: [String], in id: String) async throws -> String {
+        struct Command: Encodable {
+            var cmd: [String]
+            var attachStdout = true
+            var attachStderr = true
+        }
+        let request = Request(method: .POST, path: "/containers/\(id)/exec", body: Command(cmd: words))
+        return try await decode(Created.self, from: request).id
+    }
+
+    /// Runs a command until its output ends. Cancelling the call does not end the command.
+    package func runCommand(_ id: String, output: Output) async throws {
+        let request = Request(method: .POST, path: "/exec/\(id)/start", body: ["Detach": false], bodyMayIdle: true)
+        try await readFrames(request, attached: {}, output: output)
+    }
+
+    /// Returns nil if the engine has forgotten the command.
+    package func state(ofCommand id: String) async throws -> ContainerState? {
+        try await unlessMissing { try await decode(ContainerState.self, from: Request(path: "/exec/\(id)/json")) }
+    }
+
+    private func readFrames(_ request: Request, attached: () -> Void, output: Output) async throws {
+        var frames = OutputFrames()
+        try await stream(request) { piece in
+            guard case .body(let bytes) = piece else { return attached() }
+            guard frames.read(bytes, emit: output) else { throw noAnswer("its output is not in frames") }
+        }
+    }
+}

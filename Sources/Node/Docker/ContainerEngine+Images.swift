@@ -1,0 +1,43 @@
+import Foundation
+
+/// An image's defaults for its containers.
+package struct ImageSettings: Decodable, Sendable {
+    package var user: String?
+    /// A signal's name or number.
+    package var stopSignal: String?
+    /// The keys are the paths at which the image expects volumes.
+    package var volumes: [String: [String: String]?]?
+}
+
+extension ContainerEngine {
+    /// Returns nil if the engine does not have the image.
+    package func settings(of image: ImageName) async throws -> ImageSettings? {
+        struct Image: Decodable { var config: ImageSettings? }
+        return try await unlessMissing {
+            try await decode(Image.self, from: Request(path: "/images/\(image)/json", patience: .minutes(1))).config
+                ?? ImageSettings()
+        }
+    }
+
+    /// Fetches an image. It may take any time, but fails after ten minutes without progress.
+    package func pull(_ image: ImageName, as login: RegistryLogin?) async throws {
+        var request = Request(
+            method: .POST, path: "/images/create", query: ["fromImage": "\(image)"], patience: .minutes(10))
+        if let login { request.headers.add(name: "X-Registry-Auth", value: try login.header) }
+        // The status is sent before the work is done, so a failure is one of the lines of progress.
+        func check(_ line: Data) throws {
+            guard let text = Complaint(line)?.error else { return }
+            throw DockerError.refused(status: 200, message: Complaint.shortened(text))
+        }
+        var rest = Data()
+        try await stream(request) { piece in
+            guard case .body(let bytes) = piece else { return }
+            rest += bytes.readableBytesView
+            var lines = rest.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+            rest = Data(lines.popLast() ?? Data())
+            try lines.forEach(check)
+            if rest.count > 1 << 20 { throw noAnswer("a line of its answer is longer than 1 MiB") }
+        }
+        try check(rest)
+    }
+}

@@ -1,0 +1,57 @@
+/// The request to create a container, with the API's names.
+package struct ContainerSettings: Codable, Sendable {
+    /// A directory of the machine that the container sees.
+    package struct Mount: Codable, Sendable {
+        var type = "bind"
+        package var source: String
+        package var target: String
+        package var readOnly: Bool
+    }
+
+    /// The settings that concern the machine. A limit of 0 is none.
+    package struct Host: Codable, Sendable {
+        package var networkMode = "host"
+        package var mounts: [Mount] = []
+        package var memory: Int64 = 0
+        var memorySwap: Int64 = 0
+        var cpuPeriod: Int64 = 0
+        var cpuQuota: Int64 = 0
+        var portBindings: [String: [[String: String]]] = [:]
+        /// The engine's own log would be a second copy that grows without a limit.
+        var logConfig = ["Type": "none"]
+    }
+
+    package var image: String
+    /// nil keeps the image's, as in the next three fields.
+    package var entrypoint: [String]?
+    package var cmd: [String]?
+    package var user: String?
+    package var workingDir: String?
+    package var env: [String] = []
+    package var labels: [String: String] = [:]
+    package var hostConfig = Host()
+    var exposedPorts: [String: [String: String]] = [:]
+
+    package init(image: ImageName) { self.image = image.description }
+
+    /// Shows a directory of the machine at `target`.
+    package mutating func mount(_ source: String, at target: String, readOnly: Bool = false) {
+        hostConfig.mounts.append(Mount(source: source, target: target, readOnly: readOnly))
+    }
+
+    /// Forwards a TCP port of the machine to the container. An empty address stands for all.
+    package mutating func publish(_ inside: Int, at address: String, port: Int) {
+        exposedPorts["\(inside)/tcp"] = [:]
+        hostConfig.portBindings["\(inside)/tcp", default: []].append(["HostIp": address, "HostPort": "\(port)"])
+    }
+
+    /// Limits processor time, and memory together with swap.
+    package mutating func limit(millicores: Int64, memoryBytes: Int64) {
+        hostConfig.memory = memoryBytes
+        hostConfig.memorySwap = memoryBytes
+        guard millicores > 0 else { return }
+        // Docker refuses `NanoCpus` above the machine's cores, but takes any quota.
+        hostConfig.cpuPeriod = 100_000
+        hostConfig.cpuQuota = min(millicores, 1_000_000_000) * 100
+    }
+}

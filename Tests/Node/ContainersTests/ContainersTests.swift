@@ -1,0 +1,65 @@
+import Foundation
+import NIOCore
+import SeededRandom
+import Testing
+
+@testable import Containers
+@testable import Docker
+
+@Suite struct ContainersTests {
+    let frames: [UInt8] = [1, 0, 0, 0, 0, 0, 0, 2, 65, 66, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 1, 67]
+    let passwd = Data("passwd\0\00644\0root:x:0:0::/:/bin/sh\napp:x:70:71::/:\n\0\0".utf8)
+    let logins = Data(
+        #"{"auths":{"https://index.docker.io/v1/":{"auth":"YTpiOmM="},"helped.io":{},"bad.io":{"auth":"YQ=="}}}"#.utf8)
+
+    @Test func framesMayBeCutAnywhere() {
+        for cut in frames.indices {
+            var (reader, streams) = (OutputFrames(), ["", ""])
+            for part in [frames[..<cut], frames[cut...]] {
+                _ = reader.read(ByteBuffer(bytes: part)) { streams[$1 ? 1 : 0] += String(buffer: $0) }
+            }
+            #expect(streams == ["AB", "C"])
+        }
+    }
+
+    @Test(arguments: [
+        ("nginx", "nginx:latest docker.io"), ("a/b:1.2", "a/b:1.2 docker.io"), ("h:5/a", "h:5/a:latest h:5"),
+        ("q.io/a@sha256:0", "q.io/a@sha256:0 q.io"), ("localhost/a", "localhost/a:latest localhost"),
+    ])
+    func anImageHasOneTagAndARegistry(text: String, expected: String) {
+        #expect("\(ImageName(text)) \(ImageName(text).registry)" == expected)
+    }
+
+    @Test func aLoginGoesOnlyToItsRegistry() throws {
+        let found = try ["docker.io", "helped.io", "docker.io.example"].map {
+            try RegistryLogin.find(for: $0, in: logins, path: "")?.password
+        }
+        #expect(found == ["b:c", nil, nil])
+        #expect(throws: DockerError.self) { try RegistryLogin.find(for: "bad.io", in: logins, path: "") }
+    }
+
+    @Test func usersAreThoseOfTheImage() {
+        let found = ["root", "app", "70", "5", "app:staff", "5:6", "ghost", "app:ghosts", ":"].map { name in
+            ContainerUser(name, passwd: passwd, groups: Data("staff:x:50:".utf8)).map { "\($0.uid):\($0.gid)" } ?? "-"
+        }
+        #expect(found.joined(separator: " ") == "0:0 70:71 70:71 5:0 70:50 5:6 - - -")
+    }
+
+    @Test func aPidOutsideTheContainerIsNotBelieved() {
+        #expect(Kernel.confirm(getpid(), inContainer: "0123456789abcdef") == nil)
+    }
+
+    @Test func alteredBytesEndNoParser() {
+        var random = SplitMix64(seed: 22)
+        func altered(_ bytes: some Sequence<UInt8>) -> Data {
+            Data(bytes.map { random.next() % 30 == 0 ? UInt8(truncatingIfNeeded: random.next()) : $0 })
+                .dropLast(Int(random.next() % 2))
+        }
+        for _ in 0..<2_000 {
+            var reader = OutputFrames()
+            _ = reader.read(ByteBuffer(bytes: altered(frames))) { _, _ in }
+            _ = ContainerUser("app:root", passwd: altered(passwd), groups: altered(passwd))
+            _ = try? RegistryLogin.find(for: "docker.io", in: altered(logins), path: "")
+        }
+    }
+}
