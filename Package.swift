@@ -211,10 +211,12 @@ addWing(
         .target(name: "TOSCAModel"),
         .target(name: "Operations", dependencies: ["AssemblyFile", "EtcdClient", "LaunchModel", "Placement"]),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
-        .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Placement", "Retry", logging]),
+        .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry"]),
+        .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
+        .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Retry", logging]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
-        .testTarget(name: "EngineTests", dependencies: ["Engine", "SeededRandom", "TestSupport"]),
+        .testTarget(name: "EngineTests", dependencies: ["Engine", "TestSupport"]),
     ])
 
 addWing(

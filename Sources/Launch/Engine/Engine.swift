@@ -17,7 +17,7 @@ import Retry
 ///                                        acknowledged commits┘
 /// ```
 ///
-/// The planner is a pure function of values; ``Engine`` and its `LeaderLoop` do the I/O. Three rules make it safe:
+/// The module `Planning` decides; ``Engine`` and its `LeaderLoop` do the I/O. Three rules make it safe:
 ///
 /// - Every transaction compares the leadership and the mod revisions of the keys that it was decided on. So neither a
 ///   former leader nor a stale decision can change anything.
@@ -29,9 +29,14 @@ import Retry
 public final class Engine: Sendable {
     private let configuration: EngineConfiguration
     private let logger: Logger
+    private let companion: (@Sendable (Leading) async -> Void)?
     private let counters = CounterBoard()
 
-    public init(configuration: EngineConfiguration, logger: Logger) {
+    /// - Parameter companion: runs once for each leadership, and is cancelled when that ends.
+    public init(
+        configuration: EngineConfiguration, logger: Logger, companion: (@Sendable (Leading) async -> Void)? = nil
+    ) {
+        self.companion = companion
         self.configuration = configuration
         self.logger = logger
     }
@@ -78,7 +83,11 @@ public final class Engine: Sendable {
                 client: client, leadership: leadership, configuration: configuration, counters: counters,
                 logger: logger)
             try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask { try await loop.run() }
+                group.addTask {
+                    // Leaving this scope cancels the companion and waits for it.
+                    async let _: Void? = self.companion?(Leading(loop: loop))
+                    try await loop.run()
+                }
                 group.addTask { throw LeadershipLost("its lease: \(try await keeper.waitUntilLost())") }
                 defer { group.cancelAll() }
                 try await group.next()

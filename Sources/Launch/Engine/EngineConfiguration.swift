@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Planning
 
 /// How an engine behaves.
 public struct EngineConfiguration: Sendable {

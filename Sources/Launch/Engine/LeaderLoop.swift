@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import Logging
+import Planning
 import Retry
 
 /// Does the work of an elected engine: it reads, watches, plans and commits until it loses the leadership or is
@@ -51,6 +52,8 @@ actor LeaderLoop {
     }
 
     // MARK: Following the store
+
+    var snapshot: ClusterView? { watch != nil && view.isWhole ? view : nil }
 
     private func follow() async throws {
         while true {
@@ -167,14 +170,15 @@ actor LeaderLoop {
 
     private func commit(_ step: Step) {
         book.begin(step)
-        let transaction = Transaction.if([leadership.condition] + step.compares.map(\.compare))
-            .then(step.puts.map(\.operation) + step.deletes.map(\.operation))
-            .else(.get(.key(leadership.key)))
         commits[step.subject] = Task {
             do {
-                // Repeating is safe, because each step compares a key that it writes.
-                let result = try await client.commit(transaction, timeout: .seconds(5), mayRepeat: true)
-                committed(step, result)
+                let result = try await send(step)
+                recordResult(result, of: step)
+                if result.succeeded {
+                    book.succeeded(step, at: result.header.revision)
+                } else {
+                    book.overtaken(step, at: result.header.revision)
+                }
             } catch {
                 if !Task.isCancelled { failed(step, error) }
             }
@@ -183,14 +187,28 @@ actor LeaderLoop {
         }
     }
 
-    private func committed(_ step: Step, _ result: TransactionResult) {
+    func commitForCompanion(_ step: Step) async throws -> Bool {
+        let result = try await send(step)
+        recordResult(result, of: step)
+        wake.yield()
+        return result.succeeded
+    }
+
+    private func send(_ step: Step) async throws -> TransactionResult {
+        let transaction = Transaction.if([leadership.condition] + step.compares.map(\.compare))
+            .then(step.puts.map(\.operation) + step.deletes.map(\.operation))
+            .else(.get(.key(leadership.key)))
+        // Repeating is safe, because each step compares a key that it writes.
+        return try await client.commit(transaction, timeout: .seconds(5), mayRepeat: true)
+    }
+
+    private func recordResult(_ result: TransactionResult, of step: Step) {
         guard result.succeeded else {
             counters.change { $0.failedCommits += 1 }
             if result.get(0)?.first?.createRevision != leadership.fencingToken {
                 failure = LeadershipLost("its key \(String(decoding: leadership.key, as: UTF8.self))")
             }
             logger.debug("a step was overtaken", metadata: ["subject": "\(step.subject)"])
-            book.overtaken(step, at: result.header.revision)
             return
         }
         counters.change {
@@ -206,7 +224,6 @@ actor LeaderLoop {
         for text in step.story { logger.info("\(text)", metadata: ["subject": "\(step.subject)"]) }
         // Apply the step at once, because the next step must know which room this one has used.
         view.apply(step, at: result.header.revision)
-        book.succeeded(step, at: result.header.revision)
     }
 
     private func failed(_ step: Step, _ error: any Error) {
@@ -238,7 +255,8 @@ extension EtcdError {
         case .requestTooLarge, .tooManyOperations:
             "raise the store's --max-request-bytes (1572864) and --max-txn-ops (128), or destroy the assembly and launch "
                 + "a smaller one"
-        case .permissionDenied, .invalidAuthToken: "let the engine's user read and write everything under \(Keys.root)"
+        case .permissionDenied, .invalidAuthToken:
+            "let the engine's user read and write everything under \(Keys.root) and /app/"
         default: "mend what the reason says"
         }
     }
@@ -259,6 +277,8 @@ extension Step.Span {
         case .events(let name, let range):
             .delete(.range(Keys.event(name, range.lowerBound), upTo: Keys.event(name, range.upperBound)))
         case .assembly(let name): .delete(.prefix(Keys.assembly(name)))
+        case .application(let name): .delete(.prefix(Keys.application(name)))
+        case .bindings(let name): .delete(.prefix(Keys.bindings(name)))
         }
     }
 }

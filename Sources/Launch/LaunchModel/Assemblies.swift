@@ -67,6 +67,7 @@ public struct AssemblyRecord: Record {
     public var hindrances: [String: String]?
     /// The sequence number of the last ``Steering/Decision`` that was copied to the events.
     public var lastDecision: Int?
+    public var notes: Notes?
 
     public init(
         state: AssemblyState, reason: String? = nil, since: Timestamp, launch: Int64, generation: Int,

@@ -69,6 +69,7 @@ public struct Assignment: Record {
     public var bound: [String: [String: String]]?
     /// Increases with each change of ``bound``; nil for 0.
     public var boundVersion: Int?
+    public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {
         self.instance = instance

@@ -32,6 +32,8 @@ public struct Request: Record {
 
     public var state = State.queued
     public var attempts = 0
+    /// The election key of the engine that works on it. The claim lapses with that key's lease.
+    public var claim: String?
     public var retryAt: Timestamp?
     public var endedAt: Timestamp?
     /// Why it waits, or how it ended.

@@ -5,7 +5,7 @@ import Retry
 /// although the store does not show it yet.
 ///
 /// Moments are milliseconds on the clock of ``Planner/Moment/uptime``.
-struct StepBook: Sendable {
+package struct StepBook: Sendable {
     private enum Hold: Sendable {
         /// A transaction is in flight.
         case committing
@@ -16,12 +16,12 @@ struct StepBook: Sendable {
     }
 
     /// How often in a row a step has failed, and after how many milliseconds the next is tried.
-    struct Failure: Sendable, Hashable {
-        var count: Int
-        var pause: Int64
+    package struct Failure: Sendable, Hashable {
+        package var count: Int
+        package var pause: Int64
 
         /// Whether to log the failure, which is done each time the count has doubled.
-        var isWorthTelling: Bool { count & (count - 1) == 0 }
+        package var isWorthTelling: Bool { count & (count - 1) == 0 }
     }
 
     /// The first pause after a failure; each is twice the one before, up to the longest.
@@ -36,12 +36,14 @@ struct StepBook: Sendable {
     /// The subjects with an unanswered step, which may have been executed or may still be.
     private var doubtful: Set<Step.Subject> = []
     /// The room claimed by steps that are in flight or have an unknown outcome.
-    private(set) var reservations: [Step.Subject: [Step.Reservation]] = [:]
+    package private(set) var reservations: [Step.Subject: [Step.Reservation]] = [:]
+
+    package init() {}
 
     /// The subjects that must get no new step now.
-    var busy: Set<Step.Subject> { Set(holds.keys) }
+    package var busy: Set<Step.Subject> { Set(holds.keys) }
 
-    mutating func begin(_ step: Step) {
+    package mutating func begin(_ step: Step) {
         holds[step.subject] = .committing
         for place in step.reservations where reservations[step.subject]?.contains(place) != true {
             reservations[step.subject, default: []].append(place)
@@ -56,14 +58,14 @@ struct StepBook: Sendable {
     /// Waiting is enough: an agent starts an `on-disconnect: stop` run only after it has written a report while the
     /// assignment existed, hence before the deletion. Comparing each report too would add nothing, and frequent reports
     /// would keep a large assembly from ending.
-    mutating func succeeded(_ step: Step, at revision: Int64) {
+    package mutating func succeeded(_ step: Step, at revision: Int64) {
         holds[step.subject] = step.deletesAssignments ? .untilTold(revision) : nil
         reservations[step.subject] = nil
         answered(step)
     }
 
     /// Records that the step's compares failed at this revision.
-    mutating func overtaken(_ step: Step, at revision: Int64) {
+    package mutating func overtaken(_ step: Step, at revision: Int64) {
         holds[step.subject] = .untilTold(revision)
         answered(step)
     }
@@ -75,13 +77,13 @@ struct StepBook: Sendable {
 
     /// Records a step with an unknown outcome. Its room stays reserved until the watch or the subject's next step,
     /// which writes the same record, shows the outcome.
-    mutating func notAnswered(_ step: Step, at now: Int64) -> Failure {
+    package mutating func notAnswered(_ step: Step, at now: Int64) -> Failure {
         doubtful.insert(step.subject)
         return failed(step, now, Self.longestPauseUnanswered)
     }
 
     /// Records that the store has rejected the step. Its room is released, unless an earlier step is still in doubt.
-    mutating func refused(_ step: Step, at now: Int64) -> Failure {
+    package mutating func refused(_ step: Step, at now: Int64) -> Failure {
         if !doubtful.contains(step.subject) { reservations[step.subject] = nil }
         return failed(step, now, Self.longestPauseRefused)
     }
@@ -98,7 +100,7 @@ struct StepBook: Sendable {
     /// Releases the subjects that need not wait any longer.
     ///
     /// - Parameter revision: the revision that the watch has reached.
-    mutating func release(toldUpTo revision: Int64, at now: Int64) {
+    package mutating func release(toldUpTo revision: Int64, at now: Int64) {
         for (subject, hold) in holds {
             switch hold {
             case .committing: continue
@@ -114,12 +116,12 @@ struct StepBook: Sendable {
     }
 
     /// Whether any subject waits for the watch.
-    var waitsToBeTold: Bool {
+    package var waitsToBeTold: Bool {
         holds.values.contains { if case .untilTold = $0 { true } else { false } }
     }
 
     /// The next moment at which a refused or unanswered step may be retried.
-    var nextMoment: Int64? {
+    package var nextMoment: Int64? {
         holds.values.compactMap { if case .until(let moment) = $0 { moment } else { nil } }.min()
     }
 }

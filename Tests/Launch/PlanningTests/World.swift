@@ -1,6 +1,6 @@
 import LaunchModel
 
-@testable import Engine
+@testable import Planning
 
 /// A store and one engine, with agents played by hand.
 struct World {

@@ -1,7 +1,7 @@
 import LaunchModel
 import Testing
 
-@testable import Engine
+@testable import Planning
 
 /// Stopping, destroying, and what stays true when something has ended.
 @Suite struct EndingTests {

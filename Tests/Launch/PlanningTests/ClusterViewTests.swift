@@ -1,7 +1,7 @@
 import LaunchModel
 import Testing
 
-@testable import Engine
+@testable import Planning
 
 @Suite struct ClusterViewTests {
     private let key = Keys.wanted("a")

@@ -8,12 +8,15 @@ public struct Step: Sendable, Hashable {
     /// The subject of a step. Each subject has at most one step in flight.
     public enum Subject: Sendable, Hashable, CustomStringConvertible {
         case status
+        /// The requests that have ended.
+        case requests
         case node(String)
         case assembly(String)
 
         public var description: String {
             switch self {
             case .status: "engine"
+            case .requests: "requests"
             case .node(let name): "node \(name)"
             case .assembly(let name): name
             }
@@ -24,11 +27,21 @@ public struct Step: Sendable, Hashable {
     public struct Compare: Sendable, Hashable {
         public var key: String
         public var modRevision: Int64
+
+        public init(key: String, modRevision: Int64) {
+            self.key = key
+            self.modRevision = modRevision
+        }
     }
 
     public struct Put: Sendable, Hashable {
         public var key: String
         public var value: [UInt8]
+
+        public init(key: String, value: [UInt8]) {
+            self.key = key
+            self.value = value
+        }
     }
 
     /// The keys that one operation deletes.
@@ -38,6 +51,10 @@ public struct Step: Sendable, Hashable {
         case events(String, Range<Int>)
         /// Everything under an assembly's prefix.
         case assembly(String)
+        /// All keys of an assembly's components.
+        case application(String)
+        /// The endpoints of an assembly's components.
+        case bindings(String)
     }
 
     public var subject: Subject
@@ -65,6 +82,7 @@ public struct Step: Sendable, Hashable {
         public var node: String
         public var instance: InstanceID
         public var resources: Resources
+        public var ports: [Int] = []
     }
 
     /// The most operations, and compares, of one step. The stores' own limit is 128.

@@ -1,6 +1,6 @@
 import LaunchModel
 
-@testable import Engine
+@testable import Planning
 
 /// An engine's edge without I/O: the watch lags, answers get lost, and it may not know that it leads no longer.
 struct SimulatedEngine {

@@ -2,7 +2,7 @@ import Foundation
 import LaunchModel
 import Testing
 
-@testable import Engine
+@testable import Planning
 
 /// How many times ten seeds: GULP_ENGINE_SEEDS, else thirty seeds.
 private let blocks = (ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].flatMap(UInt64.init) ?? 30) / 10

@@ -1,6 +1,6 @@
 import LaunchModel
 
-@testable import Engine
+@testable import Planning
 
 /// A store, agents, engines and users, driven by a seed, in steps of 100 ms. What must always hold is checked after each.
 struct SimulatedCluster {

@@ -1,7 +1,7 @@
 import LaunchModel
 import Testing
 
-@testable import Engine
+@testable import Planning
 
 @Suite struct StepBookTests {
     private let poisoned = Step(.assembly("poisoned"))

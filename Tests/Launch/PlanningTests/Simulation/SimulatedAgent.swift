@@ -1,6 +1,6 @@
 import LaunchModel
 
-@testable import Engine
+@testable import Planning
 
 /// A node with its agent, by the rules that agents keep: a lease, reports under it, deadlines for runs that must not
 /// outlive it. Times are milliseconds.

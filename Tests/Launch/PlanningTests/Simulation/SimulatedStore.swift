@@ -1,7 +1,7 @@
 import LaunchModel
 import SeededRandom
 
-@testable import Engine
+@testable import Planning
 
 /// The store in memory: revisions, transactions, leases that end on command, and the history that a watch tells.
 struct SimulatedStore {
@@ -82,6 +82,8 @@ struct SimulatedStore {
         switch span {
         case .key(let key): entries[key] == nil ? [] : [key]
         case .assembly(let name): keys(Keys.assembly(name))
+        case .application(let name): keys(Keys.application(name))
+        case .bindings(let name): keys(Keys.bindings(name))
         case .events(let name, let range):
             keys(Keys.events(name)).filter {
                 $0 >= Keys.event(name, range.lowerBound) && $0 < Keys.event(name, range.upperBound)

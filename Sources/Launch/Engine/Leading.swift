@@ -1,0 +1,18 @@
+import Planning
+
+/// Gives a companion of the engine, such as the policy manager, access to one leadership.
+public struct Leading: Sendable {
+    let loop: LeaderLoop
+
+    /// Returns the engine's view of the store; nil while the engine reads it anew.
+    ///
+    /// The view is copied on write, so a caller should not keep it between its rounds.
+    public func snapshot() async -> ClusterView? { await loop.snapshot }
+
+    /// Commits a step if this engine still leads. The step may be sent twice, so it must compare a key that it writes.
+    ///
+    /// - Returns: true if it was executed; the next snapshot then shows it. false if a compare failed, which the
+    ///   step's own first sending may have caused.
+    /// - Throws: ``EtcdClient/EtcdError`` if the store refuses the step or does not answer.
+    public func commit(_ step: Step) async throws -> Bool { try await loop.commitForCompanion(step) }
+}

@@ -1,0 +1,45 @@
+extension Assignment {
+    /// The engine's notes on an assignment, from which the next engine resumes. Agents ignore them.
+    public struct Notes: Record {
+        /// The assembly's revision that brought this version of the instance; nil for 1.
+        public var introduced: Int?
+        /// The token of the assignment that an update replaces by this one.
+        public var replaces: Int64?
+        /// The run is about to end, so its address is no longer published.
+        public var isWithdrawn: Bool?
+        /// The last ``Assignment/boundVersion`` that needed a restart.
+        public var restartingVersion: Int?
+        /// The result of a job that had completed before an update ran it again.
+        public var completion: Endpoints.Instance?
+        /// The job counts as completed whatever its agent reports, because a rollback does not run it again.
+        public var isExcused: Bool?
+
+        public init() {}
+    }
+}
+
+extension AssemblyRecord {
+    /// The engine's notes on an assembly, from which the next engine resumes.
+    public struct Notes: Record {
+        /// Counts the events about health in a span of time.
+        public struct Unrest: Record {
+            public var since: Timestamp
+            public var told = 0
+            public var untold = 0
+
+            public init(since: Timestamp) { self.since = since }
+        }
+
+        /// A digest of each component's published ``Endpoints``.
+        public var published: [String: String]?
+        /// The time of each run's last end and last failed health check that are in the events.
+        public var told: [String: Timestamp]?
+        public var unrest: Unrest?
+        /// The latest completed jobs that revisions have removed.
+        public var removedJobs: [InstanceID]?
+        /// The nodes that have got the order to delete the assembly's volumes.
+        public var volumeOrders: [String]?
+
+        public init() {}
+    }
+}

@@ -1,0 +1,80 @@
+import LaunchModel
+
+/// All keys that concern one assembly.
+public struct AssemblyView: Sendable, Hashable {
+    public var specification: Stored<AssemblySpecification>?
+    public var wanted: Stored<Wanted>?
+    public var record: Stored<AssemblyRecord>?
+    public var steering: Stored<Steering>?
+    /// Sequence numbers of the events that are kept.
+    public var events: Set<Int> = []
+    /// The assignments, by instance and node.
+    public var assignments: [InstanceID: [String: Stored<Assignment>]] = [:]
+    public var reports: [InstanceID: [String: Stored<Report>]] = [:]
+    /// The directories of this assembly that each node keeps.
+    public var keepers: [String: Set<KeptDirectory.ID>] = [:]
+    /// The volumes, by their ids and nodes.
+    var volumes: [VolumeRecord.ID: [String: Stored<VolumeRecord>]] = [:]
+    /// The revisions of the pending orders to delete volumes, by subject and node.
+    var volumeOrders: [Deletion.Subject: [String: Int64]] = [:]
+    /// The requests that have not ended, by id.
+    var requests: [String: Stored<Request>] = [:]
+    var history = History()
+    /// The old revisions that were read for the present specification, by number.
+    var supplied: [Int: Stored<AssemblySpecification>] = [:]
+
+    /// The policy manager's decisions; nil unless they are about this launch.
+    public var currentSteering: Steering? {
+        steering?.value?.launch == specification?.createRevision ? steering?.value : nil
+    }
+
+    /// The record; nil unless it is about this launch.
+    var currentRecord: AssemblyRecord? { record?.value?.launch == specification?.createRevision ? record?.value : nil }
+
+    /// Returns a node's report on an instance; nil unless it is about the current assignment.
+    public func report(of instance: InstanceID, on node: String) -> Report? {
+        guard let stored = reports[instance]?[node]?.value,
+            stored.token == assignments[instance]?[node]?.createRevision
+        else { return nil }
+        return stored
+    }
+
+    /// Returns the node with an instance's newest data. Volumes that a person has ordered to be deleted do not count.
+    func volumeNode(of instance: InstanceID, _ component: ComponentSpecification) -> String? {
+        var found: [(token: Int64, node: String)] = []
+        for volume in component.volumes ?? [] {
+            let id = VolumeRecord.ID(instance, name: volume.name)
+            let orders = [volumeOrders[.volume(id)], volumeOrders[.volumes(assembly: instance.assembly)]]
+            for (node, stored) in volumes[id] ?? [:] {
+                let token = stored.value?.token ?? 0
+                if orders.allSatisfy({ $0?[node] ?? .min <= token }) { found.append((token, node)) }
+            }
+        }
+        return found.max { $0 < $1 }?.node
+    }
+
+    var isEmpty: Bool {
+        specification == nil && wanted == nil && record == nil && steering == nil && events.isEmpty
+            && assignments.isEmpty && reports.isEmpty && keepers.isEmpty && volumes.isEmpty && volumeOrders.isEmpty
+            && requests.isEmpty && history.notes.isEmpty
+    }
+}
+
+extension Dictionary {
+    /// Sets or removes a value of an inner dictionary, and drops that dictionary when it is empty.
+    mutating func set<Inner, Leaf>(_ key: Key, _ inner: Inner, to leaf: Leaf?) where Value == [Inner: Leaf] {
+        self[key, default: [:]][inner] = leaf
+        if self[key]?.isEmpty == true { self[key] = nil }
+    }
+
+    /// Adds or removes a member of an inner set, and drops that set when it is empty.
+    mutating func set<Member>(_ key: Key, _ member: Member, isPresent: Bool) where Value == Set<Member> {
+        if isPresent { self[key, default: []].insert(member) } else { self[key]?.remove(member) }
+        if self[key]?.isEmpty == true { self[key] = nil }
+    }
+}
+
+extension Dictionary where Key: Comparable {
+    /// The elements in the order of their keys, so that no decision depends on hashing.
+    var inOrder: [Element] { sorted { $0.key < $1.key } }
+}

@@ -1,0 +1,206 @@
+import LaunchModel
+
+/// The engine's copy of the keys under `/megam/`.
+///
+/// It is filled by a read at one revision, by a watch from the next revision on, and by the engine's own commits as
+/// soon as they are acknowledged. A change is ignored unless its revision is newer than the key's, so it does no harm
+/// that the watch delivers those commits again.
+public struct ClusterView: Sendable {
+    public private(set) var nodes: [String: Stored<NodeRecord>] = [:]
+    /// The nodes whose agents are registered.
+    public private(set) var alive: [String: Stored<NodePresence>] = [:]
+    public private(set) var assemblies: [String: AssemblyView] = [:]
+    public private(set) var status: Stored<EngineStatus>?
+    /// The view contains all changes up to this revision.
+    public private(set) var revision: Int64
+    private(set) var drains: Set<String> = []
+    /// The instances that each node reports as live.
+    private(set) var liveRuns: [String: Set<InstanceID>] = [:]
+    /// The requests to drain that have not ended, by node and id.
+    private(set) var drainRequests: [String: [String: Stored<Request>]] = [:]
+    /// The mod revisions of the requests that have ended, by id.
+    private(set) var endedRequests: [String: Int64] = [:]
+    private var openRequests: [String: Stored<Request>] = [:]
+
+    /// The parts of the view that have changed since the planner last asked.
+    struct Changes: Sendable {
+        var assemblies: Set<String> = []
+        /// A node has changed or the view is new, which concerns every assembly.
+        var concernAll = true
+    }
+    private var changes = Changes()
+
+    /// The latest of the engine's own commits that were acknowledged.
+    private var committed: Int64 = 0
+    /// The engine's commits up to this revision may be missing until the watch delivers them.
+    private var forgotten: Int64 = 0
+
+    /// The revision that last wrote each key, until the watch has passed it.
+    private var revisions: [String: Int64] = [:]
+
+    /// An empty store at a revision.
+    public init(revision: Int64 = 0) { self.revision = revision }
+
+    /// Whether the view contains all of the engine's commits. If not, the watch will deliver the rest.
+    public var isWhole: Bool { revision >= forgotten }
+
+    /// Replaces the view by a fresh read. The read may lack the engine's latest commits, and the view is then not whole
+    /// until the watch delivers them.
+    public mutating func begin(with read: ClusterView) {
+        let committed = committed
+        self = read
+        self.committed = committed
+        forgotten = committed
+    }
+
+    /// A change of a key.
+    public enum Change: Sendable, Hashable {
+        case put([UInt8], createRevision: Int64)
+        case delete
+    }
+
+    /// Applies one change.
+    public mutating func apply(_ key: String, _ change: Change, at modRevision: Int64) {
+        guard modRevision > (revisions[key] ?? 0), let parsed = ParsedKey(key: Array(key.utf8)) else { return }
+        revisions[key] = modRevision
+        let exists = change != .delete
+        func stored<Value>() -> Stored<Value>? {
+            guard case .put(let json, let createRevision) = change else { return nil }
+            return Stored(json: json, createRevision: createRevision, modRevision: modRevision)
+        }
+        switch parsed {
+        case .engineStatus: status = stored()
+        case .node(let node):
+            nodes[node] = stored()
+            changes.concernAll = true
+        case .alive(let node):
+            alive[node] = stored()
+            changes.concernAll = true
+        case .drain(let node):
+            if exists { drains.insert(node) } else { drains.remove(node) }
+            changes.concernAll = true
+        case .assignment(let node, let instance):
+            changeAssembly(instance.assembly) { $0.assignments.set(instance, node, to: stored()) }
+        case .kept(let node, let directory):
+            changeAssembly(directory.instance.assembly) { $0.keepers.set(node, directory, isPresent: exists) }
+        case .report(let node, let instance):
+            let report: Stored<Report>? = stored()
+            liveRuns.set(node, instance, isPresent: report?.value?.state.isLive == true)
+            changeAssembly(instance.assembly) { $0.reports.set(instance, node, to: report) }
+        case .volume(let node, let id): changeAssembly(id.instance.assembly) { $0.volumes.set(id, node, to: stored()) }
+        case .deletion(let node, let subject):
+            guard let name = subject.assemblyOfVolumes else { break }
+            changeAssembly(name) { $0.volumeOrders.set(subject, node, to: exists ? modRevision : nil) }
+        case .specification(let name): changeAssembly(name) { ($0.specification, $0.supplied) = (stored(), [:]) }
+        case .revision(let name, let number): changeAssembly(name) { $0.history.apply(change, to: number) }
+        case .wanted(let name): changeAssembly(name) { $0.wanted = stored() }
+        case .state(let name): changeAssembly(name) { $0.record = stored() }
+        case .steering(let name): changeAssembly(name) { $0.steering = stored() }
+        case .event(let name, let sequence):
+            changeAssembly(name) { if exists { $0.events.insert(sequence) } else { $0.events.remove(sequence) } }
+        case .request(let id): changeRequest(id, to: stored())
+        default: break
+        }
+    }
+
+    /// Records that the watch has delivered all changes up to `revision`.
+    public mutating func advance(to revision: Int64) {
+        self.revision = max(self.revision, revision)
+        revisions = revisions.filter { $0.value > revision }
+    }
+
+    /// Hands in the answer to a read that the planner asked for; nil if the key does not exist.
+    public mutating func supply(_ json: [UInt8]?, for read: RevisionRead) {
+        guard assemblies[read.assembly]?.specification?.modRevision == read.specification else { return }
+        changeAssembly(read.assembly) {
+            $0.supplied[read.number] = Stored(json: json ?? [], createRevision: 0, modRevision: 0)
+        }
+    }
+
+    /// Returns the changes since the last call.
+    mutating func collectChanges() -> Changes {
+        defer { changes = Changes(concernAll: false) }
+        return changes
+    }
+
+    /// Applies an acknowledged transaction of the engine, unless the watch has delivered it already.
+    public mutating func apply(_ step: Step, at modRevision: Int64) {
+        committed = max(committed, modRevision)
+        guard modRevision > revision else { return }
+        for put in step.puts {
+            apply(put.key, .put(put.value, createRevision: createRevision(put.key) ?? modRevision), at: modRevision)
+        }
+        for span in step.deletes {
+            for key in keys(in: span) { apply(key, .delete, at: modRevision) }
+        }
+    }
+
+    private mutating func changeAssembly(_ name: String, _ change: (inout AssemblyView) -> Void) {
+        var assembly = assemblies[name] ?? AssemblyView()
+        // Remove the dictionary's reference, so that the change does not copy the assembly.
+        assemblies[name] = nil
+        change(&assembly)
+        if !assembly.isEmpty { assemblies[name] = assembly }
+        changes.assemblies.insert(name)
+    }
+
+    /// An unreadable request is left alone, because a newer release may have written it.
+    private mutating func changeRequest(_ id: String, to stored: Stored<Request>?) {
+        func file(_ entry: Stored<Request>?, under request: Request) {
+            openRequests[id] = entry
+            if request.action == .drain {
+                drainRequests.set(request.subject, id, to: entry)
+            } else {
+                changeAssembly(request.subject) { $0.requests[id] = entry }
+            }
+        }
+        if let old = openRequests[id]?.value { file(nil, under: old) }
+        endedRequests[id] = stored?.value?.state.isFinal == true ? stored?.modRevision : nil
+        if let request = stored?.value, !request.state.isFinal { file(stored, under: request) }
+    }
+
+    // MARK: Keys
+
+    /// Returns nil if the key does not exist or the view does not keep its revision, as for events, which are written
+    /// once.
+    private func createRevision(_ key: String) -> Int64? {
+        switch ParsedKey(key: Array(key.utf8)) {
+        case .engineStatus: status?.createRevision
+        case .node(let node): nodes[node]?.createRevision
+        case .alive(let node): alive[node]?.createRevision
+        case .assignment(let node, let instance):
+            assemblies[instance.assembly]?.assignments[instance]?[node]?.createRevision
+        case .report(let node, let instance): assemblies[instance.assembly]?.reports[instance]?[node]?.createRevision
+        case .specification(let name): assemblies[name]?.specification?.createRevision
+        case .wanted(let name): assemblies[name]?.wanted?.createRevision
+        case .state(let name): assemblies[name]?.record?.createRevision
+        case .steering(let name): assemblies[name]?.steering?.createRevision
+        case .request(let id): openRequests[id]?.createRevision
+        default: nil
+        }
+    }
+
+    private func keys(in span: Step.Span) -> [String] {
+        switch span {
+        case .key(let key): return [key]
+        case .application, .bindings: return []
+        case .events(let name, let range):
+            return (assemblies[name]?.events ?? []).filter(range.contains).map { Keys.event(name, $0) }
+        case .assembly(let name):
+            guard let assembly = assemblies[name] else { return [] }
+            return [Keys.specification(name), Keys.wanted(name), Keys.state(name)].filter { createRevision($0) != nil }
+                + assembly.events.map { Keys.event(name, $0) }
+        }
+    }
+}
+
+extension Deletion.Subject {
+    /// The assembly whose volumes the order is about; nil for an order about directories.
+    fileprivate var assemblyOfVolumes: String? {
+        switch self {
+        case .volume(let id): id.instance.assembly
+        case .volumes(let assembly): assembly
+        case .assembly, .directory, .retired: nil
+        }
+    }
+}
