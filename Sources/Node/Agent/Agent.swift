@@ -20,6 +20,8 @@ import NodeKit
 /// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportBook` and `KeptBook` about
 /// writes to the store. `NodeLoop` connects them to the store, the disk and time. `Parts` lists the extensions.
 ///
+/// `Preparer` does the slow work before a run, and `HealthMonitor` probes it afterwards.
+///
 /// **Promises.**
 /// - Attempt n+1 of an instance starts only when attempt n is certainly dead.
 /// - A component with `on-disconnect: stop` runs only until a deadline before the end of the node's lease. The agent
@@ -87,7 +89,8 @@ public final class Agent: Sendable {
         let loop = NodeLoop(context, runs: runs, inbox: inbox)
         do {
             // Adoption comes first, because it must not depend on an answer from the store.
-            await loop.adopt(try await runs.findInstances(), kept: data.movedAway())
+            await loop.adopt(
+                try await runs.findInstances(), kept: data.movedAway(), volumes: try await runs.findVolumes())
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await loop.run() }
                 for part in parts { group.addTask { await part.run() } }

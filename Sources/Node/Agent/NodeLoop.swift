@@ -64,13 +64,13 @@ actor NodeLoop {
         self.runs = runs
         self.inbox = inbox
         logger = context.logger
-        plan = NodePlan(.current)
+        plan = NodePlan(.current, keep: context.configuration.keep)
         keptBook = KeptBook(node: node)
     }
 
     /// Adopts the instances that were found on disk.
-    func adopt(_ found: [FoundInstance], kept: [KeptDirectory.ID: KeptDirectory]) {
-        runs.perform(plan.adopt(found, kept: kept, .current))
+    func adopt(_ found: [FoundInstance], kept: [KeptDirectory.ID: KeptDirectory], volumes: [VolumeKey: VolumeRecord]) {
+        runs.perform(plan.adopt(found, kept: kept, volumes: volumes, .current))
         setAlarm(.current, bookAsksAt: nil)
     }
 
@@ -104,6 +104,7 @@ actor NodeLoop {
             keptBook.begin(kept)
             events += [
                 .registered, .worksFor(registration.cluster), .storedEnds(book.ends), .reported(book.tokens),
+                .storedVolumes(keptBook.volumes),
             ]
         case .news(.all(let number, let wishes, let deletions)):
             guard number == registration?.number else { return }
@@ -156,13 +157,15 @@ actor NodeLoop {
             case .success(let result) where result.succeeded:
                 tidyFailures = FailureCount()
                 keptBook.done(writes, revision: result.header.revision)
+                events.append(.storedVolumes(keptBook.volumes))
             case .success(let result):
                 tidyNotBefore = BootTime.now + Self.writePause
                 let alive = result.get(0)?.first
                 if !registration.isShown(by: alive) {
                     return registration.doubt()
                 }
-                keptBook.begin(result.get(1)?.kvs ?? [])
+                keptBook.begin([1, 2].flatMap { result.get($0)?.kvs ?? [] })
+                events.append(.storedVolumes(keptBook.volumes))
             case .failure(let error):
                 tidyNotBefore = BootTime.now + Self.writePause
                 if tidyFailures.add() {
@@ -253,16 +256,16 @@ actor NodeLoop {
         return nil
     }
 
-    /// Tells the store which directories are kept, and deletes the orders that have been carried out.
+    /// Tells the store which directories and volumes are here, and deletes the orders that have been carried out.
     private func tidy(_ now: Now) -> BootTime? {
         guard let registration, tidying == nil else { return nil }
-        let writes = keptBook.due(plan.kept, carriedOut: plan.carriedOut)
+        let writes = keptBook.due(plan.kept, volumes: plan.volumeRecords, carriedOut: plan.carriedOut)
         guard !writes.isEmpty else { return nil }
         guard tidyNotBefore <= now.boot else { return tidyNotBefore }
         let transaction = registration.condition
             .and(writes.map { .modRevision(.key($0.key), .equal, $0.knownRevision) })
             .then(writes.map { write in write.value.map { .put(write.key, $0) } ?? .delete(.key(write.key)) })
-            .else(.get(.key(registration.aliveKey)), .get(.prefix(Keys.kept(node))))
+            .else(.get(.key(registration.aliveKey)), .get(.prefix(Keys.kept(node))), .get(.prefix(Keys.volumes(node))))
         tidying = Task { [client, inbox, writes] in
             let result: Result<TransactionResult, any Error>
             do { result = .success(try await client.commit(transaction, mayRepeat: true)) } catch {

@@ -5,8 +5,16 @@ import RunModel
 package enum Effect: Hashable, Sendable {
     /// Save the record. If that fails, a following start of the same instance must fail too.
     case save(InstanceID, InstanceRecord)
+    /// Do the slow work before a run. `prepared` or `preparationFailed` follows, also after a cancellation.
+    case prepare(Preparation)
+    case cancelPreparation(InstanceID)
+    /// Probe a run until `endChecks`. `health` follows with each change.
+    case check(RunKey, HealthJudge, port: Int?)
+    case endChecks(RunKey)
+    /// Replace the file of a run's bound variables, and then send the signals. `rebound` follows.
+    case rebind(RunKey, Rebinding)
     /// Create and launch a run, and watch it: `started` and `ended` follow, or `startFailed`.
-    case start(RunKey, ComponentSpecification, deadline: BootTime?)
+    case start(RunKey, Assignment, deadline: BootTime?)
     /// Watch a run that was found: `started` and `ended` follow.
     case watch(RunKey)
     /// Ask for a graceful end.
@@ -23,4 +31,10 @@ package enum Effect: Hashable, Sendable {
     case moveAway(InstanceID, InstanceRecord)
     /// Delete a directory that was moved away. `removed` follows.
     case remove(KeptDirectory.ID)
+    /// Save the description of a directory that was moved away.
+    case saveKept(KeptDirectory.ID, KeptDirectory)
+    /// `volumeMeasured` follows.
+    case measureVolume(VolumeKey)
+    /// Delete a volume that no run uses. `volumeRemoved` follows.
+    case removeVolume(VolumeKey)
 }

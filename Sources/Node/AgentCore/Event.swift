@@ -20,6 +20,20 @@ package enum Event: Sendable {
     case changed([InstanceID: Wish])
     /// The lease is certain beyond this moment, under the present registration.
     case leaseCertain(until: BootTime)
+    /// All records of this node's volumes that the store has.
+    case storedVolumes([VolumeRecord.ID: VolumeRecord])
+    /// A preparation has found or created a volume; nil if it is missing.
+    case volumeOpened(VolumeKey, VolumeRecord?)
+    case volumeMeasured(VolumeKey, Int64)
+    case volumeRemoved(VolumeKey, Bool)
+    /// A preparation describes its present step.
+    case preparing(RunKey, String)
+    case prepared(InstanceID, ports: [String: Int])
+    case preparationFailed(InstanceID, String)
+    case health(RunKey, Health)
+    case rebound(RunKey, Rebinding, Bool)
+    /// The end of the log of a run that has failed. `ended` follows.
+    case lastLines(RunKey, [String])
     case started(RunKey, pid: Int32, at: Int64)
     case ended(RunKey, RunOutcome)
     case startFailed(RunKey, String)

@@ -19,13 +19,16 @@ package struct FoundInstance: Hashable, Sendable {
         }
     }
 
-    var instance: InstanceID
+    package var instance: InstanceID
     /// The saved record; nil if it is lost or damaged.
     var record: InstanceRecord?
     /// The instance's runs, oldest first.
     package var runs: [Run]
     /// False if the instance certainly has no working directory.
     var mayHaveData: Bool
+
+    /// The ports that the instance holds.
+    package var ports: [String: Int] { record?.kept == nil ? record?.ports ?? [:] : [:] }
 
     package init(instance: InstanceID, record: InstanceRecord?, runs: [Run], mayHaveData: Bool = true) {
         self.instance = instance

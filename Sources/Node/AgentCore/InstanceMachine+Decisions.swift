@@ -3,10 +3,9 @@ import RunModel
 
 extension InstanceMachine {
     /// Compares the wish with the state and returns the effects to perform now, in order.
-    ///
-    /// - Parameter isDoomed: whether a person has ordered the instance's directory to be deleted.
-    mutating func settle(_ now: Now, _ authority: Authority, isDoomed: Bool = false) -> [Effect] {
-        var effects = advance(now, authority, isDoomed: isDoomed)
+    mutating func settle(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate) -> [Effect] {
+        var effects = advance(now, authority, volumes, fate)
+        effects += settleChecks(now)
         // Do not save into a directory that is being deleted: a later agent would start the instance from that record.
         if let record, disk != .directory(saved: record), !state.hasBegunClearing {
             disk = .directory(saved: record)
@@ -35,9 +34,11 @@ extension InstanceMachine {
         return state.renew(until: moment)
     }
 
-    /// When the present run counts as running, if it does not yet.
+    /// When the present run counts as running, if it does not yet and has no health check.
     var readyAt: BootTime? {
-        guard let record, record.state != .running, let assignment = record.assignment else { return nil }
+        guard let record, record.state != .running, let assignment = record.assignment,
+            assignment.component.health == nil
+        else { return nil }
         return state.upSince.map { $0 + .milliseconds(assignment.component.readyAfterMilliseconds) }
     }
 
@@ -53,14 +54,26 @@ extension InstanceMachine {
     }
 
     /// Makes the transition that is due in the current state, if there is one.
-    private mutating func advance(_ now: Now, _ authority: Authority, isDoomed: Bool) -> [Effect] {
+    private mutating func advance(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate) -> [Effect] {
         switch state {
-        case .idle, .waiting: return settleWithoutRun(now, authority, isDoomed: isDoomed)
+        case .idle, .waiting: return settleWithoutRun(now, authority, volumes, fate)
+        case .preparing(let preparation):
+            guard isWanted(preparation) else { return state.dropPreparation() }
+            updateRecord(now)
+            return []
+        case .cancelling: return []
+        case .prepared(let preparation):
+            let effects = isWanted(preparation) ? [] : state.dropPreparation()
+            return effects + settleWithoutRun(now, authority, volumes, fate)
         case .starting(let run), .up(let run, _):
             updateRecord(now)
             guard isWanted(token: run.key.token) else { return state.stop(now.boot) }
+            if let reason = replacementReason {
+                record?.enter(.starting, now, reason: reason)
+                return state.stop(now.boot)
+            }
             if let readyAt, readyAt <= now.boot { record?.enter(.running, now) }
-            return []
+            return rebind(run.key, now)
         case .stopping:
             updateRecord(now)
             // A stop cannot be taken back. If the instance is wanted again, it restarts after this run has ended.
@@ -69,17 +82,19 @@ extension InstanceMachine {
         case .clearFailed(let retryAt):
             guard retryAt <= now.boot else { return [] }
             state.endPause()
-            return settleWithoutRun(now, authority, isDoomed: isDoomed)
+            return settleWithoutRun(now, authority, volumes, fate)
         }
     }
 
-    private mutating func settleWithoutRun(_ now: Now, _ authority: Authority, isDoomed: Bool) -> [Effect] {
+    private mutating func settleWithoutRun(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate)
+        -> [Effect]
+    {
         switch store.wish {
         case .unknown: return []
-        case .absent: return hasDirectory ? leave(now, isDoomed: isDoomed) : []
+        case .absent: return hasDirectory ? leave(now, fate) : []
         case .unreadable(let token, _), .assigned(let token, _):
             guard hasDirectory, isForeign || record?.token != token else { break }
-            if isDoomed { return [state.clear(instance)] }
+            if fate == .doomed { return [state.clear(instance)] }
             // An instance that returns to this node gets its old directory back. A directory of another launch or
             // cluster is moved away.
             guard !isForeign, case .assigned(_, let assignment) = store.wish,
@@ -87,12 +102,14 @@ extension InstanceMachine {
             else {
                 return moveAway(now)
             }
-            let wasUsed = record?.isUsed
+            let (wasUsed, ports) = (record?.isUsed, record?.ports)
             record = nil
             updateRecord(now)
             record?.wasUsed = wasUsed
+            record?.ports = ports
         }
         updateRecord(now)
+        acceptChanges(now)
         guard let record else { return [] }
         switch store.wish {
         case .unreadable(_, let reason):
@@ -110,7 +127,7 @@ extension InstanceMachine {
         case .assigned(let token, let assignment):
             if record.state == .completed || record.state == .failed { return [] }
             if record.state == .waiting, case .waiting(let until) = state, until > now.boot { return [] }
-            return start(token: token, assignment.component, now, authority)
+            return start(token: token, assignment, now, authority, volumes)
         case .unknown, .absent: return []
         }
     }
@@ -129,6 +146,11 @@ extension InstanceMachine {
             record?.cluster = store.cluster
         }
         guard record?.token == token, let assignment else { return }
+        // Without its revision, a completed job whose record was lost would run again.
+        if record?.assignment == nil, let end = store.finalReport, end.token == token {
+            record?.revision = end.revision
+            record?.restart = end.restart
+        }
         let wasUnreadable = record?.assignment == nil && state.run == nil
         record?.assignment = assignment
         record?.kept = nil
@@ -137,6 +159,7 @@ extension InstanceMachine {
         // `megam start` retries failed instances, but not completed ones.
         if state.run == nil, record?.state == .completed { return }
         record?.failuresInRow = 0
+        record?.failedPreparations = nil
         record?.starts = state.run == nil ? 0 : 1
         if state.run == nil, let reported = record?.state, reported != .stopped {
             // Do not enter `starting`: the next agent would conclude that the last run's end is still to be handled.
@@ -146,10 +169,12 @@ extension InstanceMachine {
     }
 
     /// Keeps or deletes the directory of an instance that is no longer assigned to this node and has no run.
-    private mutating func leave(_ now: Now, isDoomed: Bool) -> [Effect] {
+    private mutating func leave(_ now: Now, _ fate: Fate) -> [Effect] {
         // If no run ever started, the directory holds no user data.
-        if isDoomed || record?.isUsed == false { return [state.clear(instance)] }
+        if fate == .doomed || record?.isUsed == false { return [state.clear(instance)] }
         if record?.kept == nil { keep(now) }
+        if fate == .renamed { return moveAway(now) }
+        if case .retired(let until) = fate, record?.kept?.until == nil { record?.kept?.until = until }
         guard record?.kept?.bytes == nil, !isMeasuring else { return [] }
         isMeasuring = true
         return [.measure(instance)]
@@ -173,13 +198,15 @@ extension InstanceMachine {
     }
 
     private mutating func start(
-        token: Int64, _ component: ComponentSpecification, _ now: Now, _ authority: Authority
+        token: Int64, _ assignment: Assignment, _ now: Now, _ authority: Authority, _ volumes: Volumes
     ) -> [Effect] {
+        let component = assignment.component
         var deadline: BootTime?
         switch component.onDisconnect {
         case .stop:
             guard store.isConfirmed, let until = authority.runsUntil, now.boot + Self.shortestLife <= until else {
-                return []
+                // The wait may be long, and a run must get the secrets of the time of its start.
+                return state.dropPreparation()
             }
             deadline = until
         case .keep:
@@ -193,7 +220,17 @@ extension InstanceMachine {
             return []
         }
         guard var record else { return [] }
-        record.attempt += 1
+        let key = RunKey(instance, token: token, attempt: record.attempt + 1)
+        if case .prepared(let preparation) = state {
+            guard hasPinned(preparation, volumes) else { return [] }
+        } else if component.needsPreparation {
+            return prepare(key, component, volumes, now)
+        } else {
+            record.ports = nil
+        }
+        record.attempt = key.attempt
+        record.isPreparing = nil
+        record.volumes = component.volumes?.map(\.name) ?? []
         record.wasUsed = true
         record.starts += 1
         record.pid = nil
@@ -201,7 +238,9 @@ extension InstanceMachine {
         record.outputs = [:]
         record.enter(.starting, now)
         self.record = record
-        let key = RunKey(instance, token: token, attempt: record.attempt)
-        return [state.start(key, component, deadline: deadline)]
+        notes = RunNotes()
+        var assignment = assignment
+        assignment.bound = record.bound
+        return [state.start(key, assignment, deadline: deadline)]
     }
 }

@@ -11,7 +11,7 @@ struct Authority: Hashable, Sendable {
 
 /// Decides for one instance when its runs start and end, and what is reported.
 ///
-/// The methods for events only record what happened. ``settle(_:_:isDoomed:)`` then compares the wish with the state and
+/// The methods for events only record what happened. ``settle(_:_:_:_:)`` then compares the wish with the state and
 /// returns the effects. It is level-triggered: a second call in the same situation returns nothing, and a machine that
 /// was restored from the files continues where the last one stopped.
 struct InstanceMachine: Sendable {
@@ -22,7 +22,18 @@ struct InstanceMachine: Sendable {
         case directory(saved: InstanceRecord?)
     }
 
+    /// The knowledge of the present run that the next agent can do without.
+    struct RunNotes {
+        var sentRebinding: Rebinding?
+        /// When to try again after a rebinding has failed.
+        var rebindAt: BootTime?
+        var lastLines: [String]?
+    }
+
     let instance: InstanceID
+    var notes = RunNotes()
+    /// The run whose health is being probed.
+    var checked: RunKey?
     var state = InstanceState.idle
     var store = StoreKnowledge()
     /// The part that outlives the agent; nil if the instance has no history on this node.
@@ -62,7 +73,8 @@ struct InstanceMachine: Sendable {
         self.record = record
         // The record shows whether the end of a finished run was handled. If it was not, the run counts as live until
         // the runtime reports its end again.
-        let isCurrent = newest.key == RunKey(instance, token: record.token, attempt: record.attempt)
+        let isCurrent =
+            record.isPreparing != true && newest.key == RunKey(instance, token: record.token, attempt: record.attempt)
         guard newest.mayLive || (isCurrent && [.starting, .running].contains(record.state)) else {
             resumeRetry(now)
             return
@@ -98,13 +110,13 @@ struct InstanceMachine: Sendable {
     /// Whether the machine can be dropped, because the instance has no assignment, run or directory.
     var isOver: Bool { store.wish == .absent && state.run == nil && !hasDirectory && state != .clearing }
 
-    /// The next moment at which ``settle(_:_:isDoomed:)`` is due without an event.
+    /// The next moment at which ``settle(_:_:_:_:)`` is due without an event.
     func nextWake(after now: BootTime) -> BootTime? {
         let moment: BootTime? =
             switch state {
             case .waiting(let moment), .stopping(_, _, let moment), .clearFailed(let moment): moment
-            case .up: readyAt
-            case .idle, .starting, .clearing: nil
+            case .up, .starting: [readyAt, notes.rebindAt].compactMap { $0 }.filter { $0 > now }.min()
+            case .idle, .preparing, .cancelling, .prepared, .clearing: nil
             }
         return moment.flatMap { $0 > now ? $0 : nil }
     }
@@ -136,7 +148,9 @@ extension InstanceMachine {
         failedStarts = 0
         defer { self.record = record }
         record.pid = nil
+        record.unhealthy = nil
         record.lastEnd = outcome.end
+        record.lastEnd?.lastLines = notes.lastLines
         guard record.token == key.token, let assignment = record.assignment, isWanted(token: key.token) else { return }
         let upMilliseconds = wasUp ? record.startedAt.map { outcome.endedAt - $0.milliseconds } : nil
         let sequel = RestartRules.sequel(
@@ -187,6 +201,10 @@ extension InstanceMachine {
         disk = .noDirectory
         record = nil
         store.reportedToken = nil
+    }
+
+    mutating func hasLastLines(_ key: RunKey, _ lines: [String]) {
+        if state.run?.key == key { notes.lastLines = lines }
     }
 
     mutating func hasOutputs(_ key: RunKey, _ outputs: [String: String]) {

@@ -33,6 +33,23 @@ package struct InstanceRecord: Record {
     /// Whether the instance has failed and only a person can start it again.
     var hasFailedForGood: Bool?
 
+    /// The assignment's numbers that the state is about. They lag behind while a run that must be replaced lives.
+    var revision: Int?
+    var restart: Int?
+    var boundVersion: Int?
+    /// The bound variables that the run has, or gets by ``rebinding``.
+    var bound: BoundVariables?
+    var rebinding: Rebinding?
+    var ports: [String: Int]?
+    /// The names of the last run's volumes; nil if they are not known.
+    var volumes: [String]?
+    /// The answer of a health check that fails.
+    var unhealthy: String?
+    /// Set from the preparation of a run to its start. The end of the last attempt has been handled then.
+    var isPreparing: Bool?
+    /// The number of consecutive preparations that failed.
+    var failedPreparations: Int?
+
     /// The cluster of the assignment; nil means the first cluster that the agent worked for.
     var cluster: String?
     /// Whether a run was started here, under this assignment or an earlier one.
@@ -59,10 +76,16 @@ package struct InstanceRecord: Record {
 
     var report: Report? {
         guard let state else { return nil }
-        return Report(
+        // The count of preparations stops where it matters, so that the report stops changing.
+        let failures = max(failuresInRow, min(failedPreparations ?? 0, Report.troublingFailures))
+        var report = Report(
             token: token, generation: generation, state: state, since: since, pid: pid, startedAt: startedAt,
             restarts: max(0, starts - 1), lastEnd: lastEnd, reason: reason, outputs: outputs,
-            failures: failuresInRow > 0 ? failuresInRow : nil, hasFailedForGood: hasFailedForGood)
+            failures: failures > 0 ? failures : nil, hasFailedForGood: hasFailedForGood)
+        (report.revision, report.restart, report.boundVersion) = (revision, restart, boundVersion)
+        report.ports = ports
+        report.unhealthy = unhealthy
+        return report
     }
 
     mutating func enter(_ state: Report.State, _ now: Now, reason: String? = nil) {
@@ -71,6 +94,7 @@ package struct InstanceRecord: Record {
         // A reason may quote a very long command, so shorten it.
         self.reason = reason.map { $0.count <= 1_000 ? $0 : $0.prefix(1_000) + "…" }
         retryAt = nil
+        unhealthy = nil
         hasFailedForGood = nil
     }
 
@@ -83,7 +107,8 @@ package struct InstanceRecord: Record {
         lastEnd = report.lastEnd
         reason = report.reason
         outputs = report.outputs
-        starts = report.restarts + 1
+        starts = min(max(0, report.restarts), Int(Int32.max)) + 1
+        (revision, restart, ports) = (report.revision, report.restart, report.ports)
         hasFailedForGood = report.hasFailedForGood
     }
 }

@@ -11,6 +11,9 @@ import RunModel
 ///     └── clear ──► clearing ── cleared ──► idle, or clearFailed and after a pause idle
 /// ```
 ///
+/// A run that needs slow work passes `preparing` and `prepared` before its start. If it is no longer wanted, it waits in
+/// `cancelling` for that work to end.
+///
 /// A state holds at most one run, from before it is created until it is certainly dead. Events about other runs are
 /// ignored. `InstanceMachine` decides which transition is due.
 enum InstanceState: Hashable, Sendable {
@@ -18,6 +21,10 @@ enum InstanceState: Hashable, Sendable {
     case idle
     /// No run lives, and the next must not start before this moment.
     case waiting(until: BootTime)
+    case preparing(Preparation)
+    case cancelling(Preparation)
+    /// The run starts as soon as the store has the records of its volumes.
+    case prepared(Preparation)
     /// The run is being created or adopted.
     case starting(Run)
     /// The run's command has been executed.
@@ -47,7 +54,14 @@ enum InstanceState: Hashable, Sendable {
     var run: Run? {
         switch self {
         case .starting(let run), .up(let run, _), .stopping(let run, _, _): run
-        case .idle, .waiting, .clearing, .clearFailed: nil
+        case .idle, .waiting, .preparing, .cancelling, .prepared, .clearing, .clearFailed: nil
+        }
+    }
+
+    var preparation: Preparation? {
+        switch self {
+        case .preparing(let preparation), .cancelling(let preparation), .prepared(let preparation): preparation
+        case .idle, .waiting, .starting, .up, .stopping, .clearing, .clearFailed: nil
         }
     }
 
@@ -56,7 +70,7 @@ enum InstanceState: Hashable, Sendable {
         switch self {
         case .up(_, let since): since
         case .stopping(_, let since, _): since
-        case .idle, .waiting, .starting, .clearing, .clearFailed: nil
+        case .idle, .waiting, .preparing, .cancelling, .prepared, .starting, .clearing, .clearFailed: nil
         }
     }
 
@@ -64,7 +78,7 @@ enum InstanceState: Hashable, Sendable {
     var hasBegunClearing: Bool {
         switch self {
         case .clearing, .clearFailed: true
-        case .idle, .waiting, .starting, .up, .stopping: false
+        case .idle, .waiting, .preparing, .cancelling, .prepared, .starting, .up, .stopping: false
         }
     }
 }
@@ -72,17 +86,40 @@ enum InstanceState: Hashable, Sendable {
 // MARK: Transitions
 
 extension InstanceState {
-    mutating func start(_ key: RunKey, _ component: ComponentSpecification, deadline: BootTime?) -> Effect {
+    mutating func prepare(_ preparation: Preparation) -> Effect {
+        precondition(run == nil && !hasBegunClearing, "\(preparation.key) is prepared in the state \(self)")
+        self = .preparing(preparation)
+        return .prepare(preparation)
+    }
+
+    /// Gives up the run that is being prepared, or has been.
+    mutating func dropPreparation() -> [Effect] {
+        if case .prepared = self { self = .idle }
+        guard case .preparing(let preparation) = self else { return [] }
+        self = .cancelling(preparation)
+        return [.cancelPreparation(preparation.key.instance)]
+    }
+
+    /// Returns whether the result of the preparation still matters.
+    mutating func endPreparation(succeeded: Bool) -> Bool {
+        if case .cancelling = self { self = .idle }
+        guard case .preparing(let preparation) = self else { return false }
+        self = succeeded ? .prepared(preparation) : .idle
+        return true
+    }
+
+    mutating func start(_ key: RunKey, _ assignment: Assignment, deadline: BootTime?) -> Effect {
         precondition(run == nil && !hasBegunClearing, "\(key) starts in the state \(self)")
-        self = .starting(Run(key: key, deadline: deadline, stopGrace: .milliseconds(component.stopGraceMilliseconds)))
-        return .start(key, component, deadline: deadline)
+        self = .starting(
+            Run(key: key, deadline: deadline, stopGrace: .milliseconds(assignment.component.stopGraceMilliseconds)))
+        return .start(key, assignment, deadline: deadline)
     }
 
     mutating func started(at moment: BootTime) {
         switch self {
         case .starting(let run), .up(let run, _): self = .up(run, since: moment)
         case .stopping(let run, _, let killAt): self = .stopping(run, upSince: moment, killAt: killAt)
-        case .idle, .waiting, .clearing, .clearFailed: break
+        case .idle, .waiting, .preparing, .cancelling, .prepared, .clearing, .clearFailed: break
         }
     }
 
@@ -94,7 +131,7 @@ extension InstanceState {
         case .starting: self = .starting(run)
         case .up(_, let since): self = .up(run, since: since)
         case .stopping(_, let since, let killAt): self = .stopping(run, upSince: since, killAt: killAt)
-        case .idle, .waiting, .clearing, .clearFailed: break
+        case .idle, .waiting, .preparing, .cancelling, .prepared, .clearing, .clearFailed: break
         }
         return .renew(run.key, until: moment)
     }
@@ -108,7 +145,7 @@ extension InstanceState {
         case .stopping(let run, let since, let killAt) where killAt <= now:
             self = .stopping(run, upSince: since, killAt: now + Self.killTimeout)
             return [.kill(run.key)]
-        case .idle, .waiting, .stopping, .clearing, .clearFailed: return []
+        case .idle, .waiting, .preparing, .cancelling, .prepared, .stopping, .clearing, .clearFailed: return []
         }
     }
 
@@ -131,13 +168,13 @@ extension InstanceState {
     mutating func endPause() {
         switch self {
         case .waiting, .clearFailed: self = .idle
-        case .idle, .starting, .up, .stopping, .clearing: break
+        case .idle, .preparing, .cancelling, .prepared, .starting, .up, .stopping, .clearing: break
         }
     }
 
     /// Deletes the instance's directory, or moves it away if a record is given to keep with it.
     mutating func clear(_ instance: InstanceID, keeping record: InstanceRecord? = nil) -> Effect {
-        precondition(run == nil, "\(instance) is cleared in the state \(self)")
+        precondition(run == nil && preparation == nil, "\(instance) is cleared in the state \(self)")
         self = .clearing
         return record.map { .moveAway(instance, $0) } ?? .clear(instance)
     }

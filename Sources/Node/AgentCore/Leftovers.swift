@@ -1,8 +1,20 @@
 import LaunchModel
 import RunModel
 
+/// Says what becomes of an instance's directory when the instance has left.
+enum Fate: Equatable {
+    case kept
+    /// An update or a scale-down has left it, so it is kept for a time.
+    case retired(until: Timestamp)
+    /// A directory in `kept/` has the same name. It needs another, or one order would delete both.
+    case renamed
+    case doomed
+}
+
 /// The directories that a node keeps of former instances, and the orders to delete them.
 struct Leftovers: Sendable {
+    /// How long a retired directory stays.
+    let keep: Duration
     /// The cluster that the agent works for; nil: it does not know yet.
     var cluster: String?
     /// Orders, with the revisions that last wrote them.
@@ -13,13 +25,44 @@ struct Leftovers: Sendable {
     /// When to retry after a failed removal.
     private(set) var removeAgainAt: BootTime?
 
+    init(keep: Duration) { self.keep = keep }
+
+    func fate(of machine: InstanceMachine, _ now: Now) -> Fate {
+        if moved[machine.directory] != nil, machine.store.wish == .absent { return .renamed }
+        if isDoomed(machine) { return .doomed }
+        guard !machine.isForeign else { return .kept }
+        // Only the store can say that the instance has not returned. While it answers, the renewals of the lease wake
+        // the plan, so this moment needs no alarm.
+        if let until = machine.kept?.until, until <= now.wall, machine.store.isConfirmed, machine.store.wish == .absent
+        {
+            return .doomed
+        }
+        return orders[.retired(machine.directory)] == nil ? .kept : .retired(until: expiry(now))
+    }
+
+    private func expiry(_ now: Now) -> Timestamp { Timestamp(milliseconds: now.wall.milliseconds + keep.milliseconds) }
+
+    private func isForeign(_ kept: KeptDirectory) -> Bool { kept.cluster != nil && kept.cluster != cluster }
+
+    /// Gives the retired directories that were moved away their time.
+    mutating func retire(_ now: Now) -> [Effect] {
+        let due = moved.filter { $0.value.until == nil && !isForeign($0.value) && orders[.retired($0.key)] != nil }
+        var effects: [Effect] = []
+        for (id, var kept) in due.sorted(by: { $0.key < $1.key }) {
+            kept.until = expiry(now)
+            moved[id] = kept
+            effects.append(.saveKept(id, kept))
+        }
+        return effects
+    }
+
     /// Whether a person has ordered the instance's directory to be deleted.
-    func isDoomed(_ machine: InstanceMachine) -> Bool {
+    private func isDoomed(_ machine: InstanceMachine) -> Bool {
         machine.hasDirectory && isDoomed(machine.directory, isForeign: machine.isForeign)
     }
 
     private func isDoomed(_ id: KeptDirectory.ID, _ kept: KeptDirectory) -> Bool {
-        isDoomed(id, isForeign: kept.cluster != nil && kept.cluster != cluster)
+        isDoomed(id, isForeign: isForeign(kept))
     }
 
     /// Another cluster may have an assembly of the same name, so an order covers a foreign directory only if it names
@@ -34,7 +77,10 @@ struct Leftovers: Sendable {
     mutating func remove(_ now: Now) -> [Effect] {
         if let again = removeAgainAt, again > now.boot { return [] }
         removeAgainAt = nil
-        let due = moved.filter { !removing.contains($0.key) && isDoomed($0.key, $0.value) }.keys.sorted()
+        let due = moved.filter { id, kept in
+            let isExpired = !isForeign(kept) && kept.until.map { $0 <= now.wall } == true
+            return !removing.contains(id) && (isExpired || isDoomed(id, kept))
+        }.keys.sorted()
         removing.formUnion(due)
         return due.map(Effect.remove)
     }
@@ -44,16 +90,19 @@ struct Leftovers: Sendable {
         if succeeded { moved[id] = nil } else { removeAgainAt = now.boot + InstanceState.retryPause }
     }
 
-    /// Returns the orders whose directories are all gone.
+    /// Returns the orders whose directories are all gone, or have their time.
     func carriedOut(_ machines: some Collection<InstanceMachine>) -> [Deletion.Subject: Int64] {
         guard !orders.isEmpty else { return [:] }
         let left = machines.filter(isDoomed).map(\.directory) + moved.filter { isDoomed($0.key, $0.value) }.keys
         let assemblies = Set(left.map(\.instance.assembly))
+        let undated = Set(
+            machines.filter { $0.hasDirectory && !$0.isForeign && $0.kept?.until == nil }.map(\.directory))
         return orders.filter { subject, _ in
             switch subject {
             case .assembly(let name): !assemblies.contains(name)
             case .directory(let directory): !left.contains(directory)
-            case .volume, .volumes, .retired: false
+            case .retired(let directory): !undated.contains(directory)
+            case .volume, .volumes: false
             }
         }
     }

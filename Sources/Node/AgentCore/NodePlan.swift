@@ -7,7 +7,8 @@ package struct NodePlan: Sendable {
     private var isRegistered = false
     private var authority = Authority()
     private var cluster: ClusterNote?
-    private var leftovers = Leftovers()
+    private var leftovers: Leftovers
+    private var volumes = Volumes()
     /// From this moment on, `on-disconnect: keep` instances start even if only the files know their assignments. The
     /// delay lets the store say first whether these still exist.
     private var trustsFilesFrom: BootTime
@@ -15,15 +16,21 @@ package struct NodePlan: Sendable {
     /// How long a new agent waits for the store before it starts instances that only its files know.
     static let patience: Duration = .seconds(30)
 
-    package init(_ now: Now) { trustsFilesFrom = now.boot + Self.patience }
+    /// - Parameter keep: how long a directory stays that an update or a scale-down has left.
+    package init(_ now: Now, keep: Duration) {
+        trustsFilesFrom = now.boot + Self.patience
+        leftovers = Leftovers(keep: keep)
+    }
 
     /// Adopts the instances that were found on disk. Call it before any event.
     ///
     /// - Parameter kept: directories that were moved away.
     package mutating func adopt(
-        _ found: [FoundInstance], kept: [KeptDirectory.ID: KeptDirectory] = [:], _ now: Now
+        _ found: [FoundInstance], kept: [KeptDirectory.ID: KeptDirectory] = [:],
+        volumes: [VolumeKey: VolumeRecord] = [:], _ now: Now
     ) -> [Effect] {
         leftovers.moved = kept
+        self.volumes.onDisk = volumes
         for one in found { machines[one.instance] = InstanceMachine(adopting: one, now) }
         let watches = machines.values.compactMap(\.state.run?.key).sorted().map(Effect.watch)
         return watches + settle(now)
@@ -58,14 +65,18 @@ package struct NodePlan: Sendable {
         return kept
     }
 
+    /// The records of volumes that the store should have.
+    package var volumeRecords: [VolumeRecord.ID: VolumeRecord] { volumes.records }
+
     /// The completed deletion orders, with their revisions.
     package var carriedOut: [Deletion.Subject: Int64] {
         guard isRegistered else { return [:] }
-        return leftovers.carriedOut(machines.values)
+        return leftovers.carriedOut(machines.values).merging(volumes.carriedOut(machines)) { one, _ in one }
     }
 
     package func nextWake(after now: BootTime) -> BootTime? {
         var next = machines.values.compactMap { $0.nextWake(after: now) }.min()
+        if let due = volumes.nextWake(after: now) { next = min(next ?? due, due) }
         if let again = leftovers.removeAgainAt, again > now { next = min(next ?? again, again) }
         if !authority.trustsFiles, trustsFilesFrom > now { next = min(next ?? trustsFilesFrom, trustsFilesFrom) }
         return next
@@ -80,7 +91,10 @@ package struct NodePlan: Sendable {
             authority.runsUntil = nil
             for instance in machines.keys { machines[instance]?.store.registrationEnded() }
         case .worksFor(let note):
+            // The orders of one cluster must not reach the data of the next.
+            if let cluster, cluster.id != note.id { leftovers.orders = [:] }
             cluster = note
+            volumes.cluster = VolumeKey.directoryName(note.id)
             leftovers.cluster = note.id
             for instance in machines.keys { machines[instance]?.works(for: note) }
         case .storedEnds(let reports):
@@ -98,6 +112,16 @@ package struct NodePlan: Sendable {
             guard isRegistered else { return [] }
             authority.runsUntil = max(authority.runsUntil ?? moment, moment)
             return machines.keys.sorted().compactMap { machines[$0]?.renewal(until: moment) }
+        case .storedVolumes(let records): volumes.stored = records
+        case .volumeOpened(let key, let record): volumes.onDisk[key] = record
+        case .volumeMeasured(let key, let bytes): volumes.measured(key, bytes, now.boot)
+        case .volumeRemoved(let key, let succeeded): volumes.removed(key, succeeded, now.boot)
+        case .preparing(let key, let step): machines[key.instance]?.preparing(key, step, now)
+        case .prepared(let instance, let ports): machines[instance]?.prepared(ports: ports, now)
+        case .preparationFailed(let instance, let reason): machines[instance]?.preparationFailed(reason, now)
+        case .health(let key, let health): machines[key.instance]?.healthChanged(key, to: health, now)
+        case .rebound(let key, let change, let succeeded): machines[key.instance]?.rebound(key, change, succeeded, now)
+        case .lastLines(let key, let lines): machines[key.instance]?.hasLastLines(key, lines)
         case .started(let key, let pid, let time): machines[key.instance]?.started(key, pid: pid, at: time, now)
         case .ended(let key, let outcome): machines[key.instance]?.ended(key, outcome, now)
         case .startFailed(let key, let reason): machines[key.instance]?.startFailed(key, reason, now)
@@ -126,12 +150,13 @@ package struct NodePlan: Sendable {
 
     private mutating func settle(_ now: Now) -> [Effect] {
         if trustsFilesFrom <= now.boot { authority.trustsFiles = true }
-        var effects = leftovers.remove(now)
+        volumes.orders = leftovers.orders
+        var effects = leftovers.retire(now) + leftovers.remove(now)
         for instance in machines.keys.sorted() {
-            guard let isDoomed = machines[instance].map(leftovers.isDoomed) else { continue }
-            effects += machines[instance]?.settle(now, authority, isDoomed: isDoomed) ?? []
+            guard let fate = machines[instance].map({ leftovers.fate(of: $0, now) }) else { continue }
+            effects += machines[instance]?.settle(now, authority, volumes, fate) ?? []
             if machines[instance]?.isOver ?? false { machines[instance] = nil }
         }
-        return effects
+        return effects + volumes.settle(machines, now.boot)
     }
 }

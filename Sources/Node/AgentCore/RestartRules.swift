@@ -76,9 +76,9 @@ enum RestartRules {
         return .again(after: backoff(policy, after: row), failures: row + 1, reason: outcome.words)
     }
 
-    /// `start` runs what was launched, so a change of the file needs a new launch.
+    /// `start` runs what was launched, so a change of the file needs an update.
     private static func remedy(_ instance: InstanceID) -> String {
-        "\"megam start \(instance.assembly)\" tries again; to change the file, destroy \(instance.assembly) and launch it anew"
+        "\"megam start \(instance.assembly)\" tries again; \"megam update FILE\" applies a changed file"
     }
 }
 

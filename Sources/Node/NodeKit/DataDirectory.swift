@@ -18,6 +18,9 @@ import Synchronization
 ///     TOKEN.ATTEMPT/       a run (Guard); the last few are kept for their logs
 ///     outputs/TOKEN.ATTEMPT   the component's outputs; its user owns the directory
 ///     work/                the working directory, kept through restarts; the component's user owns it
+///     bindings/variables   the bound variables
+///     secrets              the secrets of the latest run, to keep them out of reports
+/// volumes/CLUSTER/INSTANCE.NAME/data   a volume; the component's user owns it
 /// cluster                  the cluster that the agent works for (ClusterNote)
 /// kept/INSTANCE@TOKEN/     directories of instances that had to make room for another of that name
 /// damaged/                 directories that could not be understood, for a person to look at
@@ -73,13 +76,16 @@ package final class DataDirectory: Sendable {
     package var keptDirectories: String { "\(path)/kept" }
     package func keptDirectory(_ id: KeptDirectory.ID) -> String { "\(keptDirectories)/\(id)" }
 
-    /// Moves an instance's directory to `kept/` and returns its new path.
-    package func keep(_ instance: InstanceID, as id: KeptDirectory.ID) throws(AgentError) -> String {
+    /// Moves an instance's directory to `kept/` and returns its name there.
+    package func keep(_ instance: InstanceID, token: Int64) throws(AgentError) -> KeptDirectory.ID {
+        var id = KeptDirectory.ID(instance, token: token)
+        // Tokens repeat across clusters and after lost records. A higher one falls under no more orders than the true one.
+        while access(keptDirectory(id), F_OK) == 0, id.token < .max { id.token += 1 }
         let place = keptDirectory(id)
         guard rename(folder(of: instance), place) == 0 else {
             throw AgentError(cannot: "move \(folder(of: instance)) to", place)
         }
-        return place
+        return id
     }
 
     /// Moves a file or directory to `damaged/`, where a person can inspect it.

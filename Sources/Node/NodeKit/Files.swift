@@ -76,7 +76,14 @@ package func syncFile(_ path: String) throws(AgentError) {
 
 /// Deletes a file or a directory with its content, if it exists.
 package func removeIfPresent(_ path: String) throws {
-    if access(path, F_OK) == 0 { try FileManager.default.removeItem(atPath: path) }
+    guard access(path, F_OK) == 0 else { return }
+    do { try FileManager.default.removeItem(atPath: path) } catch  where geteuid() != 0 {
+        // Some tools make their folders read-only, which stops all but root.
+        try? walkTree(path) { folder, name, status in
+            status.st_mode & S_IFMT != S_IFDIR || fchmodat(folder, name, 0o700, 0) == 0
+        }
+        try FileManager.default.removeItem(atPath: path)
+    }
 }
 
 /// Returns the disk use of the files below a directory. It follows no links and skips unreadable files.

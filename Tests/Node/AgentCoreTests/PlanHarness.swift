@@ -14,7 +14,7 @@ struct PlanHarness {
         now = Now(
             boot: BootTime(nanoseconds: secondsUp * 1_000_000_000),
             wall: Timestamp(milliseconds: 1_790_000_000_000 + secondsUp * 1_000))
-        plan = NodePlan(now)
+        plan = NodePlan(now, keep: .seconds(100))
         adopted = plan.adopt(found, now)
     }
 

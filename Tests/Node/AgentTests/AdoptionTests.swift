@@ -86,6 +86,10 @@ extension WithProcesses {
             try result.get()
         }
 
+        private var job: Assignment {
+            Assignment(instance: web, launch: 1, generation: 1, run: true, component: Scene.shell("exit 0"))
+        }
+
         private func makeDirectory(_ path: String, with files: [String: String]) throws {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
             for (name, text) in files { try text.write(toFile: "\(path)/\(name)", atomically: true, encoding: .utf8) }
@@ -118,9 +122,8 @@ extension WithProcesses {
             try await withRuns { data, runs, events in
                 let left = RunKey(web, token: 7, attempt: 1)
                 try makeDirectory(data.run(left), with: ["lock": ""])
-                let component = Scene.shell("exit 0")
                 let key = RunKey(web, token: 7, attempt: 2)
-                runs.perform([.start(key, component, deadline: nil)])
+                runs.perform([.start(key, job, deadline: nil)])
                 try await eventually("the start is refused") {
                     events.value.contains { if case .startFailed(key, _) = $0 { true } else { false } }
                 }
@@ -129,7 +132,7 @@ extension WithProcesses {
                         && events.value.contains { if case .ended(left, _) = $0 { true } else { false } }
                 }
                 let next = RunKey(web, token: 7, attempt: 3)
-                runs.perform([.start(next, component, deadline: nil)])
+                runs.perform([.start(next, job, deadline: nil)])
                 try await eventually("the next attempt has run") {
                     events.value.contains { event in
                         if case .ended(next, let outcome) = event { outcome.ending == .exited(code: 0) } else { false }
@@ -145,7 +148,7 @@ extension WithProcesses {
                         data.run(RunKey(web, token: 7, attempt: attempt)), with: ["lock": "", "exit": ""])
                 }
                 let key = RunKey(web, token: 7, attempt: 4)
-                runs.perform([.start(key, Scene.shell("exit 0"), deadline: nil)])
+                runs.perform([.start(key, job, deadline: nil)])
                 try await eventually("the new run is over") {
                     events.value.contains { if case .ended(key, _) = $0 { true } else { false } }
                 }

@@ -101,7 +101,6 @@ struct InstanceStore: Sendable {
 
     /// Moves an instance's directory to `kept/`, to free its name for another launch.
     func moveAway(_ instance: InstanceID, _ record: InstanceRecord) {
-        let id = KeptDirectory.ID(instance, token: record.token)
         do throws(AgentError) {
             var kept = record.kept ?? KeptDirectory(since: .now)
             if kept.bytes == nil { kept.bytes = diskUse(of: data.folder(of: instance)) }
@@ -109,16 +108,28 @@ struct InstanceStore: Sendable {
             record.kept = kept
             // Save the record before the move, so that every directory in `kept/` describes itself.
             try replaceFile(data.state(of: instance), record.json)
-            let place = try data.keep(instance, as: id)
+            let id = try data.keep(instance, token: record.token)
             for runtime in runtimes.all { runtime.forgetRuns(of: instance) }
             logger.info(
                 "a directory makes room for another launch of that name; it is kept (megam volumes shows it)",
-                metadata: ["instance": "\(instance)", "path": "\(place)"])
+                metadata: ["instance": "\(instance)", "path": "\(data.keptDirectory(id))"])
             emit(.movedAway(id, kept))
             emit(.cleared(instance, true))
         } catch {
             logger.error("cannot move a directory", metadata: ["instance": "\(instance)", "error": "\(error)"])
             emit(.cleared(instance, false))
+        }
+    }
+
+    /// Rewrites the description of a directory that was moved away.
+    func save(_ kept: KeptDirectory, of id: KeptDirectory.ID) {
+        let path = "\(data.keptDirectory(id))/state"
+        do {
+            var record = try InstanceRecord(json: try readSmallFile(path) ?? [])
+            record.kept = kept
+            try replaceFile(path, record.json)
+        } catch {
+            logger.error("cannot note a directory's time", metadata: ["directory": "\(id)", "error": "\(error)"])
         }
     }
 

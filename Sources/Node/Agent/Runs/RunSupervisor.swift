@@ -15,12 +15,17 @@ final class RunSupervisor: Sendable {
     private let data: DataDirectory
     private let runtimes: Runtimes
     private let setup: RunSetup
+    private let preparer: Preparer
+    private let health: HealthMonitor
+    private let volumes: VolumeStore
     private let instances: InstanceStore
     private let emit: @Sendable (Event) -> Void
     private let logger: Logger
     private let queue = DispatchQueue(label: "agent.runs")
     private let renewalQueue = DispatchQueue(label: "agent.runs.deadlines")
     private let slowQueue = DispatchQueue(label: "agent.runs.slow", attributes: .concurrent)
+    /// Volumes are measured one at a time, to leave the disk to the components.
+    private let measureQueue = DispatchQueue(label: "agent.volumes")
     private let outputStamps = Mutex<[RunKey: Outputs.Stamp]>([:])
     private let isClosed = Mutex(false)
 
@@ -39,18 +44,26 @@ final class RunSupervisor: Sendable {
         self.runtimes = runtimes
         logger = context.logger
         self.emit = emit
+        preparer = Preparer(setup, runtimes: runtimes, emit: emit)
+        health = HealthMonitor(context, emit: emit)
+        volumes = VolumeStore(data: data)
         instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
     }
 
     /// Returns the instances that earlier agents left. Surplus runs are killed in the background, so that a process that
     /// does not die delays no other instance.
     func findInstances() async throws -> [FoundInstance] {
-        let found = try await withCheckedThrowingContinuation { continuation in
-            slowQueue.async { [instances] in continuation.resume(with: Result { try instances.findAll() }) }
-        }
+        let found = try await slowQueue.result(of: instances.findAll)
         // Only an instance's newest run may live.
         for run in found.flatMap({ $0.runs.dropLast() }) where run.mayLive { beginKill(run.key) }
+        for one in found { preparer.ports.resume(one.ports, of: one.instance) }
         return found
+    }
+
+    /// Returns the volumes on the disk, and resumes interrupted deletions in the background.
+    func findVolumes() async throws -> [VolumeKey: VolumeRecord] {
+        slowQueue.async { [self] in _ = attempt("cannot delete a volume", [:], volumes.finishRemovals) }
+        return try await slowQueue.result(of: volumes.findAll)
     }
 
     /// Stops watching and waits for the effects that are under way. The runs continue.
@@ -58,6 +71,8 @@ final class RunSupervisor: Sendable {
         for runtime in runtimes.all { runtime.close() }
         isClosed.withLock { $0 = true }
         await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
+        health.close()
+        await preparer.close()
         await withCheckedContinuation { continuation in
             slowQueue.async(flags: .barrier) { continuation.resume() }
         }
@@ -94,6 +109,7 @@ final class RunSupervisor: Sendable {
     private func perform(_ effect: Effect, _ unsaved: inout [InstanceID: String]) {
         switch effect {
         case .save(let instance, let record):
+            if record.kept != nil { preparer.forget(instance) }
             do throws(AgentError) {
                 try instances.save(record, of: instance)
             } catch {
@@ -101,9 +117,19 @@ final class RunSupervisor: Sendable {
                 logger.error(
                     "cannot note the state of an instance", metadata: ["instance": "\(instance)", "error": "\(error)"])
             }
-        case .start(let key, let component, let deadline):
+        case .prepare(let order):
+            do throws(AgentError) {
+                if let reason = unsaved[order.key.instance] { throw AgentError(reason) }
+                try checkOthers(order.key)
+                preparer.begin(order)
+            } catch { emit(.preparationFailed(order.key.instance, error.description)) }
+        case .cancelPreparation(let instance): preparer.cancel(instance)
+        case .check(let key, let judge, let port): health.begin(key, judge, port: port, runtimes.of(key))
+        case .endChecks(let key): health.end(key)
+        case .rebind(let key, let rebinding): rebind(key, rebinding)
+        case .start(let key, let assignment, let deadline):
             if let reason = unsaved[key.instance] { return emit(.startFailed(key, reason)) }
-            start(key, component, deadline)
+            start(key, assignment, deadline)
         case .watch(let key): adopt(key)
         case .requestStop(let key):
             logger.info("stopping", metadata: key.metadata)
@@ -114,11 +140,34 @@ final class RunSupervisor: Sendable {
         case .kill(let key):
             logger.warning("the guard does not end its run; killing both", metadata: key.metadata)
             beginKill(key)
-        case .clear(let instance): slowQueue.async { [self] in instances.clear(instance) }
+        case .clear(let instance):
+            preparer.forget(instance)
+            slowQueue.async { [self] in instances.clear(instance) }
         case .measure(let instance): slowQueue.async { [self] in instances.measure(instance) }
-        case .moveAway(let instance, let record): slowQueue.async { [self] in instances.moveAway(instance, record) }
+        case .moveAway(let instance, let record):
+            preparer.forget(instance)
+            slowQueue.async { [self] in instances.moveAway(instance, record) }
         case .remove(let directory): slowQueue.async { [self] in instances.remove(directory) }
+        case .saveKept(let id, let kept): instances.save(kept, of: id)
+        case .measureVolume(let key):
+            measureQueue.async { [emit, volumes] in emit(.volumeMeasured(key, diskUse(of: volumes.path(key)))) }
+        case .removeVolume(let key): slowQueue.async { [self] in removeVolume(key) }
         }
+    }
+
+    /// Returns whether the work has succeeded, and logs its error otherwise.
+    private func attempt(_ complaint: Logger.Message, _ metadata: Logger.Metadata, _ work: () throws -> Void) -> Bool {
+        do { try work() } catch {
+            logger.error(complaint, metadata: metadata.with("error", "\(error)"))
+            return false
+        }
+        return true
+    }
+
+    private func removeVolume(_ key: VolumeKey) {
+        let metadata: Logger.Metadata = ["volume": "\(key.id)"]
+        logger.info("deleting a volume, as ordered", metadata: metadata)
+        emit(.volumeRemoved(key, attempt("cannot delete a volume", metadata) { try volumes.remove(key) }))
     }
 
     /// Reads the outputs of runs and emits those that have changed.
@@ -136,16 +185,31 @@ final class RunSupervisor: Sendable {
 
     // MARK: Single runs
 
-    private func start(_ key: RunKey, _ component: ComponentSpecification, _ deadline: BootTime?) {
+    private func start(_ key: RunKey, _ assignment: Assignment, _ deadline: BootTime?) {
         do throws(AgentError) {
             try checkOthers(key)
             instances.prune(key.instance, keeping: Self.runsKept - 1)
-            var run = try setup.begin(key, component)
-            try setup.finish(&run)
-            try runtimes.of(component.kind).create(run, deadline: deadline) { self.forward($0, of: key) }
+            var run = try preparer.removeRun(key, assignment.component)
+            try setup.finish(&run, assignment)
+            try runtimes.of(run.component.kind).create(run, deadline: deadline) { self.forward($0, of: key) }
         } catch {
             logger.error("cannot start a run", metadata: key.metadata.with("error", error))
             emit(.startFailed(key, error.description))
+        }
+    }
+
+    private func rebind(_ key: RunKey, _ rebinding: Rebinding) {
+        guard attempt("cannot write bindings", key.metadata, { try setup.writeBindings(rebinding.bound, of: key) })
+        else {
+            return emit(.rebound(key, rebinding, false))
+        }
+        slowQueue.async { [self] in
+            let isSent = attempt("cannot signal a run", key.metadata) {
+                for number in rebinding.signals.compactMap(StopSignal.number) {
+                    try runtimes.of(key).signal(key, number)
+                }
+            }
+            emit(.rebound(key, rebinding, isSent))
         }
     }
 
@@ -186,7 +250,14 @@ final class RunSupervisor: Sendable {
             if let (outputs, _) = Outputs.read(data.outputs(of: key), unless: nil) { emit(.outputs(key, outputs)) }
             outputStamps.withLock { $0[key] = nil }
             logger.info("a run is over", metadata: key.metadata.with("outcome", outcome.words))
-            emit(.ended(key, outcome))
+            guard outcome.cause == .byItself, outcome.ending != .exited(code: 0) else {
+                return emit(.ended(key, outcome))
+            }
+            slowQueue.async { [self] in
+                let lines = (try? InstanceLog(data: data, instance: key.instance).lastLines(of: key)) ?? []
+                if !lines.isEmpty { emit(.lastLines(key, lines)) }
+                emit(.ended(key, outcome))
+            }
         }
     }
 

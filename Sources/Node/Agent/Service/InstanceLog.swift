@@ -67,6 +67,21 @@ struct InstanceLog: Sendable {
         return cursor ?? keys.last.map { Cursor($0) }
     }
 
+    /// Returns the last ten lines of a run's log, fit for a report.
+    func lastLines(of key: RunKey) throws(GuardError) -> [String] {
+        let count = 10
+        let reader = LogReader(try RunDirectory(adopting: data.run(key)))
+        let redaction = Redaction(of: instance, in: data)
+        var position = try reader.position(ofLast: count)
+        var lines: [String] = []
+        while true {
+            let chunk = try reader.read(from: position)
+            lines += chunk.lines.map { redaction.excerpt($0.text) }
+            if chunk.isAtEnd || chunk.next == position { return lines.suffix(count) }
+            position = chunk.next
+        }
+    }
+
     /// The next lines, of one run at most; nil if the instance has no run here any more.
     func read(from cursor: Cursor, limitBytes: Int = 256 << 10) throws(GuardError) -> Step? {
         let keys = data.runs(of: instance)

@@ -59,11 +59,13 @@ struct ClusterCheck: Sendable {
     /// Returns why the node must not join the store's cluster without a person's consent, or nil if it may.
     private func doubt(_ noted: ClusterNote?, _ stored: ClusterIdentity?, assigned: [KeyValue]) -> String? {
         let here = data.tokens()
+        let volumes = VolumeStore(data: data).findAll().count
         // A node without data has nothing to lose, so it may join any cluster.
-        guard !here.isEmpty || !data.movedAway().isEmpty else { return nil }
+        guard !here.isEmpty || !data.movedAway().isEmpty || volumes > 0 else { return nil }
         let remedy =
             "nothing here is touched; check --agent-endpoints, or let the node work for that store: \"megam nodes adopt \(node)\""
-        let count = here.count == 1 ? "1 instance" : "\(here.count) instances"
+        var count = here.count == 1 ? "1 instance" : "\(here.count) instances"
+        if volumes > 0 { count += volumes == 1 ? " and 1 volume" : " and \(volumes) volumes" }
         if let noted {
             let other = stored.map { "is of cluster \($0.id)" } ?? "has no cluster's name: it is new, or was emptied"
             return "this node has \(count) of cluster \(noted.id), and the store \(other); \(remedy)"

@@ -1,8 +1,8 @@
 import EtcdClient
 import LaunchModel
 
-/// Tracks which kept directories the store knows of, and decides which of their keys and of the deletion orders to
-/// write.
+/// Tracks which kept directories and volumes the store knows of, and decides which of their keys and of the deletion
+/// orders to write.
 struct KeptBook: Sendable {
     /// An operation of a transaction. It names the revision that it replaces, so a delayed write cannot overwrite a
     /// later one.
@@ -18,21 +18,34 @@ struct KeptBook: Sendable {
 
     private let node: String
     private var written: [KeptDirectory.ID: (directory: KeptDirectory?, revision: Int64)] = [:]
+    /// The records of the volumes. An unreadable one still shows that its volume has existed.
+    private(set) var volumes: [VolumeRecord.ID: VolumeRecord] = [:]
+    private var volumeKeys: [VolumeRecord.ID: (value: [UInt8], revision: Int64)] = [:]
+    /// The orders that the last transaction deleted. The watch may show that later, and a second deletion would conflict.
+    private var removedOrders: [Deletion.Subject: Int64] = [:]
 
     init(node: String) { self.node = node }
 
     /// Resets the book to the keys that were read from the store.
     mutating func begin(_ kvs: [KeyValue]) {
-        written = [:]
-        for kv in kvs {
-            guard case .kept(node, let id) = ParsedKey(key: kv.key) else { continue }
-            written[id] = (try? KeptDirectory(json: kv.value), kv.modRevision)
-        }
+        self = KeptBook(node: node)
+        for kv in kvs { enter(kv.key, kv.value, revision: kv.modRevision) }
     }
 
     /// Returns the writes that are due now.
-    func due(_ kept: [KeptDirectory.ID: KeptDirectory], carriedOut: [Deletion.Subject: Int64]) -> [Write] {
+    func due(
+        _ kept: [KeptDirectory.ID: KeptDirectory], volumes wanted: [VolumeRecord.ID: VolumeRecord],
+        carriedOut: [Deletion.Subject: Int64]
+    ) -> [Write] {
         var writes: [Write] = []
+        // Volumes come first, because runs wait for them.
+        for id in Set(wanted.keys).union(volumes.keys).filter({ wanted[$0] != volumes[$0] }).sorted() {
+            let known = volumeKeys[id]
+            let value = wanted[id].map { record in
+                known.map { record.json(keepingUnknownFieldsOf: $0.value) } ?? record.json
+            }
+            writes.append(Write(key: Keys.volume(node, id), value: value, knownRevision: known?.revision ?? 0))
+        }
         // A directory is written only once its size is known, which saves a write.
         for (id, directory) in kept.sorted(by: { $0.key < $1.key })
         where directory.bytes != nil && written[id]?.directory != directory {
@@ -44,7 +57,8 @@ struct KeptBook: Sendable {
         }
         // Orders are deleted last, when the store already shows that their directories are gone.
         if writes.isEmpty {
-            for (subject, revision) in carriedOut.sorted(by: { $0.key < $1.key }) {
+            for (subject, revision) in carriedOut.sorted(by: { $0.key < $1.key })
+            where removedOrders[subject] != revision {
                 writes.append(Write(key: Keys.deletion(node, subject), value: nil, knownRevision: revision))
             }
         }
@@ -53,9 +67,23 @@ struct KeptBook: Sendable {
 
     /// Records that the store has committed the writes at this revision.
     mutating func done(_ writes: [Write], revision: Int64) {
+        removedOrders = [:]
         for write in writes {
-            guard case .kept(_, let id) = ParsedKey(key: Array(write.key.utf8)) else { continue }
-            written[id] = write.value.map { (try? KeptDirectory(json: $0), revision) }
+            let key = Array(write.key.utf8)
+            if case .deletion(_, let subject) = ParsedKey(key: key) { removedOrders[subject] = write.knownRevision }
+            enter(key, write.value, revision: revision)
+        }
+    }
+
+    private mutating func enter(_ key: [UInt8], _ value: [UInt8]?, revision: Int64) {
+        switch ParsedKey(key: key) {
+        case .kept(node, let id): written[id] = value.map { (try? KeptDirectory(json: $0), revision) }
+        case .volume(node, let id):
+            volumes[id] = value.map {
+                (try? VolumeRecord(json: $0)) ?? VolumeRecord(since: .init(milliseconds: 0), token: 0)
+            }
+            volumeKeys[id] = value.map { ($0, revision) }
+        default: break
         }
     }
 }

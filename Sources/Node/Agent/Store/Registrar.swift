@@ -46,7 +46,7 @@ struct Registration: Sendable {
 struct Registrar: Sendable {
     /// The registrar's messages. Each registration sends them in this order.
     enum News: Sendable {
-        /// The node is registered. The store has these reports and these keys of kept directories.
+        /// The node is registered. The store has these reports and these keys of kept directories and volumes.
         case registered(Registration, reports: [InstanceID: StoredReport], kept: [KeyValue])
         /// All assignments, and all orders to delete something.
         case all(number: Int, [InstanceID: Wish], [Deletion.Subject: Int64])
@@ -248,7 +248,8 @@ struct Registrar: Sendable {
                 Transaction().then(
                     .get(.prefix(Keys.agent(configuration.nodeName))),
                     .get(.prefix(Keys.reports(configuration.nodeName))),
-                    .get(.prefix(Keys.kept(configuration.nodeName)))))
+                    .get(.prefix(Keys.kept(configuration.nodeName))),
+                    .get(.prefix(Keys.volumes(configuration.nodeName)))))
             let own = read.get(0)?.kvs ?? []
             guard let alive = own.first(where: { $0.keyText == aliveKey }), alive.lease == registration.keeper.lease
             else { throw notOurs }
@@ -256,7 +257,7 @@ struct Registrar: Sendable {
             if isFirst {
                 isFirst = false
                 let reports = StoredReport.read(read.get(1)?.kvs ?? [], lease: registration.keeper.lease)
-                tell(.registered(registration, reports: reports, kept: read.get(2)?.kvs ?? []))
+                tell(.registered(registration, reports: reports, kept: [2, 3].flatMap { read.get($0)?.kvs ?? [] }))
             }
             var wishes: [InstanceID: Wish] = [:]
             var deletions: [Deletion.Subject: Int64] = [:]

@@ -88,6 +88,8 @@ struct ReportBook: Sendable {
                 if last == report { continue }
                 let isChangeOfState =
                     (last.state, last.token, last.generation) != (report.state, report.token, report.generation)
+                    || (last.revision, last.restart) != (report.revision, report.restart)
+                    || last.boundVersion != report.boundVersion || (last.unhealthy == nil) != (report.unhealthy == nil)
                 let allowed = present.at + present.interval
                 if !isChangeOfState, allowed > now {
                     askAgain = min(askAgain ?? allowed, allowed)

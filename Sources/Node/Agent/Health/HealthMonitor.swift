@@ -1,0 +1,67 @@
+import AgentCore
+import LaunchModel
+import NodeKit
+import RunModel
+import Synchronization
+
+/// Probes each checked run in a task of its own. Only changes of health reach the plan, so a probe costs the same
+/// however many runs the node has.
+final class HealthMonitor: Sendable {
+    private let context: NodeContext
+    private let emit: @Sendable (Event) -> Void
+    private let tasks = Mutex<[RunKey: Task<Void, Never>]>([:])
+
+    /// A runtime ends a command at its timeout itself. After this further time the monitor stops waiting for that.
+    private static let commandSlack: Duration = .seconds(5)
+
+    init(_ context: NodeContext, emit: @escaping @Sendable (Event) -> Void) {
+        self.context = context
+        self.emit = emit
+    }
+
+    func begin(_ key: RunKey, _ judge: HealthJudge, port: Int?, _ runtime: any Runtime) {
+        let redaction = Redaction(of: key.instance, in: context.data)
+        let network = NetworkProbe(judge.check, address: context.configuration.advertiseHost, port: port ?? 0)
+        let task = Task { [emit, logger = context.logger] in
+            var judge = judge
+            // The random parts keep the probes of many runs apart, also after a restart of the agent.
+            var pause = judge.pause(.now) * Double.random(in: 0...1)
+            while (try? await Task.sleep(for: pause)) != nil {
+                let failure = await Self.probe(key, judge.check, network, runtime).map(redaction.excerpt)
+                if !Task.isCancelled, let health = judge.count(failure: failure, .now) {
+                    logger.info("a health check has news", metadata: key.metadata.with("result", failure ?? "passes"))
+                    emit(.health(key, health))
+                }
+                pause = judge.pause(.now) * Double.random(in: 0.95...1.05)
+            }
+        }
+        tasks.withLock { $0.updateValue(task, forKey: key) }?.cancel()
+    }
+
+    func end(_ key: RunKey) { tasks.withLock { $0.removeValue(forKey: key) }?.cancel() }
+
+    func close() { for key in tasks.withLock({ Array($0.keys) }) { end(key) } }
+
+    /// Returns nil if the check passes, and otherwise the failure in words.
+    private static func probe(_ key: RunKey, _ check: HealthCheck, _ network: NetworkProbe, _ runtime: any Runtime)
+        async
+        -> String?
+    {
+        guard check.kind == .command else { return await network.failure() }
+        let timeout = Duration.milliseconds(check.timeoutMilliseconds)
+        let failure = await withTaskGroup(of: String?.self) { group in
+            group.addTask {
+                do { return try await runtime.check(key, command: check.command ?? [], timeout: timeout) } catch {
+                    return "could not be run: \(error)"
+                }
+            }
+            group.addTask {
+                try? await Task.sleep(for: timeout + commandSlack)
+                return "did not end within \(check.timeoutMilliseconds) ms"
+            }
+            defer { group.cancelAll() }
+            return await group.next() ?? nil
+        }
+        return failure.map { "the command \($0)" }
+    }
+}

@@ -1,0 +1,105 @@
+import AgentCore
+import Dispatch
+import LaunchModel
+import NodeKit
+import Synchronization
+
+/// Does the slow work before runs, each in a task of its own, and holds the results until the runs start.
+final class Preparer: Sendable {
+    let ports: PortClaims
+    private let setup: RunSetup
+    private let runtimes: Runtimes
+    private let emit: @Sendable (Event) -> Void
+    private let tasks = Mutex<[InstanceID: Task<Void, Never>]>([:])
+    private let results = Mutex<[InstanceID: PreparedRun]>([:])
+
+    private var context: NodeContext { setup.context }
+
+    init(_ setup: RunSetup, runtimes: Runtimes, emit: @escaping @Sendable (Event) -> Void) {
+        self.setup = setup
+        self.runtimes = runtimes
+        self.emit = emit
+        ports = PortClaims(setup.context.configuration.portRange)
+    }
+
+    /// Begins a preparation. It emits one result, when it has stopped touching the instance's files.
+    func begin(_ order: Preparation) {
+        let instance = order.key.instance
+        let task = Task {
+            do {
+                let run = try await prepare(order)
+                results.withLock { $0[instance] = run }
+                emit(.prepared(instance, ports: run.ports))
+            } catch {
+                let reason = Redaction(of: instance, in: context.data).hiding("\(error)", limitBytes: 1_000)
+                if !Task.isCancelled {
+                    context.logger.warning("cannot prepare a run", metadata: order.key.metadata.with("error", reason))
+                }
+                emit(.preparationFailed(instance, reason))
+            }
+        }
+        tasks.withLock { $0[instance] = task }
+    }
+
+    func cancel(_ instance: InstanceID) { tasks.withLock { $0[instance] }?.cancel() }
+
+    /// Returns the run to create. A component that needs no preparation gets its directories now.
+    func removeRun(_ key: RunKey, _ component: ComponentSpecification) throws(AgentError) -> PreparedRun {
+        guard component.needsPreparation else {
+            forget(key.instance)
+            return try setup.begin(key, component)
+        }
+        guard let run = results.withLock({ $0.removeValue(forKey: key.instance) }), run.key == key else {
+            throw AgentError("the run \(key) was not prepared")
+        }
+        return run
+    }
+
+    /// Frees the ports and the memory of an instance that is not being prepared.
+    func forget(_ instance: InstanceID) {
+        tasks.withLock { $0[instance] = nil }
+        results.withLock { $0[instance] = nil }
+        ports.release(instance)
+    }
+
+    func close() async {
+        let all = tasks.withLock { Array($0.values) }
+        for task in all { task.cancel() }
+        for task in all { await task.value }
+        ports.releaseAll()
+    }
+
+    private func prepare(_ order: Preparation) async throws -> PreparedRun {
+        let runtime = try runtimes.of(order.component.kind)
+        var secrets: [String: String] = [:]
+        for secret in order.component.secrets ?? [] { secrets[secret.variable] = try await secret.read(context.client) }
+        try Task.checkCancellation()
+        var run = try await DispatchQueue.global().result { [secrets] in try self.prepareNode(order, secrets) }
+        let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }
+        for part in setup.parts { try await part.prepare(&run, progress: progress) }
+        try await runtime.prepare(&run, progress: progress)
+        return run
+    }
+
+    /// The blocking steps: directories, ports and volumes.
+    private func prepareNode(_ order: Preparation, _ secrets: [String: String]) throws -> PreparedRun {
+        let instance = order.key.instance
+        var run = try setup.begin(order.key, order.component)
+        if !secrets.isEmpty { try Redaction.save(Array(secrets.values), of: instance, in: context.data) }
+        run.variables.merge(secrets) { _, secret in secret }
+        run.ports = try ports.assign(order.component.ports ?? [], to: instance, last: order.ports)
+        let store = VolumeStore(data: context.data)
+        for key in order.volumes {
+            let record = try store.open(key, token: order.key.token, mayCreate: order.newVolumes.contains(key))
+            emit(.volumeOpened(key, record))
+            guard record != nil else {
+                throw AgentError(
+                    "volume \(key.id.name) is missing from this node's disk; restore \(store.path(key)), or start "
+                        + "empty with \"megam volumes rm \(key.id)\"")
+            }
+            try run.owner?.takeOver(store.path(key))
+            run.volumes[key.id.name] = store.path(key)
+        }
+        return run
+    }
+}

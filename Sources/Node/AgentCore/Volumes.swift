@@ -1,0 +1,152 @@
+import LaunchModel
+import RunModel
+
+/// Decides which volumes the store should know of, and when one is measured or deleted.
+struct Volumes: Sendable {
+    typealias Machines = [InstanceID: InstanceMachine]
+
+    /// The cluster that the agent works for, as ``VolumeKey/cluster``; nil until it knows.
+    var cluster: String?
+    /// The volumes of all clusters.
+    var onDisk: [VolumeKey: VolumeRecord] = [:]
+    /// The store's records of this node.
+    var stored: [VolumeRecord.ID: VolumeRecord] = [:]
+    /// The orders to delete, with the revisions that last wrote them.
+    var orders: [Deletion.Subject: Int64] = [:]
+    private var removing: Set<VolumeKey> = []
+    private var removeAgainAt: BootTime?
+    private var gauges: [VolumeKey: Gauge] = [:]
+
+    private enum Gauge: Equatable {
+        case inUse(measureAt: BootTime)
+        case measuring(isInUse: Bool)
+        /// Nothing has written to the volume since it was measured.
+        case settled
+    }
+
+    private static let firstMeasureAfter: Duration = .seconds(15)
+    private static let measureInterval: Duration = .seconds(300)
+
+    private var own: [VolumeKey: VolumeRecord] { onDisk.filter { $0.key.cluster == cluster } }
+
+    /// The records that the store should have. Only an order removes one, also if the disk has lost the volume.
+    var records: [VolumeRecord.ID: VolumeRecord] {
+        var records = stored.filter { order(against: $0.key, $0.value) == nil }
+        for id in records.keys { records[id]?.isMissing = true }
+        for (key, record) in own {
+            records[key.id] = record
+            records[key.id]?.bytes = record.bytes ?? stored[key.id]?.bytes
+        }
+        return records
+    }
+
+    func isUnknown(_ key: VolumeKey) -> Bool { onDisk[key] == nil && stored[key.id] == nil }
+
+    /// Whether an assignment must wait for an order first. So a launch after `destroy --volumes` begins empty.
+    func isHeld(_ key: VolumeKey, from token: Int64) -> Bool {
+        if removing.contains(key) || orders[.volume(key.id)] != nil { return true }
+        guard let record = onDisk[key] ?? stored[key.id], let order = order(against: key.id, record) else {
+            return false
+        }
+        return order <= token || onDisk[key] == nil
+    }
+
+    /// Returns the revision of the earliest order that covers a volume.
+    private func order(against id: VolumeRecord.ID, _ record: VolumeRecord) -> Int64? {
+        let general = orders[.volumes(assembly: id.instance.assembly)].flatMap { record.token < $0 ? $0 : nil }
+        return [general, orders[.volume(id)]].compactMap { $0 }.min()
+    }
+
+    /// Returns the deletions and measurements that are due.
+    mutating func settle(_ machines: Machines, _ now: BootTime) -> [Effect] {
+        var effects: [Effect] = []
+        for (key, record) in own.sorted(by: { $0.key.id < $1.key.id }) where !removing.contains(key) {
+            let machine = machines[key.id.instance]
+            let isOpen = machine?.mayHaveOpen(key.id.name) ?? false
+            if let order = order(against: key.id, record), !isOpen, machine?.claims(key.id.name, before: order) != true
+            {
+                guard removeAgainAt ?? now <= now else { continue }
+                removing.insert(key)
+                effects.append(.removeVolume(key))
+            } else if beginMeasuring(key, isInUse: isOpen || machine?.record?.state == .waiting, now) {
+                effects.append(.measureVolume(key))
+            }
+        }
+        return effects
+    }
+
+    private mutating func beginMeasuring(_ key: VolumeKey, isInUse: Bool, _ now: BootTime) -> Bool {
+        switch (gauges[key], isInUse) {
+        case (.measuring, _), (.settled, false): return false
+        case (.inUse(let moment), true) where moment > now: return false
+        case (nil, true), (.settled, true):
+            gauges[key] = .inUse(measureAt: now + Self.firstMeasureAfter)
+            return false
+        case (.inUse, _), (nil, false):
+            gauges[key] = .measuring(isInUse: isInUse)
+            return true
+        }
+    }
+
+    /// Takes the size of a volume in use only if it differs by a tenth and a mebibyte, to spare the store.
+    mutating func measured(_ key: VolumeKey, _ bytes: Int64, _ now: BootTime) {
+        guard case .measuring(let isInUse) = gauges[key] else { return }
+        gauges[key] = isInUse ? .inUse(measureAt: now + Self.measureInterval) : .settled
+        let known = max(0, onDisk[key]?.bytes ?? stored[key.id]?.bytes ?? 0)
+        if !isInUse || abs(bytes - known) >= max(1 << 20, known / 10) { onDisk[key]?.bytes = bytes }
+    }
+
+    mutating func removed(_ key: VolumeKey, _ succeeded: Bool, _ now: BootTime) {
+        removing.remove(key)
+        gauges[key] = nil
+        if succeeded { onDisk[key] = nil } else { removeAgainAt = now + InstanceState.retryPause }
+    }
+
+    func nextWake(after now: BootTime) -> BootTime? {
+        let moments: [BootTime?] = gauges.values.map { if case .inUse(let moment) = $0 { moment } else { nil } }
+        return (moments + [removeAgainAt]).compactMap { $0 }.filter { $0 > now }.min()
+    }
+
+    /// Returns the orders about volumes that need no more work.
+    func carriedOut(_ machines: Machines) -> [Deletion.Subject: Int64] {
+        guard let cluster else { return [:] }
+        return orders.filter { subject, order in
+            switch subject {
+            case .volume(let id):
+                let key = VolumeKey(cluster: cluster, id)
+                // An order against a volume in use is dropped. If it waited, it would strike long after it was given.
+                let isRefused = onDisk[key] != nil && machines[id.instance]?.claims(id.name, before: order) == true
+                return !removing.contains(key) && (isUnknown(key) || isRefused)
+            case .volumes(let assembly):
+                return !own.contains { $0.key.id.instance.assembly == assembly && $0.value.token < order }
+                    && !stored.contains { $0.key.instance.assembly == assembly && $0.value.token < order }
+                    && !machines.values.contains { $0.instance.assembly == assembly && $0.mayAddVolume(before: order) }
+            case .assembly, .directory, .retired: return false
+            }
+        }
+    }
+}
+
+extension InstanceMachine {
+    /// Whether a run or its preparation may be working in a volume.
+    fileprivate func mayHaveOpen(_ name: String) -> Bool {
+        if let preparation = state.preparation { return preparation.volumes.contains { $0.id.name == name } }
+        return state.run != nil && record?.volumes?.contains(name) ?? true
+    }
+
+    /// Whether an assignment that is older than an order may name a volume.
+    fileprivate func claims(_ name: String, before order: Int64) -> Bool {
+        switch store.wish {
+        case .absent: false
+        case .unknown: true
+        case .unreadable(let token, _): token < order
+        case .assigned(let token, let assignment):
+            token < order && assignment.component.volumes?.contains { $0.name == name } == true
+        }
+    }
+
+    /// Whether an assignment that is older than an order may yet create a volume.
+    fileprivate func mayAddVolume(before order: Int64) -> Bool {
+        store.wish.token ?? order < order || state.preparation?.key.token ?? order < order
+    }
+}
