@@ -72,6 +72,8 @@ extension InstanceMachine {
                 record?.enter(.starting, now, reason: reason)
                 return state.stop(now.boot)
             }
+            // The assignment may now spell out a default that it had left unset.
+            if let assignment = record?.assignment { record?.revision = assignment.revision }
             if let readyAt, readyAt <= now.boot { record?.enter(.running, now) }
             return rebind(run.key, now)
         case .stopping:

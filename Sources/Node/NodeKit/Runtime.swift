@@ -37,6 +37,7 @@ package protocol Runtime: Sendable {
     /// return soon when its task is cancelled.
     ///
     /// - Returns: nil if it passes, or else words such as "ended with exit code 1: OUTPUT", with at most a few KiB.
+    /// - Throws: if the node cannot run it now. A healthy run then stays healthy.
     func check(_ key: RunKey, command: [String], timeout: Duration) async throws -> String?
 
     /// Describes a run that an earlier agent left, without waiting for it.

@@ -67,8 +67,8 @@ private typealias H = PlanHarness
         #expect(harness.report?.state == .failed)
         #expect(
             harness.report?.reason == "ended 3 times in a row, last: ended with exit code 3; "
-                + "see \"megam logs hello\"; \"megam start hello\" tries again; to change the file, destroy hello and "
-                + "launch it anew")
+                + "see \"megam logs hello\"; \"megam start hello\" tries again; \"megam update FILE\" applies a changed file"
+        )
         #expect(harness.report?.restarts == 2)
         #expect(harness.report?.lastEnd?.code == 3)
         #expect(harness.pass(.seconds(10_000)).isEmpty)

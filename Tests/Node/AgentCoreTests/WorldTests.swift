@@ -8,7 +8,7 @@ import Testing
 
 /// A node in virtual time: its disk, its runs, its lease, the wishes of an engine, and an agent that is killed now and
 /// then between any two steps. Everything is drawn from one seed.
-private struct World {
+struct World {
     struct Run {
         var deadline: BootTime?
         var isUp = false
@@ -17,6 +17,10 @@ private struct World {
         var isFrozen = false
         var outcome: RunOutcome?
         var isWatched = false
+        var assignment: Assignment
+        /// The file of its bindings, and that file when the run last got a signal.
+        var file: BoundVariables?
+        var signalled: BoundVariables?
     }
 
     var random: SplitMix64
@@ -25,7 +29,11 @@ private struct World {
     var records: [InstanceID: InstanceRecord] = [:]
     var runs: [RunKey: Run] = [:]
     var movedAway: [KeptDirectory.ID: KeptDirectory] = [:]
+    /// The volumes, with their tokens.
+    var volumes: [VolumeKey: VolumeRecord] = [:]
     // In the store.
+    var storedVolumes: [VolumeRecord.ID: VolumeRecord] = [:]
+    var volumeOrders: [Deletion.Subject: Int64] = [:]
     var assigned: [InstanceID: Wish] = [:]
     var revision: Int64 = 1
     /// When a person last ordered that all of the assembly be deleted.
@@ -39,13 +47,17 @@ private struct World {
     var inbox: [Event] = []
     var quick: [Effect] = []
     var slow: [Effect] = []
+    var prepared: [InstanceID: Preparation] = [:]
+    var checked: Set<RunKey> = []
 
     var usedKeys: Set<RunKey> = []
     var startCount = 0
+    /// The rare things that have happened.
+    var seen: Set<String> = []
     var complaints: [String] = []
 
     static let timeToLive = Duration.seconds(10)
-    static let instances = (0..<3).map { InstanceID(assembly: "hello", component: "web", index: $0) }
+    static let instances = (0..<4).map { InstanceID(assembly: "hello", component: "web", index: $0) }
 
     init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
@@ -100,6 +112,7 @@ private struct World {
         var run = true
         let launch: Int64 = chance(85) ? 1 : 2
         if let present = assigned[instance]?.token {
+            if chance(50) { return reviseAssignment(of: instance) }
             if chance(40) {
                 assigned[instance] = nil
                 if isRegistered { inbox.append(.changed([instance: .absent])) }
@@ -110,15 +123,20 @@ private struct World {
                 run = chance(50)
             }
         }
-        let wish: Wish = .assigned(
+        var wish: Wish = .assigned(
             token: token,
             Assignment(
                 instance: instance, launch: token == assigned[instance]?.token ? self.launch(of: instance) : launch,
                 generation: Int(revision), run: run,
                 component: PlanHarness.component {
                     $0.restart = RestartPolicy(attempts: 1_000_000, backoffMilliseconds: 1)
-                    $0.onDisconnect = instance.index == 0 ? .keep : .stop
+                    $0.onDisconnect = instance.index % 2 == 0 ? .keep : .stop
+                    if instance.index >= 2 { Self.addParts(&$0) }
                 }))
+        if case .assigned(token, var assignment) = assigned[instance] {
+            (assignment.generation, assignment.run) = (Int(revision), run)
+            wish = .assigned(token: token, assignment)
+        }
         assigned[instance] = wish
         if isRegistered { inbox.append(.changed([instance: wish])) }
     }
@@ -136,11 +154,12 @@ private struct World {
             inbox += [.changedDeletions([subject: revision]), .changed(assigned.mapValues { _ in .absent })]
         }
         assigned = [:]
+        if chance(50) { orderDeletion(.volumes(assembly: "hello")) }
     }
 
     /// The order goes when the agent says that it has been carried out.
     mutating func takeBackOrder() {
-        guard isRegistered, let order, plan?.carriedOut == [.assembly("hello"): order] else { return }
+        guard isRegistered, let order, plan?.carriedOut[.assembly("hello")] == order else { return }
         self.order = nil
         inbox.append(.changedDeletions([.assembly("hello"): nil]))
         for instance in Self.instances {
@@ -159,8 +178,12 @@ private struct World {
     mutating func register() {
         guard plan != nil, !isRegistered else { return }
         isRegistered = true
-        let orders = order.map { [Deletion.Subject.assembly("hello"): $0] } ?? [:]
-        inbox += [.registered, .worksFor(ClusterNote(id: "c")), .deletions(orders), .assignments(assigned)]
+        var orders = volumeOrders
+        orders[.assembly("hello")] = order
+        inbox += [
+            .registered, .worksFor(ClusterNote(id: "c")), .storedVolumes(storedVolumes), .deletions(orders),
+            .assignments(assigned),
+        ]
         renew()
     }
 
@@ -175,6 +198,7 @@ private struct World {
         plan = nil
         isRegistered = false
         (inbox, quick, slow) = ([], [], [])
+        (prepared, checked) = ([:], [])
         for key in runs.keys { runs[key]?.isWatched = false }
     }
 
@@ -195,8 +219,8 @@ private struct World {
                 found.append(FoundInstance(instance: instance, record: records[instance], runs: here))
             }
         }
-        var plan = NodePlan(now)
-        enqueue(plan.adopt(found, kept: movedAway, now))
+        var plan = NodePlan(now, keep: .seconds(100))
+        enqueue(plan.adopt(found, kept: movedAway, volumes: volumes, now))
         self.plan = plan
     }
 
@@ -204,6 +228,7 @@ private struct World {
     mutating func writeReports() {
         guard isRegistered, let plan else { return }
         let tokens = plan.reports.mapValues(\.token).filter { assigned[$0.key]?.token == $0.value }
+        writeVolumes()
         inbox.append(.reported(tokens))
     }
 
@@ -226,15 +251,18 @@ private struct World {
             } else if runs[key]?.isUp ?? false {
                 inbox.append(.started(key, pid: 42, at: now.wall.milliseconds))
             }
-        case .start(let key, _, let deadline):
+        case .start(let key, let assignment, let deadline):
+            checkStart(key, assignment)
             startCount += 1
             check(usedKeys.insert(key).inserted, "\(key) was used before")
             let living = runs.filter { $0.key.instance == key.instance && $0.value.outcome == nil }.keys
             check(living.isEmpty, "\(key) begins while \(living) live")
             check(records[key.instance]?.attempt == key.attempt, "\(key) begins before it is written down")
-            check((deadline != nil) == (key.instance.index != 0), "\(key) has the wrong kind of deadline")
+            check((deadline != nil) == (key.instance.index % 2 != 0), "\(key) has the wrong kind of deadline")
             if mayFail, chance(10) { return inbox.append(.startFailed(key, "the disk is full")) }
-            runs[key] = Run(deadline: deadline, isWatched: true)
+            runs[key] = Run(
+                deadline: deadline, isWatched: true, assignment: assignment, file: assignment.bound,
+                signalled: assignment.bound)
             if let deadline, deadline <= now.boot { end(key, .notStarted(errno: 0, message: "late"), .deadlinePassed) }
         case .requestStop(let key): runs[key]?.wasAskedToStop = true
         case .renew(let key, let moment):
@@ -244,6 +272,7 @@ private struct World {
         case .measure(let instance): inbox.append(.measured(instance, 4_096))
         case .moveAway(let instance, let record): slow.append(.moveAway(instance, record))
         case .remove(let directory): slow.append(.remove(directory))
+        case let effect: doPart(effect, mayFail: mayFail)
         }
     }
 
@@ -260,6 +289,7 @@ private struct World {
         case .clear(let instance):
             let living = living(instance)
             check(living.isEmpty, "\(instance) is cleaned up while \(living) live")
+            check(!isPreparing(instance), "\(instance) is cleaned up during a preparation")
             if let record = records[instance] {
                 check(record.token < lastOrder || !record.isUsed, "\(instance) is deleted, and nobody ordered that")
             }
@@ -270,6 +300,7 @@ private struct World {
         case .moveAway(let instance, let record):
             let living = living(instance)
             check(living.isEmpty, "\(instance) is moved while \(living) live")
+            check(!isPreparing(instance), "\(instance) is moved during a preparation")
             if mayFail, chance(20) { return inbox.append(.cleared(instance, false)) }
             let id = KeptDirectory.ID(instance, token: record.token)
             let kept = record.kept ?? KeptDirectory(since: now.wall, bytes: 1)
@@ -282,6 +313,8 @@ private struct World {
             if mayFail, chance(20) { return inbox.append(.removed(id, false)) }
             movedAway[id] = nil
             inbox.append(.removed(id, true))
+        case .prepare(let order): finishPreparation(order, mayFail: mayFail)
+        case .removeVolume(let key): removeVolume(key, mayFail: mayFail)
         default: break
         }
     }
@@ -289,7 +322,11 @@ private struct World {
     // MARK: The course of events
 
     mutating func step() {
-        switch Int.random(in: 0..<100, using: &random) {
+        switch Int.random(in: 0..<120, using: &random) {
+        case 100..<112: doQuick(mayFail: true)
+        case 112..<116: writeReports()
+        case 116..<119: probe(mayFail: true)
+        case 119: if chance(30) { meddleWithVolume() }
         case 0..<25: doQuick(mayFail: true)
         case 25..<32: doSlow(mayFail: true)
         case 32..<35: writeReports()
@@ -322,7 +359,9 @@ private struct World {
                 while !slow.isEmpty { doSlow(mayFail: false) }
                 for _ in 0..<4 { advanceRun(mayFreeze: false) }
                 takeBackOrder()
+                probe(mayFail: false)
             }
+            for (id, record) in storedVolumes where record.isMissing == true { orderDeletion(.volume(id)) }
         }
         for instance in Self.instances {
             let living = runs.filter { $0.key.instance == instance && $0.value.outcome == nil }.keys
@@ -330,6 +369,7 @@ private struct World {
             case .assigned(let token, let assignment) where assignment.run:
                 check(living.count == 1 && living.first?.token == token, "\(instance) of \(token): \(living) live")
                 check(plan?.reports[instance]?.state == .running, "\(instance) is not reported as running")
+                if let key = living.first { checkSettled(key, assignment) }
             case .assigned: check(living.isEmpty, "\(instance) is not to run, and \(living) live")
             default:
                 check(living.isEmpty && plan?.reports[instance] == nil, "\(instance) is not assigned, and runs")
@@ -338,24 +378,27 @@ private struct World {
             }
         }
         let left = "\(records.mapValues(\.token)), \(movedAway)"
-        check(order == nil, "an order was not carried out: \(left)")
+        check(order == nil && volumeOrders.isEmpty, "an order was not carried out: \(left)")
     }
 }
 
 @Suite struct WorldTests {
     @Test func whateverHappensAnInstanceHasOneRunAtMostAndTheRightOneInTheEnd() {
         var starts = 0
+        var seen: Set<String> = []
         for seed in 1...200 as ClosedRange<UInt64> {
             var world = World(seed: seed)
             world.startAgent()
             for _ in 0..<1_000 { world.step() }
             world.settle()
             starts += world.startCount
+            seen.formUnion(world.seen)
             guard world.complaints.isEmpty else {
                 Issue.record("seed \(seed): \(world.complaints.prefix(3).joined(separator: "; "))")
                 return
             }
         }
+        #expect(seen == ["cancelled", "missing", "removed", "signalled"])
         #expect(starts > 2_000, "only \(starts) runs were begun: the world is too quiet to show anything")
     }
 }

@@ -27,7 +27,7 @@ final class HealthMonitor: Sendable {
             // The random parts keep the probes of many runs apart, also after a restart of the agent.
             var pause = judge.pause(.now) * Double.random(in: 0...1)
             while (try? await Task.sleep(for: pause)) != nil {
-                let failure = await Self.probe(key, judge.check, network, runtime).map(redaction.excerpt)
+                let failure = await Self.probe(key, judge, network, runtime).map(redaction.excerpt)
                 if !Task.isCancelled, let health = judge.count(failure: failure, .now) {
                     logger.info("a health check has news", metadata: key.metadata.with("result", failure ?? "passes"))
                     emit(.health(key, health))
@@ -43,16 +43,18 @@ final class HealthMonitor: Sendable {
     func close() { for key in tasks.withLock({ Array($0.keys) }) { end(key) } }
 
     /// Returns nil if the check passes, and otherwise the failure in words.
-    private static func probe(_ key: RunKey, _ check: HealthCheck, _ network: NetworkProbe, _ runtime: any Runtime)
+    private static func probe(_ key: RunKey, _ judge: HealthJudge, _ network: NetworkProbe, _ runtime: any Runtime)
         async
         -> String?
     {
+        let check = judge.check
         guard check.kind == .command else { return await network.failure() }
         let timeout = Duration.milliseconds(check.timeoutMilliseconds)
         let failure = await withTaskGroup(of: String?.self) { group in
             group.addTask {
                 do { return try await runtime.check(key, command: check.command ?? [], timeout: timeout) } catch {
-                    return "could not be run: \(error)"
+                    // The node is at fault, for example a container engine that restarts. That makes no run unhealthy.
+                    return judge.health == .healthy ? nil : "could not be run: \(error)"
                 }
             }
             group.addTask {

@@ -88,7 +88,7 @@ final class PortClaims: Sendable {
 }
 
 /// Opens a stream socket and binds it. The socket is valid only if the error is 0.
-private func bindSocket<Address: BitwiseCopyable>(_ family: CInt, _ address: Address) -> (socket: CInt, error: CInt) {
+private func bindSocket<Address>(_ family: CInt, _ address: Address) -> (socket: CInt, error: CInt) {
     let descriptor = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return (-1, errno) }
     // The last run's closed connections must not make its port look taken.
