@@ -1,0 +1,152 @@
+import TOSCAModel
+
+/// Reads the triggers and the workflows of one graph, which share the grammar of conditions and activities.
+struct ActivityReader {
+    let graph: Graph
+    let writer: TopologyWriter
+    let writtenWorkflows: [Element.Entry]
+    private let workflowNames: Set<String>
+
+    var report: Report { writer.report }
+    var catalog: TypeCatalog { writer.catalog }
+
+    init(graph: Graph, writer: TopologyWriter) {
+        (self.graph, self.writer) = (graph, writer)
+        writtenWorkflows = writer.report.named(graph.fields["workflows"], as: .map)
+        workflowNames = Set(writtenWorkflows.map(\.key.name))
+    }
+
+    func policy(_ instance: Grouping) -> Topology.Policy {
+        var policy = Topology.Policy(name: instance.name, at: instance.element.position)
+        policy.type = instance.type?.ancestry ?? Ancestry()
+        policy.targets = writer.leafNames(of: instance)
+        policy.properties = writer.properties(of: instance)
+        guard report.spend(instance.type?.members.triggers.count ?? 0, at: instance.element) else { return policy }
+        let own = report.named(instance.fields["triggers"], as: .map).map { (key: $0.name, value: $1) }
+        var inherited = instance.type?.members.triggers ?? [:]
+        for (name, _) in own { inherited[name] = nil }
+        policy.triggers = (inherited.byName + own).map { trigger($0, $1, in: instance.scope) }
+        return policy
+    }
+
+    private func trigger(_ name: String, _ element: Element, in scope: Scope) -> Topology.Trigger {
+        let timing = ["period", "evaluations", "method"]
+        let fields = report.fields(
+            element,
+            ["description", "event", "event_type", "schedule", "target_filter", "condition", "action"] + timing,
+            required: element["event_type"] == nil ? ["event", "action"] : ["action"])
+        func value(_ element: Element?, _ schema: Schema) -> Term? {
+            element.flatMap { writer.evaluator.value(of: $0, as: schema, in: scope) }
+        }
+        var trigger = Topology.Trigger(name: name, at: element.position)
+        trigger.event = report.text((fields["event"] ?? fields["event_type"]).map { $0["type"] ?? $0 }) ?? ""
+        if let schedule = fields["schedule"],
+            case .map(let ends) = value(
+                schedule, Schema(dataType: catalog.standard(.data, "tosca.datatypes.TimeInterval"))),
+            let start = ends["start_time"], let end = ends["end_time"]
+        {
+            if Primitive.timestamp.compare(start, end) == 1 {
+                report.error(schedule, "ends before it starts; swap the two times")
+            }
+            trigger.schedule = (start.text, end.text)
+        }
+        let target = report.fields(fields["target_filter"], ["node", "requirement", "capability"], required: ["node"])
+        if let node = target["node"], report.text(node) != nil {
+            let known = graph.nodesByName[node.name]?.name ?? catalog.find(.node, node)?.name
+            if known == nil {
+                catalog.reportUnknown(node, "node template or type", kinds: [.node], others: graph.nodesByName.keys)
+            }
+            trigger.target = (known ?? node.name, report.text(target["requirement"]), report.text(target["capability"]))
+        }
+        let isLongForm = (timing + ["constraint"]).contains { fields["condition"]?[$0] != nil }
+        let long = report.fields(isLongForm ? fields["condition"] : nil, timing + ["constraint"])
+        trigger.condition = (isLongForm ? long["constraint"] : fields["condition"]).map {
+            $0.text.map(Condition.prose) ?? condition($0, in: scope)
+        }
+        let period = long["period"] ?? fields["period"]
+        if let period, let seconds = UInt32(period.name) {
+            report.warn(period, "has no unit, and is read as seconds")
+            trigger.periodSeconds = Double(seconds)
+        } else {
+            trigger.periodSeconds = value(period, Schema(primitive: .time)).flatMap {
+                ScalarUnit.time.amount(of: $0.text)
+            }
+        }
+        trigger.evaluations = value(long["evaluations"] ?? fields["evaluations"], Schema(primitive: .integer)).flatMap {
+            Int($0.text)
+        }
+        trigger.method = report.text(long["method"] ?? fields["method"])
+        trigger.actions = fields["action"].map { actions($0, in: scope) } ?? []
+        return trigger
+    }
+
+    /// Before version 1.3, an action was the name of an operation, or its definition under that name.
+    private func actions(_ element: Element, in scope: Scope) -> [Topology.Activity] {
+        (element.items ?? [element]).flatMap { item -> [Topology.Activity] in
+            if let name = item.text { return [.callOperation(interface: "", operation: name, inputs: [:])] }
+            return report.entries(item).compactMap { key, value in
+                if item !== element || Self.activityNames.contains(key.name) {
+                    return activity(key, value, on: [], in: scope)
+                }
+                return .callOperation(interface: "", operation: key.name, inputs: inputs(value["inputs"], in: scope))
+            }
+        }
+    }
+
+    func condition(_ element: Element, in scope: Scope) -> Condition {
+        func alternatives(_ element: Element) -> [Condition] {
+            element.items?.map { condition($0, in: scope) } ?? clauses(element)
+        }
+        func clauses(_ element: Element) -> [Condition] {
+            report.named(element, as: .either).map { key, value in
+                switch key.name {
+                case "and", "assert": return condition(value, in: scope)
+                case "or": return .any(alternatives(value))
+                case "not":
+                    let each = alternatives(value)
+                    return .not(each.count == 1 ? each[0] : .any(each))
+                default:
+                    return .assertion(
+                        key.name, writer.evaluator.constraints(catalog.comparisons(value), on: Schema(), in: scope))
+                }
+            }
+        }
+        let all = clauses(element)
+        return all.count == 1 ? all[0] : .all(all)
+    }
+
+    private static let activityNames = ["delegate", "set_state", "call_operation", "inline"]
+
+    /// An operation that is called must exist in each of `targets`.
+    func activity(_ key: Element, _ value: Element, on targets: [Instance], in scope: Scope) -> Topology.Activity? {
+        guard let kind = report.choice(key, "activity", Self.activityNames) else { return nil }
+        if kind == "set_state" { return report.text(value).map(Topology.Activity.setState) }
+        let subject = kind == "call_operation" ? "operation" : "workflow"
+        let fields = report.fields(value, [subject, "inputs"], short: subject, required: [subject])
+        let inputs = inputs(fields["inputs"], in: scope)
+        guard let element = fields[subject], let name = report.text(element) else { return nil }
+        if kind == "delegate" { return .delegate(workflow: name, inputs: inputs) }
+        if kind == "inline" {
+            if !workflowNames.contains(name) {
+                report.error(element, report.unknown("workflow", name, among: workflowNames))
+            }
+            return .inline(workflow: graph.prefix + name, inputs: inputs)
+        }
+        guard let dot = name.lastIndex(of: ".") else {
+            report.error(element, "must be INTERFACE.OPERATION, such as Standard.start, but is \(element.summary)")
+            return nil
+        }
+        let parts = [name[..<dot], name[dot...].dropFirst()].map {
+            Element(.scalar(String($0), isPlain: false), at: element.place)
+        }
+        guard report.spend(targets.count, at: element) else { return nil }
+        let interfaces = targets.compactMap { writer.evaluator.operation(parts[0], parts[1], of: $0)?.0 }
+        return .callOperation(interface: interfaces.first ?? parts[0].name, operation: parts[1].name, inputs: inputs)
+    }
+
+    private func inputs(_ section: Element?, in scope: Scope) -> [String: Term] {
+        var parameters: [String: PropertyDefinition] = [:]
+        catalog.refine(parameters: &parameters, by: section)
+        return writer.values(of: parameters, in: scope)
+    }
+}

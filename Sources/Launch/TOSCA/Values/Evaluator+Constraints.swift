@@ -1,0 +1,136 @@
+import Foundation
+import TOSCAModel
+
+extension Evaluator {
+    /// Evaluates the operands of clauses, and leaves out those with errors. It is not for use within an attempt.
+    func constraints(_ clauses: [Clause], on schema: Schema, in scope: Scope?) -> [Constraint] {
+        settle { clauses.compactMap { constraint($0, on: schema.flattened, in: scope) } }
+    }
+
+    func constraint(_ clause: Clause, on schema: Schema, in scope: Scope?) -> Constraint? {
+        operand(of: clause, on: schema, in: scope).map { Constraint(clause.kind, $0, at: clause.operand.position) }
+    }
+
+    private func operand(of clause: Clause, on schema: Schema, in scope: Scope?) -> Term? {
+        let element = clause.operand
+        func refuse(_ text: String) -> Term? {
+            report.error(element, "\(clause.kind.rawValue) \(text)", see: [schema.element])
+            return nil
+        }
+        func applies(to kinds: [Primitive]) -> Bool { schema.primitive.map(kinds.contains) ?? true }
+        guard !element.isNull else { return refuse("lacks its value; add one") }
+        let misfit = "does not apply to the type \(schema.primitive?.rawValue ?? ""); remove it, or change the type"
+        let ordered: [Primitive] = [
+            .string, .integer, .float, .timestamp, .version, .size, .time, .frequency, .bitrate,
+        ]
+        var bare = Schema(element: schema.element, primitive: schema.primitive, parts: schema.parts)
+        // The constraints of a data type would come back with it, and check their own operands without end.
+        if schema.dataType?.members.schema.clauses.isEmpty == true { bare.dataType = schema.dataType }
+        switch clause.kind {
+        case .equal: return typed(element, as: bare, in: scope)
+        case .greaterThan, .greaterOrEqual, .lessThan, .lessOrEqual:
+            return applies(to: ordered) ? typed(element, as: bare, in: scope) : refuse(misfit)
+        case .validValues:
+            // Real files put the valid entries of a list on the list itself.
+            if schema.primitive == .list, element.items?.first?.text != nil { bare = schema.parts[.entry] ?? Schema() }
+            return typed(element, as: Schema(primitive: .list, parts: [.entry: bare]), in: scope)
+        case .inRange:
+            guard applies(to: ordered + [.range]) else { return refuse(misfit) }
+            guard let items = element.items, items.count == 2, !items.contains(where: \.isNull) else {
+                return refuse("takes [LOWER, UPPER]")
+            }
+            if bare.primitive == .range { bare.primitive = .integer }
+            let upper = items[1].literal.isUnbounded ? .unbounded : typed(items[1], as: bare, in: scope)
+            guard let lower = typed(items[0], as: bare, in: scope), let upper else { return nil }
+            let isReversed = !upper.isUnbounded && (bare.primitive ?? .float).compare(lower, upper) == 1
+            return isReversed ? refuse("takes its lower end first") : .list([lower, upper])
+        case .length, .minLength, .maxLength:
+            return applies(to: [.string, .list, .map])
+                ? typed(element, as: Schema(primitive: .integer), in: scope) : refuse(misfit)
+        case .pattern:
+            guard schema.primitive?.isScalar ?? true else { return refuse(misfit) }
+            guard let pattern = typed(element, as: Schema(primitive: .string), in: scope) else { return nil }
+            return pattern.isPending || patterns.compile(pattern.text) != nil
+                ? pattern : refuse("takes a regular expression of up to 4,096 bytes; check its brackets and escapes")
+        case .schema:
+            report.warn(element, "values are not checked against external schemas")
+            return nil
+        }
+    }
+
+    /// The demand that a value does not meet ("must be at least 2"); nil if it meets it or if that is not known yet.
+    func violation(of constraint: Constraint, by value: Term, _ schema: Schema, at element: Element) -> String? {
+        let (operand, parts) = (constraint.operand, value.parts)
+        let isLength = [.length, .minLength, .maxLength].contains(constraint.kind)
+        let cost = (1 + parts.count + (value.scalarText?.utf8.count ?? 0) / 32) * max(1, operand.parts.count)
+        guard report.spend(cost, at: element), operand.unknowns.isEmpty, isLength || value.unknowns.isEmpty else {
+            return nil
+        }
+        let primitive =
+            schema.primitive ?? Primitive.allCases.first { $0.unit?.amount(of: value.text) != nil } ?? .float
+        func equals(_ a: Term, _ b: Term) -> Bool { a.text == b.text || primitive.compare(a, b) == 0 }
+        func orders(_ a: Term, _ b: Term, _ test: (Int, Int) -> Bool) -> Bool {
+            primitive.compare(a, b).map { test($0, 0) } ?? false
+        }
+        func demand(_ isMet: Bool, _ words: String) -> String? {
+            isMet ? nil : "must \(words) \(operand.text.abridged)"
+        }
+        let length = Term.integer(value.scalarText?.unicodeScalars.count ?? parts.count)
+        switch constraint.kind {
+        case .equal: return demand(equals(value, operand), "be")
+        case .greaterThan: return demand(orders(value, operand, >), "be greater than")
+        case .greaterOrEqual: return demand(orders(value, operand, >=), "be at least")
+        case .lessThan: return demand(orders(value, operand, <), "be less than")
+        case .lessOrEqual: return demand(orders(value, operand, <=), "be at most")
+        case .length: return demand(length == operand, "have the length")
+        case .minLength: return demand(orders(length, operand, >=), "have a length of at least")
+        case .maxLength: return demand(orders(length, operand, <=), "have a length of at most")
+        case .validValues:
+            let values = primitive == .list && operand.parts.first?.scalarText != nil ? parts : [value]
+            return demand(values.allSatisfy { value in operand.parts.contains { equals(value, $0) } }, "be one of")
+        case .inRange:
+            guard let lower = operand.parts.first, let upper = operand.parts.last else { return nil }
+            let isWithin =
+                orders(parts.first ?? value, lower, >=) && (upper.isUnbounded || orders(parts.last ?? value, upper, <=))
+            return demand(isWithin, "be in the range")
+        case .pattern:
+            guard let matches = patterns.matches(value.text, operand.text) else {
+                return "takes too long to match against \(operand.text.abridged); simplify the pattern"
+            }
+            return demand(matches, "match the pattern")
+        case .schema: return nil
+        }
+    }
+}
+
+/// Matches whole texts against regular expressions, with a bound on backtracking.
+struct Patterns {
+    private var compiled: [String: NSRegularExpression] = [:]
+    /// The matcher reports its progress about every 10,000 steps.
+    private var reportsLeft = 2000
+
+    mutating func compile(_ pattern: String) -> NSRegularExpression? {
+        // The pattern is tried alone first, because `a)(b` would be valid within the brackets.
+        if compiled[pattern] == nil, pattern.utf8.count <= 4096,
+            pattern.isEmpty || (try? NSRegularExpression(pattern: pattern)) != nil
+        {
+            compiled[pattern] = try? NSRegularExpression(pattern: "\\A(?:\(pattern))\\z")
+        }
+        return compiled[pattern]
+    }
+
+    /// The result is nil if the match was given up.
+    mutating func matches(_ text: String, _ pattern: String) -> Bool? {
+        var (result, left): (Bool?, Int) = (false, reportsLeft)
+        let whole = NSRange(location: 0, length: text.utf16.count)
+        compile(pattern)?.enumerateMatches(in: text, options: [.reportProgress, .anchored], range: whole) {
+            match, _, stop in
+            if match == nil { left -= 1 }
+            guard match != nil || left < 0 else { return }
+            result = match == nil ? nil : true
+            stop.pointee = true
+        }
+        reportsLeft = left
+        return result
+    }
+}
