@@ -20,8 +20,8 @@ struct Megam: ParsableCommand {
         subcommands: [
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, NodesCommand.self, VolumesCommand.self,
-            UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
-            DrainCommand.self, MoveCommand.self, RequestsCommand.self,
+            PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
+            DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self,
         ])
 
     @OptionGroup var global: GlobalOptions

@@ -95,6 +95,8 @@ struct Session: Sendable {
     let timeout: Duration
     let losses = Losses()
     let store: LaunchStore
+    /// Whether the store was named by a loopback address.
+    let isStoreLocal: Bool
 
     init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) throws {
         let text = options.endpoints ?? environment["MEGAM_ENDPOINTS"].flatMap { $0.isEmpty ? nil : $0 }
@@ -108,6 +110,7 @@ struct Session: Sendable {
             client = try EtcdClient(endpoints: endpoints, options: clientOptions)
         } catch { throw CommandFailure(.usage, error.message) }
         store = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
+        isStoreLocal = endpoints.contains { (try? EtcdEndpoint($0))?.isLoopback == true }
         self.console = console
         format = options.output
         timeout = options.timeout

@@ -62,7 +62,7 @@ private struct Route {
             throw OperationError(.refused, "\(instance) is on no node; megam why \(assembly.name) says why")
         }
         if held.count > 1 { throw OperationError(.refused, "\(instance) is being replaced; move it when that is done") }
-        if held.first?.report?.isFinal == true {
+        if held.first?.hasEnded == true {
             throw OperationError(.refused, "\(instance) has ended, so there is nothing to move")
         }
         from = origin.node

@@ -41,7 +41,7 @@ extension LaunchStore {
         var (moving, staying): ([InstanceID], [Draining.Stay]) = ([], [])
         var assembly: Assembly?
         for (instance, held) in layout.holdings.sorted(by: { $0.key < $1.key }) {
-            guard let holding = held.first(where: { $0.node == node }), holding.report?.isFinal != true else {
+            guard let holding = held.first(where: { $0.node == node }), !holding.hasEnded else {
                 continue
             }
             if assembly?.name != instance.assembly {
@@ -51,6 +51,8 @@ extension LaunchStore {
             if component.hasVolumes {
                 let reason = "its volumes are here; megam move \(instance) --without-data starts it empty elsewhere"
                 staying.append(.init(instance: instance, reason: reason))
+            } else if component.restart.when == .never, holding.assignment.run {
+                staying.append(.init(instance: instance, reason: "it runs only once, and is left to finish"))
             } else if held.count == 1,
                 case .failure(let refusal) = layout.place(instance, component, in: assembly?.steered)
             {

@@ -12,7 +12,8 @@ struct Layout {
         /// The agent's report on this assignment.
         var report: Report?
 
-        var isCompleted: Bool { report?.state == .completed }
+        var isCompleted: Bool { report?.state == .completed || assignment.notes?.isExcused == true }
+        var hasEnded: Bool { isCompleted || report?.isFinal == true }
     }
 
     static let ranges: [KeyRange] = [Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains].map {
@@ -51,12 +52,27 @@ struct Layout {
         }.sorted { ($0.token, $0.node) > ($1.token, $1.node) }
     }
 
+    /// Returns the node to which volumes tie an assigned instance that is to run `component`.
+    func pin(of holding: Holding, _ component: ComponentSpecification) -> String? {
+        let names = Set(holding.assignment.component.volumes?.map(\.name) ?? [])
+        if component.volumes?.contains(where: { names.contains($0.name) }) == true { return holding.node }
+        return nodesWithData(of: holding.assignment.instance, component).first?.node
+    }
+
+    /// Returns the instances without an assignment, in the engine's order: first those that volumes leave no choice.
+    func unassigned(of specification: AssemblySpecification) -> [(InstanceID, ComponentSpecification)] {
+        let all = specification.instances.filter { holdings[$0] == nil }.compactMap { instance in
+            specification.component(instance.component).map { (instance, $0) }
+        }
+        return all.filter { !nodesWithData(of: $0, $1).isEmpty } + all.filter { nodesWithData(of: $0, $1).isEmpty }
+    }
+
     /// Chooses a node as the engine does, and takes the room there.
     mutating func place(
         _ instance: InstanceID, _ component: ComponentSpecification, in specification: AssemblySpecification?,
-        only: String? = nil, excluding: Set<String> = []
+        only: String? = nil
     ) -> Result<String, Placement.Refusal> {
-        let choice = placement.place(instance, component, in: specification, only: only, excluding: excluding)
+        let choice = placement.place(instance, component, in: specification, only: only)
         if case .success(let node) = choice { occupy(node, instance, component) }
         return choice
     }
@@ -72,4 +88,8 @@ struct Layout {
         placement.release(
             holding.node, holding.assignment.instance, component.requirements.resources, ports: component.fixedPorts)
     }
+}
+
+extension Result where Failure == Placement.Refusal {
+    var refusal: Failure? { if case .failure(let refusal) = self { refusal } else { nil } }
 }

@@ -8,7 +8,8 @@ public struct AssemblyDetail: Codable, Sendable {
         public var node: String?
         /// The store's revision that made the assignment.
         public var token: Int64?
-        /// `unplaced`, `lost` (its node is), `assigned` (not reported yet), `unhealthy`, or the report's state.
+        /// `unplaced`, `lost` (its node is), `assigned` (not reported yet), `unhealthy`, `lingering` (about to
+        /// end, and no longer published), or the report's state.
         public var state: String
         /// The assembly's revision that last changed how it runs.
         public var revision: Int?
@@ -53,7 +54,11 @@ extension AssemblyDetail.Instance {
         token = assignment?.createRevision ?? report?.token
         revision = (report == nil ? assignment?.value.revision : report?.revision) ?? 1
         state = report?.state.rawValue ?? (inventory.presences[slot.node] != nil ? "assigned" : "lost")
-        if report?.unhealthy != nil {
+        if assignment?.value.notes?.isExcused == true {
+            state = Report.State.completed.rawValue
+        } else if assignment?.value.notes?.isWithdrawn == true, report?.state == .running {
+            state = "lingering"
+        } else if report?.unhealthy != nil {
             (state, healthy) = ("unhealthy", false)
         } else if report?.state == .running, assignment?.value.component.health != nil {
             healthy = true

@@ -13,6 +13,8 @@ public struct NodeData: Codable, Sendable {
         case deleting
         /// It is of another cluster than the store.
         case foreign
+        /// The node's disk has lost the volume. Its instance waits until it is back or a person deletes it.
+        case missing
     }
 
     public var kind: Kind
@@ -37,7 +39,7 @@ extension Inventory {
                 NodeData(
                     kind: .volume, directory: "\(id)", instance: id.instance, node: node, bytes: volume.bytes,
                     since: volume.since,
-                    state: isInUse(id, on: node) ? .inUse : isDoomed(id, on: node) ? .deleting : .kept)
+                    state: state(of: id, volume, on: node))
             }
         }
     }
@@ -60,6 +62,11 @@ extension Inventory {
     /// Whether a person has ordered the volume's deletion.
     func isDoomed(_ volume: VolumeRecord.ID, on node: String) -> Bool {
         deletions[node]?.isDisjoint(with: [.volume(volume), .volumes(assembly: volume.instance.assembly)]) == false
+    }
+
+    private func state(of id: VolumeRecord.ID, _ volume: VolumeRecord, on node: String) -> NodeData.State {
+        if volume.isMissing != true, isInUse(id, on: node) { return .inUse }
+        return isDoomed(id, on: node) ? .deleting : volume.isMissing == true ? .missing : .kept
     }
 
     private func isInUse(_ volume: VolumeRecord.ID, on node: String) -> Bool {

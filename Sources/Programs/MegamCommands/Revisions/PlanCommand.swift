@@ -1,0 +1,40 @@
+import ArgumentParser
+import LaunchModel
+import Operations
+
+struct PlanCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "plan", abstract: "Show what launching or updating with a file would do, instance by instance.",
+        discussion:
+            "It changes nothing. The nodes are the likely ones; the engine chooses when it acts.\n\n\(CommandStatus.help)"
+    )
+
+    @OptionGroup var next: UpdateSource
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let loaded = try await next.load(in: session).loaded
+        var plan = try await session.store.plan(loaded.specification)
+        plan.warnings = loaded.warnings + plan.warnings
+        try session.print(plan) {
+            var table = Table("INSTANCE", "ACTION", "NODE", "FIELDS")
+            for step in plan.instances {
+                let nodes = [step.from, step.to == step.from ? nil : step.to].compactMap(\.self)
+                table.add(
+                    "\(step.instance.component).\(step.instance.index)", step.action.rawValue,
+                    nodes.isEmpty ? "-" : nodes.joined(separator: " → "), step.fields.joined(separator: ", "),
+                    notes: step.reason.map { [$0] } ?? [])
+            }
+            let changes = plan.changes.map { "    \($0.line)\n" }.joined()
+            return "\(Self.headline(plan))\n\(changes)\n\(table.text(within: session.console.width))"
+        }
+        session.warn(plan.warnings)
+    }
+
+    private static func headline(_ plan: Plan) -> String {
+        guard let revision = plan.revision else { return "\(plan.name) is not launched; megam launch would do this" }
+        return plan.changed
+            ? "megam update would change revision \(revision) of \(plan.name)"
+            : "nothing to change: \(plan.name) is at revision \(revision)"
+    }
+}

@@ -1,0 +1,59 @@
+import ArgumentParser
+import EtcdClient
+import Foundation
+import NIOCore
+import NIOPosix
+import Operations
+
+struct WhyCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "why", abstract: "Explain what is not placed, not healthy, not reachable or waiting.",
+        discussion: """
+            It also connects from here to the declared ports of running instances, and sends nothing. It ends with 0 \
+            whatever it finds.
+
+            \(CommandStatus.help)
+            """)
+
+    @Argument(help: "The assembly.")
+    var name: String
+
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let explanation = try await session.store.why(name) { host, port in
+            // The loopback address of a cluster on another machine would lead to this one.
+            EtcdEndpoint(host: host, port: port).isLoopback && !session.isStoreLocal
+                ? nil : await Self.probe(host, port)
+        }
+        try session.print(explanation) {
+            explanation.findings.isEmpty
+                ? "\(name) runs as wanted, at revision \(explanation.revision)\n"
+                : explanation.findings.map(Self.paragraph).joined(separator: "\n")
+        }
+    }
+
+    private static func paragraph(_ finding: Explanation.Finding) -> String {
+        var lines = ["\(finding.topic.rawValue.replacing("-", with: " ")): \(finding.text)"]
+        lines += (finding.nodes ?? [:]).sorted { $0.key < $1.key }.map { "    \($0.key) \($0.value)" }
+        lines += (finding.lastLines ?? []).map { "    | \($0)" }
+        lines.append("    next: \(finding.next)")
+        return lines.map { printable($0) + "\n" }.joined()
+    }
+
+    private static func probe(_ host: String, _ port: Int) async -> String? {
+        do {
+            let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+                .connectTimeout(.seconds(3)).connect(host: host, port: port).get()
+            try? await channel.close()
+            return nil
+        } catch ChannelError.connectTimeout {
+            return "does not answer this host within 3s"
+        } catch {
+            let cause = (error as? NIOConnectionError)?.connectionErrors.first?.error ?? error
+            guard let code = (cause as? IOError)?.errnoCode else { return "has a name that this host cannot resolve" }
+            return code == ECONNREFUSED
+                ? "refuses connections" : "is out of this host's reach: \(String(cString: strerror(code)))"
+        }
+    }
+}
