@@ -130,6 +130,7 @@ extension EngineCounters {
         [
             "commits": "\(commits)", "failed-commits": "\(failedCommits)", "keys-written": "\(keysWritten)",
             "watch-events": "\(watchEvents)", "reads": "\(reads)", "plans": "\(plans)", "elections": "\(elections)",
+            "rounds": "\(rounds)",
         ]
     }
 }

@@ -13,6 +13,8 @@ public struct EngineCounters: Sendable, Hashable {
     public var reads = 0
     /// How often it planned.
     public var plans = 0
+    /// How often it looked at a single assembly.
+    public var rounds = 0
     /// How often it was elected.
     public var elections = 0
 

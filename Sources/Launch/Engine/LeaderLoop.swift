@@ -18,6 +18,7 @@ actor LeaderLoop {
     private var planner: Planner
     private var book = StepBook()
     private var commits: [Step.Subject: Task<Void, Never>] = [:]
+    private var reads: [RevisionRead: Task<Void, Never>] = [:]
     private var watch: Watch?
     private var failure: (any Error)?
     private let signals: AsyncStream<Void>
@@ -33,7 +34,9 @@ actor LeaderLoop {
         self.counters = counters
         self.logger = logger
         maximumCommits = max(1, configuration.maximumCommits)
-        planner = Planner(leader: configuration.name, since: .now, configuration: configuration.planner)
+        planner = Planner(
+            leader: configuration.name, since: .now, claim: String(decoding: leadership.key, as: UTF8.self),
+            configuration: configuration.planner)
         (signals, wake) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
@@ -42,6 +45,7 @@ actor LeaderLoop {
         defer {
             timer?.cancel()
             for commit in commits.values { commit.cancel() }
+            for read in reads.values { read.cancel() }
         }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.follow() }
@@ -109,6 +113,23 @@ actor LeaderLoop {
         counters.change { $0.reads += 1 }
     }
 
+    /// Reads an old revision for the planner, however long the store takes to answer.
+    private func supply(_ read: RevisionRead) async {
+        var backOff = BackOff.reachingStore
+        while !Task.isCancelled {
+            do {
+                let value = try await client.get(.key(read.key)).first?.value
+                view.supply(value, for: read)
+                break
+            } catch {
+                logger.debug("reading again", metadata: ["key": "\(read.key)", "reason": "\(error)"])
+                try? await Task.sleep(for: backOff.nextWithJitter())
+            }
+        }
+        reads[read] = nil
+        wake.yield()
+    }
+
     private func applyToView(_ events: [WatchEvent]) {
         counters.change { $0.watchEvents += events.count }
         for event in events {
@@ -143,9 +164,11 @@ actor LeaderLoop {
         counters.change { $0.plans += 1 }
         book.release(toldUpTo: view.revision, at: uptime)
         let plan = planner.plan(
-            view, busy: book.busy, reservations: book.reservations, at: .init(wall: .now, uptime: uptime))
-        // Steps beyond the maximum are planned again when a commit has finished.
-        for step in plan.steps where commits.count < maximumCommits { commit(step) }
+            &view, busy: book.busy, reservations: book.reservations, limit: maximumCommits - commits.count,
+            at: .init(wall: .now, uptime: uptime))
+        counters.change { $0.rounds += plan.rounds }
+        for step in plan.steps { commit(step) }
+        for read in plan.reads where reads[read] == nil { reads[read] = Task { await supply(read) } }
         var next = [plan.wakeAt, book.nextMoment]
         if book.waitsToBeTold {
             // Ask the store for the watch's progress, and ask again soon in case the request is lost.

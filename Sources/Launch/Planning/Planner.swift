@@ -4,8 +4,7 @@ import Placement
 /// Decides the leading engine's next steps from the store's content, the transactions in flight, and the time. It is
 /// deterministic, does no I/O and reads no clock, so that a simulation can drive it.
 ///
-/// The state it keeps between calls is only what the store cannot tell: since when each node has been absent,
-/// and when a changed reason was last written. A new leader starts without it.
+/// Between calls it keeps only waiting times and what it has derived from the view. A new leader starts without them.
 public struct Planner: Sendable {
     /// The times by which it decides, in milliseconds.
     public struct Configuration: Sendable {
@@ -47,153 +46,149 @@ public struct Planner: Sendable {
         public var steps: [Step] = []
         /// When to plan again, on the clock of ``Moment/uptime``.
         public var wakeAt: Int64?
+        /// The old revisions to read and to supply to the view.
+        public var reads: [RevisionRead] = []
+        /// How many assemblies were looked at.
+        public var rounds = 0
     }
 
     private let leader: String
     private let since: Timestamp
     private let configuration: Configuration
-    private var absentSince: [String: Int64] = [:]
-    private var seenAlive: Set<String> = []
-    private var wentDownAt: [String: Int64] = [:]
+    private let claim: String
+    private var liveness: Liveness
+    private var ledger = Ledger()
+    private var agenda = Agenda()
+    /// The nodes as the last call saw them.
+    private var lastNodes: NodesNow?
+    /// The assemblies whose reservations the ledger includes.
+    private var reserving: Set<String> = []
+    private var clocks: [String: [Clocks.Condition: Int64]] = [:]
+    private var hindrances: [String: [InstanceID: String]] = [:]
     private var reasonWrittenAt: [String: Int64] = [:]
-    private var lastBrakedAt: Int64?
 
     /// - Parameters:
     ///   - leader: the engine's name.
     ///   - since: when its leadership began.
-    public init(leader: String, since: Timestamp, configuration: Configuration = Configuration()) {
+    ///   - claim: its key in the election, under which it claims requests.
+    public init(leader: String, since: Timestamp, claim: String, configuration: Configuration = Configuration()) {
+        self.claim = claim
+        liveness = Liveness(configuration)
         self.leader = leader
         self.since = since
         self.configuration = configuration
     }
 
+    /// Plans for the assemblies that have changed since the last call, or whose wait is over.
+    ///
     /// - Parameters:
     ///   - busy: the subjects that have a step in flight or must wait. They get no new step.
     ///   - reservations: the room claimed by steps that are in flight or have an unknown outcome.
+    ///   - limit: the most steps to return. The rest is left for the next call.
     public mutating func plan(
-        _ view: ClusterView, busy: Set<Step.Subject> = [],
-        reservations: [Step.Subject: [Step.Reservation]] = [:], at now: Moment
+        _ view: inout ClusterView, busy: Set<Step.Subject> = [],
+        reservations: [Step.Subject: [Step.Reservation]] = [:], limit: Int = .max, at now: Moment
     ) -> Plan {
         var plan = Plan()
-        var placement = Self.placement(view)
-        let occupied = Self.occupiedNodes(view)
-        let nodes = lookAt(view, occupied, now, &plan)
-        for reserved in reservations.values {
-            for place in reserved where !Self.holds(view, place) {
-                placement.occupy(place.node, place.instance, place.resources)
-            }
+        let changes = view.collectChanges()
+        catchUp(with: changes, view, reservations, now)
+        let occupied = Set(ledger.tenants.keys)
+        let nodes = liveness.judge(view, occupied, now, &plan)
+        if nodes.lost != lastNodes?.lost || nodes.isBraked != lastNodes?.isBraked {
+            for name in view.assemblies.keys.sorted() { agenda.add(name) }
         }
-        if !busy.contains(.status), let step = status(view, nodes, now) { plan.steps.append(step) }
-        for name in Self.order(view) where !busy.contains(.assembly(name)) {
-            guard let assembly = view.assemblies[name] else { continue }
-            var own = placement
-            // The assembly may use the room that its own earlier step has reserved.
-            for place in reservations[.assembly(name)] ?? [] where !Self.holds(view, place) {
-                own.release(place.node, place.instance, place.resources)
-            }
-            var planning = AssemblyPlanning(name: name, view: assembly, nodes: nodes, now: now.wall, placement: own)
-            guard var step = planning.step() else { continue }
-            if planning.changesReasonOnly {
-                let due = (reasonWrittenAt[name] ?? .min / 2) + configuration.reasonInterval
-                guard due <= now.uptime else {
-                    plan.wake(at: due)
-                    continue
-                }
-            }
-            if planning.writesReason { reasonWrittenAt[name] = now.uptime }
-            step.compares = Array(Set(step.compares)).sorted { $0.key < $1.key }
-            for place in step.reservations { placement.occupy(place.node, place.instance, place.resources) }
-            plan.steps.append(step)
+        lastNodes = nodes
+        agenda.advance(to: now.uptime)
+
+        let chores = [status(view, nodes, now), RequestQueue.prune(view.endedRequests)].compactMap(\.self)
+        plan.steps = Array(chores.filter { !busy.contains($0.subject) }.prefix(limit))
+        while plan.steps.count < limit, let name = agenda.next(skipping: busy) {
+            planAssembly(name, view.assemblies[name], nodes, reserved: reservations[.assembly(name)] ?? [], now, &plan)
         }
-        reasonWrittenAt = reasonWrittenAt.filter { view.assemblies[$0.key] != nil }
-        plan.steps += forgetNodes(view, occupied, busy, now)
+        // A step may fail without any change of the view, so its assembly stays due.
+        for case .assembly(let name) in plan.steps.map(\.subject) { agenda.add(name) }
+        let ofNodes = answerDrains(view, now, &plan) + liveness.forgetNodes(view, occupied, now)
+        plan.steps += ofNodes.filter { !busy.contains($0.subject) }.prefix(limit - plan.steps.count)
+        plan.wake(at: agenda.wakeAt)
         return plan
     }
 
-    /// Puts partly placed assemblies first, so that no other assembly takes the room for their remaining instances.
-    private static func order(_ view: ClusterView) -> [String] {
-        let names = view.assemblies.keys.sorted()
-        func isUnderWay(_ name: String) -> Bool {
-            guard let assembly = view.assemblies[name] else { return false }
-            return assembly.record?.value?.state == .initializing && !assembly.assignments.isEmpty
+    /// Brings the ledger and the agenda up to date.
+    private mutating func catchUp(
+        with changes: ClusterView.Changes, _ view: ClusterView, _ reservations: [Step.Subject: [Step.Reservation]],
+        _ now: Moment
+    ) {
+        var changed = changes.assemblies
+        if changes.concernAll {
+            ledger = Ledger(view)
+            changed.formUnion(Array(view.assemblies.keys) + clocks.keys)
         }
-        return names.filter(isUnderWay) + names.filter { !isUnderWay($0) }
-    }
-
-    // MARK: Nodes
-
-    private static func placement(_ view: ClusterView) -> Placement {
-        let names = Set(view.nodes.keys).union(view.alive.keys)
-        var placement = Placement(
-            nodes: names.map {
-                Placement.Node(name: $0, record: view.nodes[$0]?.value, isAlive: view.alive[$0] != nil)
-            })
-        for assembly in view.assemblies.values {
-            for (instance, holdings) in assembly.assignments {
-                // A completed instance occupies no room.
-                for (node, stored) in holdings where assembly.report(of: instance, on: node)?.state != .completed {
-                    placement.occupy(
-                        node, instance, stored.value?.component.requirements.resources ?? Resources())
-                }
+        let reservedBefore = reserving
+        reserving = []
+        for case .assembly(let name) in reservations.keys { reserving.insert(name) }
+        for name in changed.union(reserving).union(reservedBefore) {
+            let room = ledger.book(name, view.assemblies[name], reserved: reservations[.assembly(name)] ?? [])
+            if room.frees { agenda.checkRoom(at: now.uptime) }
+            // Less room helps nobody, but it changes the figures in the reasons.
+            if room.takes || reservedBefore.contains(name) {
+                agenda.checkRoom(at: now.uptime + configuration.reasonInterval)
             }
         }
-        return placement
+        for name in changed.sorted() {
+            // A partly placed assembly comes first, so that no other takes the room for its remaining instances.
+            let assembly = view.assemblies[name]
+            let isUnderWay = assembly?.record?.value?.state == .initializing && assembly?.assignments.isEmpty == false
+            if isUnderWay { agenda.addFirst(name) } else { agenda.add(name) }
+        }
     }
 
-    private static func holds(_ view: ClusterView, _ place: Step.Reservation) -> Bool {
-        view.assemblies[place.instance.assembly]?.assignments[place.instance]?[place.node] != nil
+    private mutating func planAssembly(
+        _ name: String, _ view: AssemblyView?, _ nodes: NodesNow, reserved: [Step.Reservation], _ now: Moment,
+        _ plan: inout Plan
+    ) {
+        guard let view else {
+            (clocks[name], hindrances[name], reasonWrittenAt[name]) = (nil, nil, nil)
+            return agenda.wait(name, until: nil, forRoom: false)
+        }
+        // The assembly may use the room that its own earlier step has reserved.
+        if !reserved.isEmpty { ledger.book(name, view, reserved: []) }
+        let draft = StepDraft(
+            name: name, view: view, engine: leader, now: now.wall,
+            clocks: Clocks(continuing: clocks[name] ?? [:], at: now.uptime))
+        let round = Round(
+            draft, nodes: nodes, placement: ledger.placement, queue: RequestQueue(claim: claim, now: now.wall))
+        plan.rounds += 1
+        (clocks[name], hindrances[name]) = (round.draft.clocks.starts, round.outcome?.hindrances)
+        if let read = round.outcome?.read { plan.reads.append(read) }
+
+        var wakeAt = round.draft.clocks.wakeAt
+        let due = (reasonWrittenAt[name] ?? .min / 2) + configuration.reasonInterval
+        if round.draft.changesReasonOnly, due > now.uptime {
+            wakeAt = min(wakeAt ?? due, due)
+        } else if let step = round.step {
+            if round.draft.writesReason { reasonWrittenAt[name] = now.uptime }
+            plan.steps.append(step)
+        }
+        agenda.wait(name, until: wakeAt, forRoom: round.outcome?.waitsForRoom == true)
+        let claims = reserved + (round.step?.reservations ?? [])
+        guard !claims.isEmpty else { return }
+        ledger.book(name, view, reserved: claims)
+        reserving.insert(name)
     }
 
-    /// Returns the nodes with assignments that have not completed.
-    private static func occupiedNodes(_ view: ClusterView) -> Set<String> {
-        var nodes: Set<String> = []
-        for assembly in view.assemblies.values {
-            for (instance, holdings) in assembly.assignments {
-                nodes.formUnion(holdings.keys.filter { assembly.report(of: instance, on: $0)?.state != .completed })
-            }
+    private func answerDrains(_ view: ClusterView, _ now: Moment, _ plan: inout Plan) -> [Step] {
+        view.drainRequests.inOrder.compactMap { node, requests in
+            let tenants = ledger.tenants[node] ?? []
+            // The hindrances of an assembly that is due may be out of date.
+            guard !tenants.contains(where: agenda.isDue) else { return nil }
+            let verdict = DrainJudge(node: node, view: view).verdict(tenants: tenants, hindrances: hindrances)
+            var clocks = Clocks(at: now.uptime)
+            let answers = RequestQueue(claim: claim, now: now.wall).edits(for: requests, &clocks) { _, _ in verdict }
+            plan.wake(at: clocks.wakeAt)
+            var step = Step(.node(node))
+            for answer in answers where !answer.isMinor { step.add(answer) }
+            return step.puts.isEmpty ? nil : step
         }
-        return nodes
-    }
-
-    private mutating func lookAt(
-        _ view: ClusterView, _ occupied: Set<String>, _ now: Moment, _ plan: inout Plan
-    ) -> NodesNow {
-        let alive = Set(view.alive.keys)
-        let known = Set(view.nodes.keys).union(occupied).union(alive)
-        seenAlive.formUnion(alive)
-        for node in alive {
-            absentSince[node] = nil
-            wentDownAt[node] = nil
-        }
-        for node in known.subtracting(alive) where absentSince[node] == nil {
-            absentSince[node] = now.uptime
-            if seenAlive.contains(node) { wentDownAt[node] = now.uptime }
-        }
-        absentSince = absentSince.filter { known.contains($0.key) }
-        wentDownAt = wentDownAt.filter { known.contains($0.key) }
-        seenAlive.formIntersection(known)
-
-        // A node without a record does not count for the brake, because somebody removed it on purpose.
-        let dead = absentSince.keys.filter { node in
-            guard view.nodes[node] != nil else { return false }
-            if occupied.contains(node) { return true }
-            guard let wentDown = wentDownAt[node], wentDown + configuration.brakeWindow > now.uptime else {
-                return false
-            }
-            plan.wake(at: wentDown + configuration.brakeWindow)
-            return true
-        }
-        // Exactly half is not more than half: of two nodes one may be lost and its instances move.
-        let isBraked = dead.count > alive.count
-        // The brake on record may be that of a leader before this one.
-        if isBraked || view.status?.value?.brake != nil { lastBrakedAt = now.uptime }
-        let earliest = lastBrakedAt.map { $0 + configuration.brakeAftermath } ?? .min
-        var lost: Set<String> = []
-        for (node, since) in absentSince {
-            let moment = max(since + configuration.nodeGrace, earliest)
-            if moment <= now.uptime { lost.insert(node) } else if occupied.contains(node) { plan.wake(at: moment) }
-        }
-        return NodesNow(alive: alive, lost: lost, seeminglyDead: dead.sorted(), isBraked: isBraked)
     }
 
     private func status(_ view: ClusterView, _ nodes: NodesNow, _ now: Moment) -> Step? {
@@ -219,37 +214,8 @@ public struct Planner: Sendable {
         }
         return step
     }
-
-    private func forgetNodes(
-        _ view: ClusterView, _ occupied: Set<String>, _ busy: Set<Step.Subject>, _ now: Moment
-    ) -> [Step] {
-        view.nodes.sorted { $0.key < $1.key }.compactMap { node, stored in
-            guard let since = absentSince[node], since + configuration.forgetNodesAfter <= now.uptime,
-                !occupied.contains(node), !busy.contains(.node(node))
-            else { return nil }
-            var step = Step(.node(node))
-            step.compares = [
-                .init(key: Keys.node(node), modRevision: stored.modRevision),
-                .init(key: Keys.alive(node), modRevision: 0),
-            ]
-            step.deletes = [.key(Keys.node(node))]
-            step.story = ["it has been gone for long, and is forgotten"]
-            return step
-        }
-    }
 }
 
 extension Planner.Plan {
-    fileprivate mutating func wake(at moment: Int64) { wakeAt = min(wakeAt ?? moment, moment) }
-}
-
-/// The liveness of the nodes at this moment.
-struct NodesNow: Sendable {
-    var alive: Set<String>
-    /// The nodes that have been absent long enough to be given up.
-    var lost: Set<String>
-    /// The absent nodes that count for the brake.
-    var seeminglyDead: [String]
-    /// Whether so many nodes seem dead that nothing is moved.
-    var isBraked: Bool
+    mutating func wake(at moment: Int64?) { if let moment { wakeAt = min(wakeAt ?? moment, moment) } }
 }

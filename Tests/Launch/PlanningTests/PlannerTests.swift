@@ -65,13 +65,14 @@ import Testing
                 (Keys.specification(name), specification.json), (Keys.wanted(name), Wanted(.running).json),
             ])
         }
-        var planner = Planner(leader: "e", since: Timestamp(milliseconds: 0))
+        var planner = Planner(leader: "e", since: Timestamp(milliseconds: 0), claim: "e")
         let first = Step.Reservation(
             node: "n1", instance: InstanceID(assembly: "first", component: "web", index: 0),
             resources: Resources(millicores: 300))
+        var view = world.store.readAll()
         func planned(_ reserved: [Step.Reservation]) -> [Step.Reservation] {
             planner.plan(
-                world.store.readAll(), busy: [.assembly("first")], reservations: [.assembly("first"): reserved],
+                &view, busy: [.assembly("first")], reservations: [.assembly("first"): reserved],
                 at: .init(wall: Timestamp(milliseconds: 0), uptime: 0)
             ).steps.flatMap(\.reservations)
         }
@@ -79,7 +80,7 @@ import Testing
         #expect(planned([]).map(\.instance.assembly) == ["other"])
         // A step of unknown outcome does not stand in the way of the next one about the same assembly.
         let again = planner.plan(
-            world.store.readAll(), reservations: [.assembly("first"): [first]],
+            &view, reservations: [.assembly("first"): [first]],
             at: .init(wall: Timestamp(milliseconds: 0), uptime: 0))
         #expect(again.steps.flatMap(\.reservations) == [first])
     }
@@ -256,9 +257,9 @@ import Testing
     @Test func theOldestEventsGo() {
         var world = World()
         world.launch("hello", component())
-        for round in 0..<220 {
-            world.report(round % 2 == 0 ? .running : .waiting)
-            world.report(.starting)
+        for generation in 2...110 {
+            world.want("hello", .running, generation: generation)
+            world.report(.running)
         }
         #expect(world.events("hello").count == StepDraft.eventsKept)
         #expect(world.record("hello").map { $0.nextEvent - $0.firstEvent } == StepDraft.eventsKept)
@@ -412,10 +413,10 @@ import Testing
         world.lose("n2")
         world.pass(milliseconds: 1_000)
         #expect(world.store.keys(Keys.nodes).count == 2)
-        var later = Planner(leader: "e", since: Timestamp(milliseconds: 0))
-        let view = world.store.readAll()
-        _ = later.plan(view, at: .init(wall: Timestamp(milliseconds: 0), uptime: 0))
-        let plan = later.plan(view, at: .init(wall: Timestamp(milliseconds: 0), uptime: 86_400_000))
+        var later = Planner(leader: "e", since: Timestamp(milliseconds: 0), claim: "e")
+        var view = world.store.readAll()
+        _ = later.plan(&view, at: .init(wall: Timestamp(milliseconds: 0), uptime: 0))
+        let plan = later.plan(&view, at: .init(wall: Timestamp(milliseconds: 0), uptime: 86_400_000))
         #expect(plan.steps.map(\.deletes) == [[.key(Keys.node("n2"))]])
     }
 }

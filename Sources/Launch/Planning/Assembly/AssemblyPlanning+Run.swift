@@ -1,212 +1,180 @@
 import LaunchModel
 import Placement
 
-/// Assigns each instance to a node, and starts it once its dependencies run.
+/// Goes through the components in the order of their prerequisites, and brings each instance a step closer to the goal.
 extension AssemblyPlanning {
-    mutating func run(_ specification: AssemblySpecification, _ wanted: Wanted) -> Outcome {
-        if holdings.isEmpty {
-            guard touched.isEmpty else { return waitToPlace("what is left of a former launch is cleared away first") }
-            return placeAll(specification, wanted)
-        }
-        // Determine this before any instance is moved.
-        let ready = readyComponents(specification)
-        for component in specification.components {
-            for instance in component.instances(of: name) where !touched.contains(instance) {
-                if holdings[instance] == nil {
-                    placeAgain(instance, component, wanted, run: ready.contains(component.name))
-                } else {
-                    settle(instance, wanted)
-                }
+    mutating func reconcile() {
+        keepJobsCompleted()
+        placeMissing()
+        for component in goal.startOrder {
+            let instances = component.instances(of: name)
+            for instance in instances { passOnOrders(to: instance) }
+            var turn = beginTurn(of: component, instances)
+            for instance in instances {
+                advance(instance, &turn)
+                followBindings(of: instance, &turn)
+                start(instance, turn)
+            }
+            directory.refresh(component.name, from: roster, adding: instances)
+            if instances.allSatisfy({ roster[$0].contains(where: \.isSatisfied) }) {
+                progress.running.insert(component.name)
+            }
+            if component.prerequisites.allSatisfy(progress.updated.contains), instances.allSatisfy(isUpdated) {
+                progress.updated.insert(component.name)
             }
         }
-        letRun(specification, wanted, ready)
-        return runOutcome(specification, wanted)
+        removeSurplus()
     }
 
-    /// Places the assembly for the first time: all instances or none.
-    private mutating func placeAll(_ specification: AssemblySpecification, _ wanted: Wanted) -> Outcome {
-        for instance in specification.instances {
-            guard let waiting = formerRun(of: instance, specification.component(instance.component)) else { continue }
-            return waitToPlace(waiting)
-        }
-        let before = self
-        for component in specification.components {
-            for instance in component.instances(of: name) {
-                switch placement.place(instance, component) {
-                case .success(let node):
-                    create(instance, on: node, component, wanted.generation, run: component.dependsOn.isEmpty)
-                case .failure(let refusal):
-                    self = before
-                    var outcome = Outcome(.preerror, reason: refusal.description)
-                    if draft.old != .preerror { outcome.tell(.preerror, refusal.description, instance) }
-                    return outcome
-                }
+    /// Whether the update has nothing more to do or to await for an instance.
+    func isUpdated(_ instance: InstanceID) -> Bool {
+        let held = roster[instance]
+        if held.isEmpty { return goal.isExtra(instance) && progress.refusals[instance] != nil }
+        return held.allSatisfy { !goal.isOutdated($0) && (!goal.isOnTrial($0) || $0.isSatisfied) }
+    }
+
+    /// Passes on a new generation, a person's wish to run a job again, and a policy's order to restart.
+    private mutating func passOnOrders(to instance: InstanceID) {
+        let generation = goal.wanted.generation
+        for holding in roster[instance] {
+            if holding.isCompleted, holding.assignment.generation < goal.wanted.again?[instance.component] ?? .min {
+                // The next step places it again, because a completed instance has no room reserved.
+                remove(holding, because: "it is to run once more")
+                continue
             }
-        }
-        return runOutcome(specification, wanted)
-    }
-
-    private func waitToPlace(_ reason: String) -> Outcome {
-        var outcome = Outcome(.initializing, reason: reason)
-        if draft.old != nil, draft.old != .initializing { outcome.tell(.initializing, reason) }
-        return outcome
-    }
-
-    /// Places an instance that has no assignment.
-    private mutating func placeAgain(
-        _ instance: InstanceID, _ component: ComponentSpecification, _ wanted: Wanted, run: Bool
-    ) {
-        guard formerRun(of: instance, component) == nil else { return }
-        switch placement.place(instance, component) {
-        case .success(let node):
-            create(instance, on: node, component, wanted.generation, run: run)
-            // A first placement that takes several steps needs no event for each instance.
-            if draft.old != nil, draft.old != .initializing {
-                draft.edits[draft.edits.count - 1].tell("\(instance) is placed on \(node)", node)
+            if holding.assignment.generation < generation {
+                roster.change(holding) { $0.assignment.generation = generation }
             }
-        case .failure(let refusal): refusals[instance] = refusal.description
-        }
-    }
-
-    /// Returns why the instance must wait for an earlier run, if it must. An `on-disconnect: stop` instance is not
-    /// placed while a node still reports it.
-    private func formerRun(of instance: InstanceID, _ component: ComponentSpecification?) -> String? {
-        let live = view.reports[instance]?.filter { $0.value.value?.isFinal != true }.keys.min()
-        guard component?.onDisconnect == .stop, let node = live else { return nil }
-        return "\(instance) waits for its former run on \(node) to end"
-    }
-
-    private mutating func create(
-        _ instance: InstanceID, on node: String, _ component: ComponentSpecification, _ generation: Int, run: Bool
-    ) {
-        let assignment = Assignment(
-            instance: instance, launch: view.specification?.createRevision ?? 0, generation: generation, run: run,
-            component: component)
-        let key = Keys.assignment(node, instance)
-        var edit = Edit(instance)
-        edit.compares.append(.init(key: key, modRevision: 0))
-        edit.puts.append(.init(key: key, value: assignment.json))
-        let resources = component.requirements.resources
-        edit.reservations.append(.init(node: node, instance: instance, resources: resources))
-        draft.edits.append(edit)
-        placement.occupy(node, instance, resources)
-        holdings[instance, default: []].append(Holding(node: node, assignment: assignment))
-        touched.insert(instance)
-    }
-
-    // MARK: Placed instances
-
-    private mutating func settle(_ instance: InstanceID, _ wanted: Wanted) {
-        let held = holdings[instance] ?? []
-        if let again = wanted.again?[instance.component], let done = held.last, done.report?.state == .completed,
-            done.assignment.generation < again
-        {
-            // The next step places it again, because a completed instance has no room reserved.
-            remove(instance, from: done.node, modRevision: done.modRevision, because: "it is to run once more")
-            holdings[instance]?.removeAll { $0.node == done.node }
-            return
-        }
-        if let surplus = surplus(held) {
-            let other = held.first { $0.node != surplus.holding.node }
-            var edit = Edit(instance)
-            edit.delete(Keys.assignment(surplus.holding.node, instance), surplus.holding.modRevision)
-            // The decision relies on the other node's report, so that report must not have changed.
-            if let other, other.isSatisfied, let report = view.reports[instance]?[other.node] {
-                edit.compares.append(.init(key: Keys.report(other.node, instance), modRevision: report.modRevision))
+            guard let restart = remedy(for: holding)?.restart, restart > holding.assignment.restart ?? 0 else {
+                continue
             }
-            edit.tell("\(instance) is taken off \(surplus.holding.node): \(surplus.reason)", surplus.holding.node)
-            draft.edits.append(edit)
-            touched.insert(instance)
-            holdings[instance]?.removeAll { $0.node == surplus.holding.node }
-            return
-        }
-        guard let newest = held.last, held.allSatisfy({ nodes.lost.contains($0.node) && !$0.hasEnded }), !nodes.isBraked
-        else { return }
-        move(instance, from: newest, held, wanted)
-    }
-
-    /// Picks a surplus assignment to remove now, if there is one. The old assignment stays until its replacement runs.
-    /// If the old one runs again first, the replacement is removed instead.
-    private func surplus(_ held: [Holding]) -> (holding: Holding, reason: String)? {
-        guard held.count > 1, let newest = held.last else { return nil }
-        let oldest = held[0]
-        if let running = held.last(where: \.isSatisfied) {
-            guard let other = held.first(where: { $0.node != running.node }) else { return nil }
-            return (other, "it runs on \(running.node)")
-        }
-        // The engine never assigns such an instance twice, so somebody else has written to the store.
-        if newest.assignment.component.onDisconnect == .stop {
-            return (oldest, "it is assigned to \(newest.node) too, and only one may run")
-        }
-        if nodes.lost.contains(newest.node), held.dropLast().contains(where: { nodes.alive.contains($0.node) }) {
-            return (newest, "the node is lost, and \(oldest.node) is there")
-        }
-        return held.count > 2 ? (oldest, "it is assigned to others too") : nil
-    }
-
-    /// Moves an instance whose nodes are all lost to another node.
-    private mutating func move(_ instance: InstanceID, from newest: Holding, _ held: [Holding], _ wanted: Wanted) {
-        let component = newest.assignment.component
-        guard formerRun(of: instance, component) == nil else { return }
-        // An instance that may run without the store keeps its assignment until the replacement runs. Any other
-        // instance loses it at once: the node's lease has expired, so the instance does not run there.
-        let staysBehind = component.onDisconnect == .keep && newest.assignment.run && held.count == 1
-        // The old room need not be released, because nothing is placed on a lost node.
-        switch placement.place(instance, component, excluding: Set(held.map(\.node))) {
-        case .failure(let refusal):
-            refusals[instance] = "its node \(newest.node) is lost, and \(refusal)"
-        case .success(let node):
-            create(
-                instance, on: node, component, max(newest.assignment.generation, wanted.generation),
-                run: newest.assignment.run)
-            let last = draft.edits.count - 1
-            for holding in held {
-                let key = Keys.assignment(holding.node, instance)
-                draft.edits[last].compares.append(.init(key: Keys.alive(holding.node), modRevision: 0))
-                draft.edits[last].compares.append(.init(key: key, modRevision: holding.modRevision))
-            }
-            if staysBehind {
-                draft.edits[last].tell(
-                    "\(newest.node) is lost: \(instance) is started on \(node), and may run on there until it is back",
-                    node)
+            if nodes.knowsRevisions(holding.node) {
+                roster.change(holding) { $0.assignment.restart = restart }
             } else {
-                draft.edits[last].deletes.append(Keys.assignment(newest.node, instance))
-                holdings[instance]?.removeAll { $0.node == newest.node }
-                draft.edits[last].tell("\(newest.node) is lost: \(instance) is moved to \(node)", node)
+                progress.hindrances[instance] = "a policy cannot restart \(holding); upgrade gulpd there"
             }
         }
     }
 
-    // MARK: Dependencies
-
-    /// Returns the components whose dependencies all run.
-    private func readyComponents(_ specification: AssemblySpecification) -> Set<String> {
-        let running = Set(
-            specification.components.filter { component in
-                component.instances(of: name).allSatisfy { holdings[$0]?.contains(where: \.isSatisfied) ?? false }
-            }.map(\.name))
-        return Set(specification.components.filter { $0.dependsOn.allSatisfy(running.contains) }.map(\.name))
+    func remedy(for holding: Holding) -> Steering.Remedy? {
+        guard !goal.remedies.isEmpty, let remedy = goal.remedies["\(holding.instance)"] else { return nil }
+        return remedy.token == holding.token ? remedy : nil
     }
 
-    /// Starts the instances that may run, and tells the agents of a new generation. A running instance is not stopped
-    /// when a dependency fails, because it may work without it.
-    private mutating func letRun(_ specification: AssemblySpecification, _ wanted: Wanted, _ ready: Set<String>) {
-        for component in specification.components {
-            let isReady = ready.contains(component.name)
-            for instance in component.instances(of: name) where !touched.contains(instance) {
-                for holding in holdings[instance] ?? [] {
-                    var assignment = holding.assignment
-                    assignment.run = assignment.run || isReady
-                    assignment.generation = max(assignment.generation, wanted.generation)
-                    if assignment != holding.assignment { rewrite(holding, assignment) }
+    /// Finds the busy instances and checks their deadlines. It also takes all withdrawals back: the round renews those
+    /// that still have a reason.
+    mutating func beginTurn(of component: ComponentSpecification, _ instances: [InstanceID]) -> Turn {
+        var turn = Turn(component: component, rule: goal.rule(for: component))
+        turn.missing = component.prerequisites.first { !progress.running.contains($0) }
+        turn.awaited = turn.missing ?? component.prerequisites.first { !progress.updated.contains($0) }
+        for instance in instances {
+            let held = roster[instance]
+            for holding in held where holding.wasWithdrawn {
+                turn.busy.insert(instance)
+                roster.change(holding) { $0.notes.isWithdrawn = nil }
+            }
+            if held.count == 1, held[0].isUp { continue }
+            if held.isEmpty, isUpdated(instance) { continue }
+            turn.busy.insert(instance)
+            if held.last.map({ isStuck($0, turn) }) ?? true { turn.stuck.insert(instance) }
+        }
+        return turn
+    }
+
+    /// Judges the newest run of a busy instance. If the update brought that run, its failure is the update's.
+    private mutating func isStuck(_ holding: Holding, _ turn: Turn) -> Bool {
+        guard nodes.alive.contains(holding.node) || holding.hasEnded else { return true }
+        guard holding.assignment.run else { return turn.awaited != nil }
+        let limit = turn.rule.healthyWithinMilliseconds
+        let isLate = draft.clocks.hasHeld(
+            .unready(
+                holding.instance, token: holding.token, introduced: holding.notes.introduced,
+                generation: holding.assignment.generation), for: limit)
+        let decidesUpdate = goal.isOnTrial(holding) && !goal.isOutdated(holding) && goal.wants(holding.instance)
+        if decidesUpdate { progress.isTimed = true }
+        let hasFailed = holding.report?.state == .failed
+        guard !holding.isUp, isLate || hasFailed else { return holding.fault != nil }
+        let detail = holding.report.flatMap { $0.unhealthy ?? $0.reason ?? $0.lastEnd?.text }
+        let late = "is not healthy after \(spoken(milliseconds: limit))" + (detail.map { ": \($0.shortened)" } ?? "")
+        let text = "\(holding) \(hasFailed ? holding.fault ?? late : late)"
+        progress.hasOverdue = true
+        if roster[holding.instance].count > 1 { progress.hindrances[holding.instance] = text }
+        if decidesUpdate, progress.failure == nil { progress.failure = text }
+        return true
+    }
+
+    private mutating func advance(_ instance: InstanceID, _ turn: inout Turn) {
+        let held = roster[instance]
+        guard let newest = held.last else {
+            if let refusal = progress.refusals[instance], !goal.isExtra(instance) {
+                countAsUnplaced(instance, refusal, turn)
+            }
+            return
+        }
+        guard newest.token != 0 else { return }
+        if held.count > 1 {
+            resolve(old: held[0], new: newest, turn)
+        } else if !depart(newest, &turn), goal.isOutdated(newest) {
+            update(newest, &turn)
+        }
+        if roster[instance].map(\.node) == held.map(\.node) { rescue(held, turn) }
+    }
+
+    /// Starts an instance whose prerequisites run. It is not stopped when they fail later, because it may work without
+    /// them.
+    private mutating func start(_ instance: InstanceID, _ turn: Turn) {
+        for holding in roster[instance] where !holding.assignment.run && !holding.isExcused && !goal.isOutdated(holding)
+        {
+            if let other = goal.isOnTrial(holding) ? turn.awaited : turn.missing {
+                if !holding.isCompleted { progress.waits[instance] = "\(instance) waits for \(other)" }
+            } else if let reason = formerRun(of: instance, holding.component, on: holding.node) {
+                progress.waits[instance] = reason
+            } else {
+                roster.change(holding) { $0.assignment.run = true }
+            }
+        }
+    }
+
+    // MARK: Instances that are no longer wanted
+
+    var surplus: [InstanceID] { roster.holdings.keys.filter { !goal.wants($0) }.sorted() }
+
+    /// Removes them last in an update, because old runs may still use them and the way back may need them.
+    private mutating func removeSurplus() {
+        let surplus = surplus
+        guard !surplus.isEmpty else { return }
+        let isTime = !goal.isUpdating || progress.updated.count == goal.components.count || progress.needsRoomOfSurplus
+        let needed = view.neededComponents(alive: nodes.alive) { goal.components[$0] == nil }
+        for (name, instances) in Dictionary(grouping: surplus, by: \.component).inOrder {
+            guard let component = instances.first.flatMap({ roster[$0].last?.component }) else { continue }
+            var turn = beginTurn(of: component, instances)
+            for instance in instances {
+                let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnTrial($0)) }
+                if isIdle || (isTime && !needed.contains(name)) {
+                    dismiss(instance)
+                } else {
+                    followBindings(of: instance, &turn)
                 }
+            }
+            directory.refresh(name, from: roster)
+        }
+    }
+
+    /// Ends an instance that is no longer wanted.
+    mutating func dismiss(_ instance: InstanceID) {
+        let held = roster[instance]
+        let reason =
+            goal.components[instance.component].map { "\($0.name) has \(counted(instances: $0.count)) now" }
+            ?? "revision \(goal.number) has no component \(instance.component)"
+        for holding in held where letGo(holding) {
+            remove(holding, retiring: held.count == 1, because: reason)
+            if directory.completion(of: holding) != nil {
+                roster.attach(to: instance) { $0.amendments.append(.removedJob(instance, isRemoved: true)) }
             }
         }
     }
 }
 
-extension ComponentSpecification {
-    func instances(of assembly: String) -> [InstanceID] {
-        (0..<max(0, count)).map { InstanceID(assembly: assembly, component: name, index: $0) }
-    }
+func spoken(milliseconds: Int64) -> String {
+    milliseconds.isMultiple(of: 1_000) ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms"
 }

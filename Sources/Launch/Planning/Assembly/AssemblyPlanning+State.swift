@@ -17,35 +17,18 @@ extension AssemblyPlanning {
         "some of its nodes are lost, and nothing is moved while more than half of all nodes seem dead; it goes on when "
         + "they are back (see `megam nodes`)"
 
-    mutating func stopOutcome() -> Outcome {
-        let isLive = view.reports.values.contains { reports in
-            reports.values.contains { $0.value?.state.isLive ?? false }
-        }
-        let wasPlaced = !holdings.isEmpty
-        let isStopping = isLive || !draft.edits.isEmpty
-        var outcome = Outcome(isStopping ? .stopping : .stopped)
-        outcome.isStateFirst = true
-        if draft.old != .stopping, isStopping || (wasPlaced && draft.old != .stopped) {
-            outcome.tell(.stopping, "it is being stopped: \(instances(holdings.count)) end")
-        }
-        if !isStopping, draft.old != .stopped {
-            outcome.tell(.stopped, wasPlaced ? "nothing of it runs; it keeps its places" : "it has not been placed")
-        }
-        return outcome
-    }
-
-    func runOutcome(_ specification: AssemblySpecification, _ wanted: Wanted) -> Outcome {
-        let all = specification.instances
+    mutating func runOutcome() -> Outcome {
+        let all = goal.specification.instances
         var stuck: [(instance: InstanceID, text: String, node: String?)] = []
         var (isBraked, isAllSatisfied, isAllTakenUp, isAllToRun) = (false, true, true, true)
         var waiting: (instance: InstanceID, text: String)?
         for instance in all {
-            let held = holdings[instance] ?? []
-            if held.isEmpty || held.contains(where: { !$0.assignment.run }) { isAllToRun = false }
+            let held = roster[instance]
+            if held.isEmpty || held.contains(where: { !$0.assignment.run && !$0.isCompleted }) { isAllToRun = false }
             switch standing(of: instance, held) {
             case .satisfied: continue
             case .stuck(let text, let node): stuck.append((instance, text, node))
-            case .braked: isBraked = true
+            case .braked: (isBraked, progress.hindrances[instance]) = (true, Self.brakeReason)
             case .started(let text): waiting = waiting ?? (instance, text)
             case .pending(let text):
                 isAllTakenUp = false
@@ -55,8 +38,9 @@ extension AssemblyPlanning {
         }
         if let first = stuck.first {
             let more = stuck.count - 1
-            let text = first.text + (more == 0 ? "" : "; \(more) more of \(instances(all.count)) cannot run either")
-            var outcome = Outcome(holdings.isEmpty ? .preerror : .posterror, reason: text)
+            let text =
+                first.text + (more == 0 ? "" : "; \(more) more of \(counted(instances: all.count)) cannot run either")
+            var outcome = Outcome(roster.holdings.isEmpty ? .preerror : .posterror, reason: text)
             if draft.old != outcome.state { outcome.tell(outcome.state, text, first.instance, first.node) }
             return outcome
         }
@@ -65,15 +49,16 @@ extension AssemblyPlanning {
             if draft.old != .posterror { outcome.tell(.posterror, Self.brakeReason) }
             return outcome
         }
-        let hadBegun = draft.old == .bootstrapped || draft.old == .running || draft.old == .posterror
-        let state: AssemblyState =
-            isAllSatisfied ? .running : isAllToRun && (isAllTakenUp || hadBegun) ? .bootstrapped : .initialized
-        let isRestart = wanted.generation > (view.record?.value?.generation ?? wanted.generation)
-        return progress(to: state, waiting, all, isRestart: isRestart)
+        let hasBegun =
+            draft.old == .bootstrapped || draft.old == .running
+            || (isAllToRun && (isAllTakenUp || draft.old == .posterror))
+        let state: AssemblyState = isAllSatisfied ? .running : hasBegun ? .bootstrapped : .initialized
+        let isRestart = goal.wanted.generation > (view.record?.value?.generation ?? .max)
+        return transition(to: state, waiting, all, isRestart: isRestart)
     }
 
     /// The states on the way to `state`, each with its event.
-    private func progress(
+    private func transition(
         to state: AssemblyState, _ waiting: (instance: InstanceID, text: String)?, _ all: [InstanceID],
         isRestart: Bool
     ) -> Outcome {
@@ -105,42 +90,28 @@ extension AssemblyPlanning {
 
     private func places(_ all: [InstanceID]) -> String {
         let shown = all.prefix(10).map { instance in
-            "\(instance) on \(holdings[instance]?.last?.node ?? "no node")"
+            "\(instance) on \(roster[instance].last?.node ?? "no node")"
         }
         return shown.joined(separator: ", ") + (all.count > 10 ? " and \(all.count - 10) more" : "")
     }
 
-    private func failed(_ instance: InstanceID, _ holding: Holding, _ report: Report) -> Standing {
-        .stuck(
-            "\(instance) on \(holding.node) failed: \(report.reason ?? "its agent gives no reason")", node: holding.node
-        )
-    }
-
     private func standing(of instance: InstanceID, _ held: [Holding]) -> Standing {
         if held.contains(where: \.isSatisfied) { return .satisfied }
-        if let refusal = refusals[instance] { return .stuck(refusal, node: held.last?.node) }
-        if let ended = held.last, let report = ended.report, report.isFinal { return failed(instance, ended, report) }
-        guard let holding = held.last(where: { nodes.alive.contains($0.node) }) else {
+        if let refusal = progress.refusals[instance] { return .stuck(refusal, node: held.last?.node) }
+        guard let holding = held.last(where: { nodes.alive.contains($0.node) || $0.hasEnded }) else {
             guard let node = held.last?.node else { return .pending("\(instance) has no place yet") }
             // A new assignment's node may have gone meanwhile: that shows in the next round.
-            return nodes.isBraked && held.allSatisfy({ $0.createRevision != 0 })
+            return nodes.isBraked && held.allSatisfy({ $0.token != 0 })
                 ? .braked : .pending("\(instance) is on \(node), which is lost")
         }
         guard let report = holding.report else { return .pending("\(instance) on \(holding.node) is yet to start") }
-        let subject = "\(instance) on \(holding.node)"
+        if let fault = holding.fault { return .stuck("\(holding) \(fault)", node: holding.node) }
         switch report.state {
-        case .failed: return failed(instance, holding, report)
-        case .starting where report.isTroubling, .waiting where report.isTroubling:
-            let end = report.lastEnd.map { ", last: \($0.text)" } ?? ""
-            return .stuck(
-                "\(subject) does not stay up: \(report.reason ?? "it ended \(report.failures ?? 0) times in a row\(end)"); it is "
-                    + "started again and again, see \"megam logs \(name)\"; to change the file, destroy \(name) and launch it anew",
-                node: holding.node)
         case .waiting:
-            let end = (report.lastEnd?.text ?? report.reason).map { " (\($0))" } ?? ""
-            return .started("\(subject) has ended\(end) and is started again")
-        case .starting, .running, .completed: return .started("\(subject) is starting")
-        case .stopped: return .pending("\(subject) is stopped")
+            let end = (report.lastEnd?.text ?? report.reason).map { " (\($0.shortened))" } ?? ""
+            return .started("\(holding) has ended\(end) and is started again")
+        case .starting, .running, .completed: return .started("\(holding) is starting")
+        case .stopped, .failed: return .pending("\(holding) is stopped")
         }
     }
 }

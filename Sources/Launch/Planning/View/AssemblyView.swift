@@ -39,8 +39,8 @@ public struct AssemblyView: Sendable, Hashable {
         return stored
     }
 
-    /// Returns the node with an instance's newest data. Volumes that a person has ordered to be deleted do not count.
-    func volumeNode(of instance: InstanceID, _ component: ComponentSpecification) -> String? {
+    /// Returns where an instance's newest data is. Volumes that a person has ordered to be deleted do not count.
+    func newestVolume(of instance: InstanceID, _ component: ComponentSpecification) -> (token: Int64, node: String)? {
         var found: [(token: Int64, node: String)] = []
         for volume in component.volumes ?? [] {
             let id = VolumeRecord.ID(instance, name: volume.name)
@@ -50,7 +50,7 @@ public struct AssemblyView: Sendable, Hashable {
                 if orders.allSatisfy({ $0?[node] ?? .min <= token }) { found.append((token, node)) }
             }
         }
-        return found.max { $0 < $1 }?.node
+        return found.max { $0 < $1 }
     }
 
     var isEmpty: Bool {

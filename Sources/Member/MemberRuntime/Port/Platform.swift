@@ -7,6 +7,7 @@ package enum Platform {
     static let prefix = Array("/megam/".utf8)
     fileprivate static let reports = Array("/megam/reports/".utf8)
     fileprivate static let kept = Array("/megam/kept/".utf8)
+    fileprivate static let applications = Array("/app/".utf8)
     fileprivate static let stopped = Array(#""state":"stopped""#.utf8)
     /// Sent by agents and engines (`EtcdClientOptions.isOfPlatform`).
     package static let header = "gulp-platform"
@@ -39,6 +40,13 @@ extension PutCommand {
     /// Whether this reports a stopped instance, which `megam stop` waits for.
     fileprivate var reportsStop: Bool { hasPrefix(Platform.reports) && value.firstRange(of: Platform.stopped) != nil }
 
+    /// Whether this publishes a component's endpoints, which the engine does in the transactions that heal assemblies.
+    fileprivate var publishesEndpoints: Bool {
+        guard hasPrefix(Platform.applications) else { return false }
+        let parts = key.split(separator: UInt8(ascii: "/"))
+        return parts.count == 4 && parts[2].elementsEqual("bindings".utf8)
+    }
+
     /// Compares byte by byte, because every put comes here and `starts(with:)` allocates.
     private func hasPrefix(_ prefix: [UInt8]) -> Bool {
         guard key.count >= prefix.count else { return false }
@@ -55,7 +63,7 @@ extension TransactionCommand {
         for operation in success + failure {
             switch operation {
             case .put(let put):
-                reserve = min(reserve, put.reserve)
+                reserve = min(reserve, put.publishesEndpoints ? .whole : put.reserve)
                 endsSomething = endsSomething || put.reportsStop
             case .transaction(let nested): reserve = min(reserve, nested.reserve)
             case .deleteRange: endsSomething = true

@@ -18,6 +18,7 @@ struct SimulatedEngine {
     private var wakeAt: Int64?
     private var hasNews = true
     private(set) var commits = 0
+    private(set) var rounds = 0
     /// What is written reaches the store, but the watch tells nothing.
     var isDeaf = false
 
@@ -29,7 +30,7 @@ struct SimulatedEngine {
         leadership = .init(key: key, modRevision: store.put([(key, Array(name.utf8))], lease: key))
         view = store.readAll()
         cursor = store.history.count
-        planner = Planner(leader: name, since: Timestamp(milliseconds: now), configuration: Planner.Configuration())
+        planner = Planner(leader: name, since: Timestamp(milliseconds: now), claim: key)
     }
 
     /// The nodes off which something is being taken at this moment.
@@ -59,15 +60,16 @@ struct SimulatedEngine {
         execute(&store, at: now)
         guard reading == nil, view.isWhole else { return }
         let uptime = now - electedAt
+        if book.nextMoment != nil || book.waitsToBeTold { hasNews = true }
         book.release(toldUpTo: view.revision, at: uptime)
-        guard hasNews || wakeAt.map({ $0 <= uptime }) ?? false || book.nextMoment != nil || book.waitsToBeTold else {
-            return
-        }
-        hasNews = false
+        guard hasNews || wakeAt.map({ $0 <= uptime }) ?? false else { return }
         let plan = planner.plan(
-            view, busy: book.busy, reservations: book.reservations,
+            &view, busy: book.busy, reservations: book.reservations, limit: 8,
             at: .init(wall: Timestamp(milliseconds: now), uptime: uptime))
         wakeAt = plan.wakeAt
+        rounds += plan.rounds
+        for read in plan.reads { view.supply(store.entries[read.key]?.value, for: read) }
+        hasNews = !plan.reads.isEmpty
         for var step in plan.steps {
             precondition(
                 step.compares.count < 120 && step.puts.count + step.deletes.count < 120, "a step is too large: \(step)")

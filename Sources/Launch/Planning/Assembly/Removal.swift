@@ -1,55 +1,19 @@
 import LaunchModel
 
-/// Stops and destroys an assembly. A component ends before the components that it depends on.
-extension AssemblyPlanning {
-    // MARK: Stopping
+/// Destroys an assembly, and clears away the keys of one that has no specification.
+struct Removal {
+    var draft: StepDraft
+    let nodes: NodesNow
 
-    mutating func stop(_ specification: AssemblySpecification) -> Outcome {
-        for (instance, held) in holdings.sorted(by: { $0.key < $1.key }) where !touched.contains(instance) {
-            if !isNeeded(instance.component, by: specification) {
-                for holding in held where holding.assignment.run {
-                    var assignment = holding.assignment
-                    assignment.run = false
-                    rewrite(holding, assignment)
-                }
-            }
-            // A stopped instance needs only one assignment to start from again.
-            guard held.count > 1, held.allSatisfy({ !$0.assignment.run }) else { continue }
-            let kept = held.last { nodes.alive.contains($0.node) } ?? held[held.count - 1]
-            for holding in held where holding.node != kept.node {
-                remove(
-                    instance, from: holding.node, modRevision: holding.modRevision, because: "it is on \(kept.node) too"
-                )
-            }
-        }
-        return stopOutcome()
-    }
-
-    /// Whether a component must keep running because its dependants have not ended. Dependants on lost nodes are
-    /// ignored.
-    private func isNeeded(_ component: String, by specification: AssemblySpecification?) -> Bool {
-        guard let specification else { return false }
-        let dependants = Set(specification.components.filter { $0.dependsOn.contains(component) }.map(\.name))
-        guard !dependants.isEmpty else { return false }
-        let isAssigned = view.assignments.contains { instance, stored in
-            dependants.contains(instance.component)
-                && stored.contains { nodes.alive.contains($0.key) && $0.value.value?.run == true }
-        }
-        return isAssigned
-            || view.reports.contains { instance, stored in
-                dependants.contains(instance.component)
-                    && stored.contains { nodes.alive.contains($0.key) && $0.value.value?.state.isLive ?? false }
-            }
-    }
-
-    // MARK: Destroying
+    private var name: String { draft.name }
+    private var view: AssemblyView { draft.view }
 
     /// Deletes the keys of an assembly that has no specification.
     func clearLeftovers() -> Step? {
         var step = Step(.assembly(name))
         step.compares = [.init(key: Keys.specification(name), modRevision: 0)]
         let lost = lostReports.map { (Keys.report($0.node, $0.instance), $0.modRevision) }
-        let keys = (assignmentKeys.map { ($0.key, $0.modRevision) } + lost).prefix(Step.maximumOperations - 10)
+        let keys = (assignmentKeys.map { ($0.key, $0.modRevision) } + lost).prefix(Step.maximumOperations - 30)
         if !keys.isEmpty {
             step.compares += keys.map { .init(key: $0.0, modRevision: $0.1) }
             step.deletes = keys.map { .key($0.0) }
@@ -58,7 +22,7 @@ extension AssemblyPlanning {
         // The agents delete their own reports. A lone `wanted` key stays, because it is the beginning of a launch.
         guard view.reports.isEmpty, view.record != nil || !view.events.isEmpty else { return nil }
         step.compares.append(.init(key: Keys.state(name), modRevision: view.record?.modRevision ?? 0))
-        step.deletes = [.assembly(name)]
+        step.deletes = [.assembly(name), .bindings(name)]
         return step
     }
 
@@ -78,28 +42,53 @@ extension AssemblyPlanning {
         }
     }
 
+    private var deletesVolumes: Bool {
+        view.wanted?.value?.state == .destroyed && view.wanted?.value?.deletesVolumes == true
+    }
+
+    /// The nodes that have or may have a volume and still need the order to delete it. A volume's record may be on its
+    /// way. An agent of the first release has no volumes, and would never remove the order.
+    private var nodesWithVolumes: [String] {
+        guard deletesVolumes else { return [] }
+        let possible = draft.formerNodes.union(view.assignments.values.flatMap(\.keys))
+            .filter { nodes.knowsRevisions($0) || nodes.address($0) == nil }
+        return possible.union(view.volumes.values.flatMap(\.keys)).subtracting(draft.notes.volumeOrders ?? []).sorted()
+    }
+
+    /// Deletes the keys of a destroyed assembly; nil if it is too early.
+    func lastStep() -> Step? {
+        guard draft.old == .destroyed, view.assignments.isEmpty, nodesWithVolumes.isEmpty else { return nil }
+        var step = draft.emptyStep()
+        step.deletes = [.assembly(name), deletesVolumes ? .application(name) : .bindings(name)]
+        return step
+    }
+
     /// Stops and deletes the assembly. Each node gets a deletion order that outlasts the assembly, so an absent node
     /// carries it out when it returns.
-    mutating func destroy() -> Step? {
-        if draft.old == .destroyed, view.assignments.isEmpty {
-            var step = draft.emptyStep()
-            step.deletes = [.assembly(name)]
-            return step
-        }
+    mutating func destroy() -> Outcome {
         let assigned = Set(view.assignments.values.flatMap(\.keys))
         // Once it is being destroyed, the nodes that are still to get their orders are on record. An earlier release
         // did not record any.
-        let isFirst = draft.old != .destroying || view.record?.value?.formerNodes == nil
+        let hasBegun = draft.old == .destroying || draft.old == .destroyed
+        let isFirst = !hasBegun || view.record?.value?.formerNodes == nil
         if isFirst { draft.formerNodes.formUnion(assigned.union(view.keepers.keys)) }
+        let sender = view.requests.inOrder.compactMap(\.value.value).first { $0.action == .destroy }?.by
+        let order = Deletion(since: draft.now, by: sender?.shortened).json
+        for node in nodesWithVolumes {
+            var edit = Edit(nil)
+            edit.puts = [.init(key: Keys.deletion(node, .volumes(assembly: name)), value: order)]
+            edit.amendments = [.volumeOrder(node: node)]
+            draft.edits.append(edit)
+        }
         for node in draft.formerNodes.sorted() {
             var edit = Edit(nil)
-            edit.puts.append(
-                .init(key: Keys.deletion(node, .assembly(name)), value: Deletion(since: now).json))
+            edit.puts = [.init(key: Keys.deletion(node, .assembly(name)), value: order)]
             draft.edits.append(edit)
         }
         let hasOrders = draft.edits.isEmpty
-        for (key, instance, modRevision) in assignmentKeys
-        where !isNeeded(instance.component, by: view.specification?.value) {
+        let needed = view.neededComponents(alive: nodes.alive)
+        draft.unpublish(except: needed)
+        for (key, instance, modRevision) in assignmentKeys where !needed.contains(instance.component) {
             var edit = Edit(nil)
             edit.delete(key, modRevision)
             draft.edits.append(edit)
@@ -112,10 +101,11 @@ extension AssemblyPlanning {
         }
         var outcome = Outcome(.destroying)
         outcome.isStateFirst = true
-        if draft.old != .destroying {
+        if !hasBegun {
             let count = view.assignments.count
             outcome.tell(
-                .destroying, count == 0 ? "it is being destroyed" : "it is being destroyed: \(instances(count)) end")
+                .destroying,
+                count == 0 ? "it is being destroyed" : "it is being destroyed: \(counted(instances: count)) end")
             let lost = draft.formerNodes.subtracting(nodes.alive).sorted()
             if !lost.isEmpty {
                 outcome.tell(
@@ -128,11 +118,6 @@ extension AssemblyPlanning {
             outcome.state = .destroyed
             outcome.tell(.destroyed, "nothing of it is left on the nodes that are up")
         }
-        return draft.step(outcome)
+        return outcome
     }
-}
-
-extension Report.State {
-    /// Whether the instance has a process, or will soon have one again.
-    var isLive: Bool { self == .starting || self == .running || self == .waiting }
 }

@@ -1,0 +1,58 @@
+/// Knows which assemblies need a look, so that a round costs nothing for those at rest.
+struct Agenda: Sendable {
+    /// The assemblies that are due, in the order of their turns.
+    private var queue: [String] = []
+    private var queued: Set<String> = []
+    private var alarms: [String: Int64] = [:]
+    /// No alarm is earlier than this.
+    private var firstAlarm: Int64?
+    /// The assemblies with an instance that found no node.
+    private var cramped: Set<String> = []
+    private var roomCheckAt: Int64?
+    private var lastRoomCheck = Int64.min / 2
+
+    /// The next moment at which an assembly may become due by itself.
+    var wakeAt: Int64? { [firstAlarm, roomCheckAt].compactMap(\.self).min() }
+
+    func isDue(_ name: String) -> Bool { queued.contains(name) }
+
+    mutating func add(_ name: String) { if queued.insert(name).inserted { queue.append(name) } }
+
+    mutating func addFirst(_ name: String) {
+        if !queued.insert(name).inserted { queue.removeAll { $0 == name } }
+        queue.insert(name, at: 0)
+    }
+
+    /// Removes and returns the first due assembly that is not busy.
+    mutating func next(skipping busy: Set<Step.Subject>) -> String? {
+        guard let index = queue.firstIndex(where: { !busy.contains(.assembly($0)) }) else { return nil }
+        return queued.remove(queue.remove(at: index))
+    }
+
+    /// Records what an assembly waits for, besides a change of its keys.
+    mutating func wait(_ name: String, until moment: Int64?, forRoom: Bool) {
+        alarms[name] = moment
+        if let moment { firstAlarm = min(firstAlarm ?? moment, moment) }
+        if forRoom { cramped.insert(name) } else { cramped.remove(name) }
+    }
+
+    /// Schedules a look at the assemblies that wait for room. The more there are, the rarer the looks.
+    mutating func checkRoom(at moment: Int64) {
+        guard !cramped.isEmpty else { return }
+        roomCheckAt = min(roomCheckAt ?? .max, max(moment, lastRoomCheck + 2 * Int64(cramped.count - 1)))
+    }
+
+    /// Queues the assemblies whose time has come.
+    mutating func advance(to now: Int64) {
+        if let moment = roomCheckAt, moment <= now {
+            (roomCheckAt, lastRoomCheck) = (nil, now)
+            for name in cramped.sorted() { add(name) }
+        }
+        guard let moment = firstAlarm, moment <= now else { return }
+        for (name, _) in alarms.filter({ $0.value <= now }).inOrder {
+            alarms[name] = nil
+            add(name)
+        }
+        firstAlarm = alarms.values.min()
+    }
+}

@@ -1,0 +1,150 @@
+import LaunchModel
+import Placement
+
+/// Moves instances off their nodes: by order, for a drain or a policy, or because the node is lost.
+extension AssemblyPlanning {
+    enum Departure {
+        case ordered(MoveOrder)
+        case remedy
+        case drain
+        /// A rule `together` or `apart` does not hold where the instance is.
+        case misplaced
+
+        var order: MoveOrder? { if case .ordered(let order) = self { order } else { nil } }
+
+        func reason(leaving node: String) -> String {
+            switch self {
+            case .ordered(let order): "it was ordered to move" + (order.withoutData ? " without its data" : "")
+            case .remedy: "a policy replaces it"
+            case .drain: "\(node) is drained"
+            case .misplaced: "a policy rules \(node) out"
+            }
+        }
+    }
+
+    /// Returns why an instance must leave its node, if it must.
+    func departure(of holding: Holding) -> Departure? {
+        guard !holding.hasEnded else { return nil }
+        if let order = goal.wanted.moveOrder(for: holding) { return .ordered(order) }
+        guard nodes.alive.contains(holding.node) || goal.wanted.state == .stopped else { return nil }
+        if remedy(for: holding)?.replace == true { return .remedy }
+        if nodes.draining.contains(holding.node) { return .drain }
+        return isMisplaced(holding) ? .misplaced : nil
+    }
+
+    private func isMisplaced(_ holding: Holding) -> Bool {
+        let name = holding.instance.component
+        let hasRule = goal.specification.policies?.contains {
+            $0.place?.kind ?? .spread != .spread && $0.components.contains(name)
+        }
+        guard hasRule == true, nodes.alive.contains(holding.node), nodes.address(holding.node) != nil else {
+            return false
+        }
+        // Only a policy can refuse a component that requires nothing.
+        let bare = ComponentSpecification(name: name, command: "")
+        return (try? placement.place(holding.instance, bare, in: goal.specification, only: holding.node).get()) == nil
+    }
+
+    /// Moves an instance that must leave its node.
+    ///
+    /// - Returns: whether it has a node to go to, now or when its turn comes.
+    mutating func depart(_ old: Holding, _ turn: inout Turn) -> Bool {
+        guard let departure = departure(of: old) else { return false }
+        if old.isUnreported, nodes.alive.contains(old.node) { return false }
+        let (instance, reason) = (old.instance, departure.reason(leaving: old.node))
+        let component = goal.wanted.state == .stopped ? old.component : turn.component
+        let only = departure.order?.node ?? pin(of: old, component).flatMap { $0 == old.node ? nil : $0 }
+        if let tie = tie(of: old, component, against: departure) {
+            progress.hindrances[instance] = "\(reason), but \(tie)"
+            return false
+        }
+        if old.assignment.run, let other = goal.isOutdated(old) ? turn.awaited : old.isServing ? turn.missing : nil {
+            progress.waits[instance] = "\(old) waits for \(other) before it moves"
+            return false
+        }
+        // Two instances that break one rule would both move, and might break it again.
+        if case .misplaced = departure, isAnotherOnItsWay(than: instance) {
+            progress.waits[instance] = "\(old) waits for another instance to move first"
+            return false
+        }
+        switch findNode(for: instance, component, only: only) {
+        case .failure(let refusal):
+            progress.hindrances[instance] = "\(reason), but \(refusal)"
+            return false
+        case .success(let node):
+            relocate(old, to: node, as: component, &turn, isUpdate: false, because: reason)
+            return true
+        }
+    }
+
+    private func tie(of old: Holding, _ component: ComponentSpecification, against departure: Departure) -> String? {
+        if let pin = pin(of: old, component), departure.order?.withoutData != true,
+            pin == old.node || pin != departure.order?.node ?? pin
+        {
+            return volumesStay(of: old.instance, on: pin)
+        }
+        if let node = departure.order?.node, nodes.draining.contains(node) { return "\(node) is drained" }
+        switch departure {
+        case .drain, .misplaced: return old.runsOnlyOnce
+        case .ordered, .remedy: return nil
+        }
+    }
+
+    private func isAnotherOnItsWay(than instance: InstanceID) -> Bool {
+        roster.holdings.contains { other, held in
+            other != instance && (held.count > 1 || held.contains { $0.token == 0 || $0.notes.isWithdrawn == true })
+        }
+    }
+
+    /// Moves an instance whose nodes are all lost to another node.
+    mutating func rescue(_ held: [Holding], _ turn: Turn) {
+        guard let old = held.last, held.allSatisfy({ nodes.lost.contains($0.node) && !$0.hasEnded }), !nodes.isBraked
+        else { return }
+        let instance = old.instance
+        let component = turn.awaited == nil ? turn.component : old.component
+        let pin = pin(of: old, component)
+        guard pin != old.node else {
+            progress.refusals[instance] =
+                "its node \(old.node) is lost, and it waits for the node: \(volumesStay(of: instance, on: old.node))"
+            return
+        }
+        let isAlone = old.component.onDisconnect == .stop || component.onDisconnect == .stop
+        if isAlone, formerRun(of: instance, component) != nil { return }
+        switch findNode(for: instance, component, only: pin) {
+        case .failure(let refusal):
+            progress.refusals[instance] = "its node \(old.node) is lost, and \(refusal)"
+            if goal.isOutdated(old) { countAsUnplaced(instance, refusal.description, turn) }
+        case .success(let node):
+            let new = create(instance, component, on: node, after: old)
+            roster.change(new) { $0.assignment.run = old.assignment.run }
+            roster.attach(to: instance) { $0.compares += held.map { .init(key: Keys.alive($0.node), modRevision: 0) } }
+            // An instance that may run without the store keeps its first assignment until the replacement runs. Any
+            // other loses it at once: the node's lease has expired, so the instance does not run there.
+            let staysBehind = !isAlone && !component.hasVolumes && old.assignment.run
+            for holding in held.dropFirst(staysBehind ? 1 : 0) { remove(holding, because: nil) }
+            let fate =
+                staysBehind && held.count == 1
+                ? "started on \(node), and may run on there until it is back" : "moved to \(node)"
+            roster.tell(of: new, "\(old.node) is lost: \(instance) is \(fate)")
+        }
+    }
+}
+
+func volumesStay(of instance: InstanceID, on node: String) -> String {
+    "\(instance) has its volumes on \(node); \"megam move \(instance) --without-data\" starts it empty elsewhere"
+}
+
+extension Holding {
+    /// Says why a job is left to finish where it is; nil for any other run.
+    var runsOnlyOnce: String? {
+        guard assignment.run, component.restart.when == .never else { return nil }
+        return "\(instance) runs only once and is left to finish; \"megam move \(instance)\" starts it anew elsewhere"
+    }
+}
+
+extension Wanted {
+    /// Returns a person's order to move this assignment, unless it is where the order wants it.
+    func moveOrder(for holding: Holding) -> MoveOrder? {
+        moves?["\(holding.instance)"].flatMap { $0.token == holding.token && $0.node != holding.node ? $0 : nil }
+    }
+}

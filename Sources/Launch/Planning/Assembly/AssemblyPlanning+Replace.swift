@@ -1,0 +1,81 @@
+import LaunchModel
+import Placement
+
+/// Replaces one run by another. Updates, drains and moves share these steps.
+extension AssemblyPlanning {
+    /// Withdraws a run's address, and returns whether the run may end now. It lingers, and waits for the components
+    /// that bind it to follow, though for no longer than `healthy-within`.
+    mutating func letGo(_ holding: Holding) -> Bool {
+        guard holding.isServing, holding.component.ports?.isEmpty == false else { return true }
+        roster.change(holding) { $0.notes.isWithdrawn = true }
+        progress.isTimed = true
+        guard holding.wasWithdrawn else { return false }
+        let rule = goal.rule(for: holding.component)
+        let patience =
+            directory.awaitingFollowers.contains(holding.instance.component) ? rule.healthyWithinMilliseconds : 0
+        return draft.clocks.hasHeld(
+            .withdrawn(holding.instance, token: holding.token), for: max(rule.lingerMilliseconds, patience))
+    }
+
+    /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.
+    mutating func admit(_ holding: Holding, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
+        if !holding.isServing || turn.admit(holding.instance, ignoringStuck: ignoringStuck) { return true }
+        progress.waits[holding.instance] =
+            "\(holding) waits for other instances of \(turn.component.name) (max-unavailable: \(turn.rule.maxUnavailable))"
+        return false
+    }
+
+    /// Whether a run of `component` may start while the old run serves. A job never runs twice at once by our choice.
+    func mayOverlap(_ old: Holding, _ component: ComponentSpecification) -> Bool {
+        old.isServing && !old.component.stopsFirst && !component.stopsFirst && old.component.restart.when != .never
+    }
+
+    /// Gives an instance a run on another node: beside the old one if that is allowed, and otherwise after its end.
+    mutating func relocate(
+        _ old: Holding, to node: String, as component: ComponentSpecification, _ turn: inout Turn, isUpdate: Bool,
+        because reason: String
+    ) {
+        let overlaps = mayOverlap(old, component)
+        // A new version must prove itself before more instances get it. Any other overlap costs nothing.
+        let isSafe = overlaps && (old.component.runsLike(component) || goal.isRestoring)
+        guard admit(old, &turn, ignoringStuck: isSafe), overlaps || letGo(old) else { return }
+        let new = create(old.instance, component, on: node, after: old)
+        if overlaps {
+            roster.change(new) {
+                $0.assignment.run = true
+                $0.notes.replaces = isUpdate ? old.token : nil
+            }
+            roster.tell(of: new, "\(old.instance) starts on \(node) beside its run on \(old.node): \(reason)")
+        } else {
+            remove(old, retiring: isUpdate, because: nil)
+            roster.tell(of: new, "\(old.instance) is moved from \(old.node) to \(node): \(reason)")
+        }
+    }
+
+    /// Ends the overlap of two assignments, once it is clear which of them stays.
+    mutating func resolve(old: Holding, new: Holding, _ turn: Turn) {
+        let isUpdate = new.notes.replaces == old.token
+        if let reason = objection(to: new, beside: old, turn), old.isUp || !new.isUp {
+            if letGo(new) { remove(new, retiring: isUpdate, because: reason) }
+        } else if new.isUp {
+            if letGo(old) { remove(old, retiring: isUpdate, because: "it runs on \(new.node)") }
+        } else if new.component.onDisconnect == .stop || roster[old.instance].count > 2 {
+            // The engine never assigns an instance like this, so somebody else has written to the store.
+            remove(old, because: "it is assigned to \(new.node) too, and only one may run")
+        }
+    }
+
+    /// Returns why a successor is no longer wanted, if it is not.
+    private mutating func objection(to new: Holding, beside old: Holding, _ turn: Turn) -> String? {
+        let isOldThere = nodes.alive.contains(old.node)
+        if nodes.lost.contains(new.node), isOldThere { return "the node is lost, and \(old.node) is there" }
+        if goal.isOutdated(new), turn.awaited == nil || !new.component.runsLike(old.component) {
+            return "revision \(goal.number) does not want this run"
+        }
+        if nodes.draining.contains(new.node) { return "\(new.node) is drained" }
+        if !isOldThere, !new.isUp, remedy(for: new)?.replace == true { return "a policy replaces it" }
+        guard old.isUp, !new.isUp, new.component.runsLike(old.component), departure(of: old) == nil else { return nil }
+        let isRebinding = turn.rule.maxUnavailable == 0 && directory.needsRestart(old)
+        return isRebinding ? nil : "it runs on \(old.node)"
+    }
+}

@@ -1,0 +1,75 @@
+import LaunchModel
+
+/// Judges an update as a whole: how far it has come, whether it has settled, and whether it must go back.
+extension AssemblyPlanning {
+    enum WayBack {
+        case notNeeded
+        /// The settled revision must be read first.
+        case reading(RevisionRead)
+        case ready(Edit)
+        /// The update has failed and stays as it is, for this reason.
+        case closed(String)
+
+        var isOpen: Bool {
+            switch self {
+            case .reading, .ready: true
+            case .notNeeded, .closed: false
+            }
+        }
+    }
+
+    func wayBack() -> WayBack {
+        guard let failure = progress.failure else { return .notNeeded }
+        guard let settled = goal.settled else { return .closed("\(failure); no earlier revision has run") }
+        guard !goal.isWayBack else { return .closed("\(failure); this is the way back already") }
+        guard let stored = view.supplied[settled] else {
+            return .reading(.init(assembly: name, number: settled, specification: view.specification?.modRevision ?? 0))
+        }
+        guard var restored = stored.value, restored.complaint(named: name) == nil, goal.number < .max else {
+            return .closed("\(failure); it cannot go back, because revision \(settled) is missing or unreadable")
+        }
+        restored.revision = RevisionNote(
+            number: goal.number + 1, cause: .failure, time: draft.now, by: draft.engine, restores: settled,
+            reason: failure.shortened)
+        let value = stored.rewritten(restored)
+        var edit = Edit(nil)
+        edit.puts = [Keys.revision(name, goal.number + 1), Keys.specification(name)].map {
+            .init(key: $0, value: value)
+        }
+        return .ready(edit)
+    }
+
+    func describeRollout(_ outcome: inout Outcome, _ wayBack: WayBack) {
+        guard goal.isUpdating else {
+            if outcome.state == .running { outcome.settles = goal.number }
+            return
+        }
+        outcome.isTimed = progress.isTimed
+        let all = goal.specification.instances
+        let pending = all.filter { !isUpdated($0) }
+        var awaited = progress.failure ?? self.awaited(among: pending)
+        if case .reading(let read) = wayBack { outcome.read = read }
+        if case .closed(let reason) = wayBack { (outcome.failure, awaited) = (reason, reason) }
+        guard let awaited else {
+            outcome.settles = goal.number
+            outcome.conclusion = "revision \(goal.number) runs"
+            return
+        }
+        outcome.rollout =
+            "revision \(goal.number): \(all.count - pending.count) of \(counted(instances: all.count)) up to date; \(awaited)"
+    }
+
+    /// Returns what the update waits for; nil if it is complete.
+    private func awaited(among pending: [InstanceID]) -> String? {
+        guard let instance = pending.first(where: { progress.waits[$0] == nil }) ?? pending.first else {
+            let ending = surplus.first ?? view.reports.keys.filter { !nodesWithFormerRun(of: $0).isEmpty }.min()
+            return ending.map { "the old run of \($0) is ending" }
+        }
+        if let reason = progress.refusals[instance] ?? progress.waits[instance] { return reason }
+        guard let newest = roster[instance].last else { return "\(instance) has no place yet" }
+        if let leaving = roster[instance].first(where: { $0.notes.isWithdrawn == true }) {
+            return "\(leaving) lingers while its clients follow"
+        }
+        return "\(newest) \(newest.fault ?? (nodes.alive.contains(newest.node) ? "is starting" : "waits for its node"))"
+    }
+}

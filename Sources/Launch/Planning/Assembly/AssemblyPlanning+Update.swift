@@ -1,0 +1,126 @@
+import LaunchModel
+import Placement
+
+/// Brings an instance whose component has changed to the current revision.
+extension AssemblyPlanning {
+    /// A rollback runs no job again. The job takes the restored component, so that later revisions see no difference.
+    mutating func keepJobsCompleted() {
+        guard goal.isRestoring else { return }
+        for holding in roster.holdings.inOrder.flatMap(\.value) where goal.isOutdated(holding) {
+            guard let component = goal.components[holding.instance.component], component.restart.when != .always,
+                directory.completion(of: holding) != nil
+            else { continue }
+            roster.change(holding) {
+                $0.assignment.component = component
+                if !holding.isCompleted { ($0.assignment.run, $0.notes.isExcused) = (false, true) }
+            }
+            roster.tell(of: holding, "\(holding.instance) has completed before, and does not run again")
+        }
+    }
+
+    mutating func update(_ old: Holding, _ turn: inout Turn) {
+        let (instance, component) = (old.instance, turn.component)
+        guard !old.isUnreported, nodes.alive.contains(old.node) || old.hasEnded else { return }
+        if let other = turn.awaited, old.assignment.run || old.isCompleted {
+            progress.waits[instance] = "\(instance) waits for \(other)"
+            return
+        }
+        let overlaps = mayOverlap(old, component)
+        // Skip the search for a node while the instance must wait anyway.
+        var probe = turn
+        guard admit(old, &probe, ignoringStuck: overlaps && goal.isRestoring) else { return }
+        let pin = pin(of: old, component)
+        let obstacle = obstacleInPlace(old, component)
+        let mayStay = obstacle == nil && pin ?? old.node == old.node
+        if mayStay, !overlaps { return updateInPlace(old, &turn) }
+        if pin == old.node, let obstacle { return refuseUpdate(of: old, "\(obstacle); its volumes are there", turn) }
+        switch findNode(for: instance, component, only: pin) {
+        case .success(let node):
+            relocate(old, to: node, as: component, &turn, isUpdate: true, because: "revision \(goal.number) changes it")
+        case .failure where mayStay && turn.rule.maxUnavailable > 0: updateInPlace(old, &turn)
+        case .failure(let refusal) where mayStay:
+            refuseUpdate(of: old, "max-unavailable 0 needs a second node for the new run, and \(refusal)", turn)
+        case .failure(let refusal):
+            let own = obstacle?.nodes[old.node].map { "its node \(old.node) \($0), and " } ?? ""
+            refuseUpdate(of: old, own + refusal.description, turn)
+        }
+    }
+
+    /// Returns why the instance's own node cannot take the new version.
+    private mutating func obstacleInPlace(_ old: Holding, _ component: ComponentSpecification) -> Placement.Refusal? {
+        var trial = placement
+        if !old.isCompleted { trial.release(old.claim) }
+        // A completed job has given its place up, so it must meet the policies anew and avoids a drained node.
+        if old.isCompleted, !component.hasVolumes, nodes.draining.contains(old.node),
+            case .failure(let refusal) = trial.place(old.instance, component, excluding: nodes.alive)
+        {
+            return refusal
+        }
+        let policies = old.isCompleted ? goal.specification : nil
+        guard case .failure(let refusal) = trial.place(old.instance, component, in: policies, only: old.node) else {
+            return nil
+        }
+        progress.waitsForRoom = true
+        return refusal
+    }
+
+    private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn) {
+        guard admit(old, &turn, ignoringStuck: false), letGo(old) else { return }
+        var new = old
+        if nodes.knowsRevisions(old.node) {
+            new.assignment.revision = max(goal.number, (old.assignment.revision ?? 1).following)
+        } else if !haltOnEarlierRelease(old) {
+            return
+        }
+        new.assignment.component = turn.component
+        new.notes = .init()
+        new.notes.introduced = goal.number
+        new.notes.completion = directory.completion(of: old)
+        roster.change(old) { $0 = new }
+        roster.tell(of: new, "\(old) is replaced in place by revision \(goal.number)")
+        if !old.isCompleted { placement.release(old.claim) }
+        placement.occupy(old.isCompleted ? new.claim : new.claim.covering(old.claim))
+    }
+
+    /// An agent of the first release reads a changed component only when it starts a run, so the engine stops the old
+    /// run itself.
+    ///
+    /// - Returns: whether the agent has no run, and will start one when it is told to.
+    private mutating func haltOnEarlierRelease(_ old: Holding) -> Bool {
+        if old.isCompleted {
+            remove(old, because: "revision \(goal.number) runs it again")
+            roster.attach(to: old.instance) { $0.amendments.append(.removedJob(old.instance, isRemoved: true)) }
+            return false
+        }
+        roster.change(old) { $0.assignment.run = false }
+        // Its report does not say which order it has seen, so allow time for the news of a start that was under way.
+        return !old.assignment.run && old.latest?.state ?? .stopped == .stopped
+            && draft.clocks.hasHeld(.halted(old.instance), for: 1_000)
+    }
+
+    private mutating func refuseUpdate(of old: Holding, _ reason: String, _ turn: Turn) {
+        progress.refusals[old.instance] = reason
+        countAsUnplaced(old.instance, reason, turn)
+    }
+
+    /// Runs the deadline of an instance for which the update finds no node.
+    mutating func countAsUnplaced(_ instance: InstanceID, _ reason: String, _ turn: Turn) {
+        guard goal.isUpdating, turn.awaited == nil else { return }
+        progress.isTimed = true
+        let limit = turn.rule.healthyWithinMilliseconds
+        if draft.clocks.hasHeld(.unplaced(instance, revision: goal.number), for: limit), progress.failure == nil {
+            progress.failure = "\(instance) has no place after \(spoken(milliseconds: limit)): \(reason)"
+        }
+        let leaving = progress.needsRoomOfSurplus ? [] : surplus.flatMap { roster[$0] }
+        guard !leaving.isEmpty else { return }
+        let own = roster[instance]
+        let pin =
+            own.last.map { self.pin(of: $0, turn.component) } ?? view.newestVolume(of: instance, turn.component)?.node
+        var trial = placement
+        for holding in leaving + own where !holding.isCompleted { trial.release(holding.claim) }
+        let barred = Set(turn.rule.maxUnavailable == 0 ? own.map(\.node) : [])
+        if case .success = trial.place(instance, turn.component, in: goal.specification, only: pin, excluding: barred) {
+            progress.needsRoomOfSurplus = true
+        }
+    }
+}

@@ -1,0 +1,97 @@
+import LaunchModel
+
+/// The revision that an assembly is to run, with the counts that hold now.
+struct Goal {
+    let specification: AssemblySpecification
+    let wanted: Wanted
+    let launch: Int64
+    let remedies: [String: Steering.Remedy]
+    /// The last revision that ran; nil if none has.
+    let settled: Int?
+    /// The notes of the latest revisions up to this one, in ascending order.
+    let notes: [RevisionNote]
+    let components: [String: ComponentSpecification]
+    /// The counts without scaling.
+    private let ownCounts: [String: Int]
+
+    /// - Parameter stored: a sound specification.
+    init(_ stored: AssemblySpecification, _ wanted: Wanted, _ view: AssemblyView) {
+        specification = stored.steered(by: view.currentSteering)
+        self.wanted = wanted
+        launch = view.specification?.createRevision ?? 0
+        remedies = view.currentSteering?.remedies ?? [:]
+        settled = view.currentRecord?.lastRevisionThatRan
+        notes = view.history.notes.filter { $0.number < stored.revisionNumber } + (stored.revision.map { [$0] } ?? [])
+        components = Dictionary(specification.components.map { ($0.name, $0) }) { first, _ in first }
+        ownCounts = Dictionary(stored.components.map { ($0.name, $0.count) }) { first, _ in first }
+    }
+
+    var number: Int { specification.revisionNumber }
+    var isUpdating: Bool { number > settled ?? 1 }
+
+    /// The last revision that changed how components run, unless it has settled.
+    private var pendingChange: RevisionNote? { notes.last { $0.changesRuns && $0.number > settled ?? 1 } }
+
+    /// Whether an earlier revision's content is being restored.
+    var isRestoring: Bool { pendingChange?.restores != nil }
+
+    /// Whether a failed or cancelled update is being undone.
+    var isWayBack: Bool { pendingChange?.cause == .failure || pendingChange?.cause == .cancel }
+
+    func wants(_ instance: InstanceID) -> Bool { instance.index < components[instance.component]?.count ?? 0 }
+
+    /// Whether only scaling wants the instance. An update does not fail for lack of room for it.
+    func isExtra(_ instance: InstanceID) -> Bool { instance.index >= ownCounts[instance.component] ?? 0 }
+
+    func isOutdated(_ holding: Holding) -> Bool {
+        components[holding.instance.component]?.runsLike(holding.component) != true
+    }
+
+    /// Whether the run came with the update that is under way.
+    func isOnTrial(_ holding: Holding) -> Bool { isUpdating && holding.notes.introduced ?? 1 > settled ?? 0 }
+
+    /// Returns the rule for replacing a component. A deadline that no run could meet counts from `ready-after`.
+    func rule(for component: ComponentSpecification) -> UpdateRule {
+        guard let current = components[component.name] else { return component.update ?? UpdateRule() }
+        var rule = current.update ?? UpdateRule()
+        // A job may complete sooner and a check may pass sooner, so there the user's deadline is meant as it stands.
+        let isMeant = current.update != nil && (current.restart.when != .always || current.health != nil)
+        if rule.healthyWithinMilliseconds <= current.readyAfterMilliseconds, !isMeant {
+            rule.healthyWithinMilliseconds += current.readyAfterMilliseconds
+        }
+        return rule
+    }
+
+    /// The components, each after its prerequisites.
+    var startOrder: [ComponentSpecification] {
+        var missing = components.mapValues(\.prerequisites.count)
+        var dependants: [String: [ComponentSpecification]] = [:]
+        for component in specification.components {
+            for name in component.prerequisites { dependants[name, default: []].append(component) }
+        }
+        var order = specification.components.filter { missing[$0.name] == 0 }
+        var index = 0
+        while index < order.count {
+            for dependant in dependants[order[index].name] ?? [] {
+                missing[dependant.name]? -= 1
+                if missing[dependant.name] == 0 { order.append(dependant) }
+            }
+            index += 1
+        }
+        return order
+    }
+}
+
+extension AssemblyRecord {
+    /// The first release recorded no revisions. Its assemblies count as having run unless their state says otherwise.
+    var lastRevisionThatRan: Int? {
+        settledRevision
+            ?? (revision == nil && [.bootstrapped, .running, .stopping, .stopped].contains(state) ? 1 : nil)
+    }
+}
+
+extension ComponentSpecification {
+    func instances(of assembly: String) -> [InstanceID] {
+        (0..<max(0, count)).map { InstanceID(assembly: assembly, component: name, index: $0) }
+    }
+}

@@ -1,0 +1,61 @@
+import LaunchModel
+import Placement
+
+/// One look at an assembly, whatever has become of it: missing, destroyed, unsound or alive.
+struct Round {
+    private(set) var draft: StepDraft
+    private(set) var outcome: Outcome?
+    /// The next step; nil if there is nothing to do now.
+    private(set) var step: Step?
+
+    init(_ empty: StepDraft, nodes: NodesNow, placement: Placement, queue: RequestQueue) {
+        draft = empty
+        let view = draft.view
+        var removal = Removal(draft: draft, nodes: nodes)
+        var goal: Goal?
+        if view.specification == nil {
+            step = removal.clearLeftovers()
+        } else if view.wanted?.value?.state == .destroyed || draft.old == .destroying || draft.old == .destroyed {
+            step = removal.lastStep()
+            if step == nil { outcome = removal.destroy() }
+            draft = removal.draft
+        } else if let complaint = unsoundness {
+            var refused = Outcome(view.assignments.isEmpty ? .preerror : .posterror, reason: complaint)
+            if draft.old != refused.state { refused.tell(refused.state, complaint) }
+            refused.hindrances = view.assignments.mapValues { _ in complaint }
+            outcome = refused
+        } else if let specification = view.specification?.value, let wanted = view.wanted?.value {
+            var planning = AssemblyPlanning(
+                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement)
+            outcome = planning.plan()
+            (draft, goal) = (planning.draft, planning.goal)
+        }
+        let judge = RequestJudge(view: view, goal: goal, outcome: outcome)
+        let answers = queue.edits(for: view.requests, &draft.clocks, judge: judge.verdict)
+        if let outcome {
+            // The answers come last, so that no request ends before its work is written.
+            draft.edits += answers
+            step = draft.step(outcome)
+        } else if !answers.isEmpty {
+            step = step ?? draft.emptyStep()
+            for answer in answers { step?.add(answer) }
+        }
+    }
+
+    private var unsoundness: String? {
+        let (name, specification) = (draft.name, draft.view.specification)
+        let remedy = "; destroy it and launch one that is sound"
+        if let complaint = specification?.complaint {
+            return "its specification cannot be read: \(complaint.shortened)\(remedy)"
+        }
+        if let complaint = specification?.value?.complaint(named: name) {
+            return "its specification is not sound: \(complaint.description.shortened)\(remedy)"
+        }
+        guard let wanted = draft.view.wanted else {
+            return "nothing says what is wanted of it (\(Keys.wanted(name)) is missing); start, stop or destroy it"
+        }
+        return wanted.complaint.map {
+            "what is wanted of it cannot be read: \($0.shortened); start, stop or destroy it"
+        }
+    }
+}

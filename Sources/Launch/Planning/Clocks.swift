@@ -1,0 +1,41 @@
+import LaunchModel
+
+/// Measures how long conditions of one assembly have held. A clock starts when a round first asks for it, and is
+/// dropped by the first round that does not.
+struct Clocks: Sendable {
+    enum Condition: Sendable, Hashable {
+        /// A run's address is withdrawn.
+        case withdrawn(InstanceID, token: Int64)
+        /// A run has not become healthy or has not taken over.
+        case unready(InstanceID, token: Int64, introduced: Int?, generation: Int)
+        /// A revision finds no node for an instance.
+        case unplaced(InstanceID, revision: Int)
+        /// An agent of the first release has no run of an instance.
+        case halted(InstanceID)
+    }
+
+    private let uptime: Int64
+    private let earlier: [Condition: Int64]
+    /// The starts of the clocks that this round has asked for.
+    private(set) var starts: [Condition: Int64] = [:]
+    /// The next moment at which an answer changes.
+    private(set) var wakeAt: Int64?
+
+    init(continuing earlier: [Condition: Int64] = [:], at uptime: Int64) {
+        self.earlier = earlier
+        self.uptime = uptime
+    }
+
+    mutating func hasHeld(_ condition: Condition, for milliseconds: Int64) -> Bool {
+        let start = earlier[condition] ?? uptime
+        starts[condition] = start
+        if uptime - start >= milliseconds { return true }
+        wake(after: milliseconds - (uptime - start))
+        return false
+    }
+
+    /// Asks for another round, within a day at the latest.
+    mutating func wake(after milliseconds: Int64) {
+        wakeAt = min(wakeAt ?? .max, uptime + min(max(0, milliseconds), 86_400_000))
+    }
+}

@@ -1,0 +1,91 @@
+import LaunchModel
+
+/// Decides which absent nodes are lost or forgotten, and when the brake holds.
+struct Liveness: Sendable {
+    private let configuration: Planner.Configuration
+    private var absentSince: [String: Int64] = [:]
+    private var seenAlive: Set<String> = []
+    private var wentDownAt: [String: Int64] = [:]
+    private var lastBrakedAt: Int64?
+
+    init(_ configuration: Planner.Configuration) { self.configuration = configuration }
+
+    mutating func judge(
+        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Moment, _ plan: inout Planner.Plan
+    ) -> NodesNow {
+        let alive = Set(view.alive.keys)
+        let known = Set(view.nodes.keys).union(occupied).union(alive)
+        seenAlive.formUnion(alive)
+        for node in alive {
+            absentSince[node] = nil
+            wentDownAt[node] = nil
+        }
+        for node in known.subtracting(alive) where absentSince[node] == nil {
+            absentSince[node] = now.uptime
+            if seenAlive.contains(node) { wentDownAt[node] = now.uptime }
+        }
+        absentSince = absentSince.filter { known.contains($0.key) }
+        wentDownAt = wentDownAt.filter { known.contains($0.key) }
+        seenAlive.formIntersection(known)
+
+        // A node without a record does not count for the brake, because somebody removed it on purpose.
+        let dead = absentSince.keys.filter { node in
+            guard view.nodes[node] != nil else { return false }
+            if occupied.contains(node) { return true }
+            guard let wentDown = wentDownAt[node], wentDown + configuration.brakeWindow > now.uptime else {
+                return false
+            }
+            plan.wake(at: wentDown + configuration.brakeWindow)
+            return true
+        }
+        // Exactly half is not more than half: of two nodes one may be lost and its instances move.
+        let isBraked = dead.count > alive.count
+        // The brake on record may be that of a leader before this one.
+        if isBraked || view.status?.value?.brake != nil { lastBrakedAt = now.uptime }
+        let earliest = lastBrakedAt.map { $0 + configuration.brakeAftermath } ?? .min
+        var lost: Set<String> = []
+        for (node, since) in absentSince {
+            let moment = max(since + configuration.nodeGrace, earliest)
+            if moment <= now.uptime { lost.insert(node) } else if occupied.contains(node) { plan.wake(at: moment) }
+        }
+        return NodesNow(
+            alive: alive, lost: lost, seeminglyDead: dead.sorted(), isBraked: isBraked, draining: view.drains,
+            records: view.nodes)
+    }
+
+    func forgetNodes(
+        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Moment
+    ) -> [Step] {
+        absentSince.inOrder.compactMap { node, since in
+            guard let stored = view.nodes[node], since + configuration.forgetNodesAfter <= now.uptime,
+                !occupied.contains(node), view.drainRequests[node] == nil
+            else { return nil }
+            var step = Step(.node(node))
+            step.compares = [
+                .init(key: Keys.node(node), modRevision: stored.modRevision),
+                .init(key: Keys.alive(node), modRevision: 0),
+            ]
+            step.deletes = [.key(Keys.node(node))]
+            step.story = ["it has been gone for long, and is forgotten"]
+            return step
+        }
+    }
+}
+
+/// The liveness of the nodes at this moment.
+struct NodesNow: Sendable {
+    var alive: Set<String>
+    /// The nodes that have been absent long enough to be given up.
+    var lost: Set<String>
+    /// The absent nodes that count for the brake.
+    var seeminglyDead: [String]
+    /// Whether so many nodes seem dead that nothing is moved.
+    var isBraked: Bool
+    var draining: Set<String>
+    var records: [String: Stored<NodeRecord>]
+
+    /// Returns nil if the node's record is missing or unreadable.
+    func address(_ node: String) -> String? { records[node]?.value?.address }
+
+    func knowsRevisions(_ node: String) -> Bool { records[node]?.value?.has(.revisions) == true }
+}

@@ -1,0 +1,85 @@
+import LaunchModel
+
+/// Says how the requests about an assembly stand, given the state that this round has found.
+struct RequestJudge {
+    let view: AssemblyView
+    /// nil if the assembly is unsound or is being destroyed.
+    let goal: Goal?
+    /// nil if the assembly is gone, or goes with this step.
+    let outcome: Outcome?
+
+    func verdict(on request: Request, place: Int64) -> RequestQueue.Verdict {
+        guard let outcome, place >= view.specification?.createRevision ?? .max else {
+            if request.action == .destroy { return .ended(.done, nil) }
+            return view.specification == nil
+                ? .ended(.failed, "there is no such assembly") : .ended(.superseded, "the assembly was destroyed")
+        }
+        if outcome.state == .destroying || outcome.state == .destroyed {
+            return request.action == .destroy ? .working(nil) : .ended(.superseded, "the assembly is being destroyed")
+        }
+        guard let goal else { return .ended(.failed, outcome.reason) }
+        let otherwise = RequestQueue.Verdict.ended(.superseded, "the assembly is wanted \(goal.wanted.state) now")
+        let isStoppedLater = view.requests.values.contains { $0.createRevision > place && $0.value?.action == .stop }
+        switch request.action {
+        case .destroy, .drain: return otherwise
+        case .stop:
+            guard goal.wanted.state == .stopped else { return otherwise }
+            return outcome.state == .stopped ? .ended(.done, nil) : .working(nil)
+        case .launch, .start:
+            guard goal.wanted.state == .running else { return otherwise }
+            if outcome.state == .running { return .ended(.done, nil) }
+            if request.action == .launch, let verdict = supersession(of: 1, goal) { return verdict }
+            return outcome.error.map { .hindered($0) } ?? .working(outcome.reason)
+        case .move:
+            return isStoppedLater && goal.wanted.state == .stopped ? otherwise : move(request.instance, goal, outcome)
+        case .update, .scale, .policy, .rollback, .cancel:
+            let number = request.revision ?? goal.number
+            if let verdict = failure(of: number, goal, outcome) ?? supersession(of: number, goal) { return verdict }
+            if let settled = outcome.settles ?? goal.settled, settled >= min(number, goal.number) {
+                return .ended(.done, "revision \(settled) runs")
+            }
+            guard goal.wanted.state == .stopped else { return rollout(outcome, prefix: "") }
+            return isStoppedLater || request.state == .working
+                ? otherwise : .ended(.done, "the assembly is stopped; revision \(number) runs from its next start")
+        }
+    }
+
+    /// A later change of counts or policies carries a revision on, and any other replaces it.
+    private func supersession(of number: Int, _ goal: Goal) -> RequestQueue.Verdict? {
+        guard goal.settled != number, let later = goal.notes.first(where: { $0.number > number && $0.changesRuns })
+        else { return nil }
+        return .ended(.superseded, "revision \(later.number) (\(later.cause)) has replaced revision \(number)")
+    }
+
+    /// An update that went back ends when the way back does, so that its sender finds the assembly restored.
+    private func failure(of number: Int, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict? {
+        guard let back = goal.notes.first(where: { $0.number > number && $0.changesRuns }), back.cause == .failure,
+            let restored = back.restores, restored < number
+        else { return nil }
+        let reason = back.reason?.shortened ?? "the update has failed"
+        guard outcome.rollout != nil, goal.number == back.number else {
+            return .ended(.failed, "\(reason); it went back to revision \(restored)")
+        }
+        return rollout(outcome, prefix: "\(reason); it goes back to revision \(restored): ")
+    }
+
+    private func rollout(_ outcome: Outcome, prefix: String) -> RequestQueue.Verdict {
+        if let failure = outcome.failure { return .ended(.failed, prefix + failure) }
+        if let error = outcome.error, !outcome.isTimed { return .hindered(prefix + error) }
+        return .working(outcome.rollout.map { prefix + $0 })
+    }
+
+    private func move(_ instance: InstanceID?, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {
+        guard let instance, goal.wants(instance) else { return .ended(.failed, "the assembly has no such instance") }
+        let held = (view.assignments[instance] ?? [:]).inOrder.compactMap { view.holding(of: instance, on: $0.key) }
+        if held.count == 1, let holding = held.first {
+            if goal.wanted.moveOrder(for: holding) != nil {
+                if holding.hasEnded { return .ended(.failed, "\(holding) has ended, so there is nothing to move") }
+            } else if holding.isUp || outcome.state == .stopped {
+                return .ended(.done, "\(instance) is on \(holding.node)")
+            }
+        }
+        let fault = held.lazy.compactMap { holding in holding.fault.map { "\(holding) \($0)" } }.first
+        return (outcome.hindrances[instance] ?? fault).map { .hindered($0) } ?? .working(nil)
+    }
+}

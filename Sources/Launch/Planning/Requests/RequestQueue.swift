@@ -1,0 +1,90 @@
+import LaunchModel
+
+/// Works through the requests of one subject in the order of their arrival.
+///
+/// The planner always acts on what is wanted. A request only tracks that work, so its changes travel in the
+/// transactions that are written anyway, and giving it up undoes nothing.
+struct RequestQueue {
+    enum Verdict {
+        case working(String?)
+        /// The work has met an obstacle.
+        case hindered(String)
+        case ended(Request.State, String?)
+    }
+
+    /// A request is given up when this attempt meets an obstacle too. The pauses double from one second.
+    static let attempts = 6
+    /// The most ended requests that the store keeps.
+    static let endedKept = 1_000
+    /// The most requests that one step changes.
+    private static let batch = 20
+
+    /// The election key of this engine.
+    let claim: String
+    let now: Timestamp
+
+    /// Returns the edits for the first request that goes on, and for all before it.
+    func edits(
+        for requests: [String: Stored<Request>], _ clocks: inout Clocks, judge: (Request, _ place: Int64) -> Verdict
+    )
+        -> [Edit]
+    {
+        var edits: [Edit] = []
+        let queue = requests.sorted { ($0.value.createRevision, $0.key) < ($1.value.createRevision, $1.key) }
+        for (id, stored) in queue.prefix(Self.batch) {
+            guard var old = stored.value else { continue }
+            let new = advanced(old, by: judge(old, stored.createRevision))
+            if let retryAt = new.retryAt { clocks.wake(after: retryAt.milliseconds - now.milliseconds) }
+            if new != old {
+                var edit = Edit(nil)
+                edit.compares = [.init(key: Keys.request(id), modRevision: stored.modRevision)]
+                edit.puts = [.init(key: Keys.request(id), value: stored.rewritten(new))]
+                if old.state == .queued { edit.takesUp = new }
+                old.reason = new.reason
+                edit.isMinor = old == new
+                edits.append(edit)
+            }
+            if !new.state.isFinal { break }
+        }
+        return edits
+    }
+
+    private func advanced(_ request: Request, by verdict: Verdict) -> Request {
+        var new = request
+        (new.state, new.claim, new.retryAt) = (.working, claim, nil)
+        new.attempts = min(max(1, request.attempts), Self.attempts)
+        switch verdict {
+        case .working(let reason): new.reason = reason
+        case .ended(let state, let reason): (new.state, new.reason, new.claim, new.endedAt) = (state, reason, nil, now)
+        case .hindered(let reason):
+            new.reason = reason
+            if let retryAt = request.retryAt {
+                // A moment beyond every pause comes from a clock that is wrong.
+                if (1...60_000).contains(retryAt.milliseconds - now.milliseconds) {
+                    new.retryAt = retryAt
+                    return new
+                }
+                new.attempts += 1
+            }
+            guard new.attempts < Self.attempts else {
+                return advanced(new, by: .ended(.failed, "given up after \(Self.attempts) attempts: \(reason)"))
+            }
+            new.retryAt = Timestamp(milliseconds: now.milliseconds + 500 << Int64(new.attempts))
+        }
+        return new
+    }
+
+    /// Deletes the requests that ended first, many at once, when there are too many.
+    static func prune(_ ended: [String: Int64]) -> Step? {
+        guard ended.count > endedKept else { return nil }
+        var edit = Edit(nil)
+        for (id, revision) in ended.sorted(by: { ($0.value, $0.key) < ($1.value, $1.key) }).prefix(
+            Step.maximumOperations)
+        {
+            edit.delete(Keys.request(id), revision)
+        }
+        var step = Step(.requests)
+        step.add(edit)
+        return step
+    }
+}
