@@ -210,6 +210,7 @@ addWing(
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
+        .testTarget(name: "TOSCATests", dependencies: ["Archives", "SeededRandom", "TOSCA"], exclude: ["Scenarios"]),
         .target(name: "Operations", dependencies: ["AssemblyFile", "EtcdClient", "LaunchModel", "Placement"]),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry"]),
@@ -281,6 +282,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
+                "Archives", "TOSCA",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
                 yams,
             ] + nio),

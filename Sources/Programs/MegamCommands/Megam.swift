@@ -18,6 +18,7 @@ struct Megam: ParsableCommand {
             """,
         version: "megam \(MegamCommands.version)",
         subcommands: [
+            CheckCommand.self,
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, NodesCommand.self, VolumesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,

@@ -35,6 +35,10 @@ public enum MegamCommands {
         do {
             try Megam.checkCommand(arguments)
             var command = try Megam.parseAsRoot(arguments)
+            if let check = command as? CheckCommand {
+                try check.run(on: console)
+                return .done
+            }
             guard let command = command as? any StoreCommand else {
                 // The parser's own: help.
                 try command.run()

@@ -33,7 +33,7 @@ struct AssemblySource: ParsableArguments {
     func validate() throws { _ = try givenInputs() }
 
     /// Reads the file as a new assembly.
-    func load() throws -> LoadedAssembly { try load(Self.contents(of: file), inputs: givenInputs()) }
+    func load() throws -> LoadedAssembly { try load(TemplateSource.contents(of: file), inputs: givenInputs()) }
 
     /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
     ///
@@ -41,7 +41,7 @@ struct AssemblySource: ParsableArguments {
     func load(
         in session: Session, resetting reset: [String]
     ) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
-        let bytes = try Self.contents(of: file)
+        let bytes = try TemplateSource.contents(of: file)
         let outline = try outline(bytes)
         var earlier: AssemblySpecification?
         if let name = name ?? outline.name {
@@ -59,7 +59,7 @@ struct AssemblySource: ParsableArguments {
         return loaded
     }
 
-    private var shownName: String { file == "-" ? "standard input" : file }
+    var shownName: String { file == "-" ? "standard input" : file }
 
     private func outline(_ bytes: [UInt8]) throws -> AssemblyOutline {
         do { return try AssemblyFile.outline(bytes, file: shownName) } catch {
@@ -85,20 +85,5 @@ struct AssemblySource: ParsableArguments {
             else { throw ValidationError("--input \(input[..<equals]) is given twice") }
         }
         return given
-    }
-
-    /// The file's bytes, one more than is allowed at most: the file may be a device without an end.
-    private static func contents(of file: String) throws -> [UInt8] {
-        let descriptor = file == "-" ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC)
-        defer { if descriptor > STDIN_FILENO { close(descriptor) } }
-        var contents: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 65_536)
-        while descriptor >= 0, contents.count <= AssemblyFile.maximumBytes {
-            let count = chunk.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
-            if count == 0 { return contents }
-            if count > 0 { contents += chunk[..<count] } else if errno != EINTR { break }
-        }
-        if contents.count > AssemblyFile.maximumBytes { return contents }
-        throw CommandFailure(.usage, "\(file) cannot be read: \(String(cString: strerror(errno)))")
     }
 }

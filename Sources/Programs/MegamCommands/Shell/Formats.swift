@@ -2,7 +2,15 @@ import Foundation
 import LaunchModel
 import Yams
 
-extension Session {
+/// Prints results in the format that the user has asked for.
+protocol Printing {
+    var console: any Console { get }
+    var format: OutputFormat { get }
+}
+
+extension Session: Printing {}
+
+extension Printing {
     /// Prints a result: the document, or the table for people.
     func print(_ document: some Encodable, table: () -> String) throws {
         switch format {
