@@ -50,7 +50,7 @@ private struct Changing {
     @Test func aBindingRestartsAtOnceAndWithoutAFailureButNotWhenItOnlyVanishes() {
         var c = Changing { $0.restart.attempts = 0 }
         c.start(1)
-        #expect(c.change { $0.bound?["db"] = [:] }.isEmpty)
+        #expect(c.change { $0.bound?["db"] = [:] } == [])
         #expect(c.change { ($0.bound, $0.boundVersion) = (["db": ["DB_HOST": "b"]], 2) } == [.requestStop(H.run(1))])
         #expect(c.h.report?.boundVersion == nil)
         c.end(1, .stopRequested)

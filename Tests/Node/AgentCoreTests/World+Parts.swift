@@ -139,7 +139,7 @@ extension World {
         check(run?.assignment.component == wanted.component, "\(key) is of another revision")
         check(run?.assignment.restart == wanted.restart, "\(key) was not restarted")
         check(run?.assignment.bound?["db"] == wanted.bound?["db"], "\(key) has an old environment")
-        check(run?.file == wanted.bound ?? [:], "\(key) has an old file of bindings")
+        check(run?.file ?? [:] == wanted.bound ?? [:], "\(key) has an old file of bindings")
         check(run?.signalled?["cache"] == wanted.bound?["cache"], "\(key) has missed a signal")
         let reported = [report?.revision, report?.restart, report?.boundVersion]
         check(reported == [wanted.revision, wanted.restart, wanted.boundVersion], "\(key) reports \(reported)")

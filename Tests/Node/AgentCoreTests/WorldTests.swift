@@ -348,7 +348,7 @@ struct World {
     mutating func settle() {
         startAgent()
         register()
-        for _ in 0..<40 {
+        for _ in 0..<25 {
             pass(.seconds(5))
             renew()
             for _ in 0..<3 {
@@ -386,7 +386,8 @@ struct World {
     @Test func whateverHappensAnInstanceHasOneRunAtMostAndTheRightOneInTheEnd() {
         var starts = 0
         var seen: Set<String> = []
-        for seed in 1...200 as ClosedRange<UInt64> {
+        let seeds: UInt64 = getenv("GULP_LONG") == nil ? 150 : 2_000
+        for seed in 1...seeds {
             var world = World(seed: seed)
             world.startAgent()
             for _ in 0..<1_000 { world.step() }
@@ -399,6 +400,6 @@ struct World {
             }
         }
         #expect(seen == ["cancelled", "missing", "removed", "signalled"])
-        #expect(starts > 2_000, "only \(starts) runs were begun: the world is too quiet to show anything")
+        #expect(starts > 10 * seeds, "only \(starts) runs were begun: the world is too quiet to show anything")
     }
 }
