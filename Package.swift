@@ -197,6 +197,8 @@ addWing(
     "Client",
     [
         .target(name: "EtcdClient", dependencies: ["Retry", "GRPC", "EtcdAPI"] + nio),
+        .target(name: "Feedback"),
+        .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
         .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
     ])
 
@@ -217,6 +219,9 @@ addWing(
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Retry", logging]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
+        .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
+        .target(
+            name: "PolicyManager", dependencies: ["Engine", "FeedbackClient", "Planning", "Policy", "Retry", logging]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
         .testTarget(name: "EngineTests", dependencies: ["Engine", "TestSupport"]),
     ])
@@ -229,6 +234,7 @@ addWing(
         .target(name: "Containers", dependencies: ["Docker", "NodeKit", "Retry", "WebClient"] + nio),
         .testTarget(name: "ContainersTests", dependencies: ["Containers", "SeededRandom"]),
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
+        .target(name: "Telemetry", dependencies: ["AgentAPI", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
         .target(name: "CGuard"),
         .target(name: "Guard", dependencies: ["CGuard", "Retry", "RunModel"]),
         .target(
@@ -238,7 +244,7 @@ addWing(
             name: "Agent",
             dependencies: [
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
-                "NodeKit", "Containers",
+                "NodeKit", "Containers", "Telemetry",
             ] + nio),
         .testTarget(name: "GuardTests", dependencies: ["Guard", "gulp-guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),
@@ -276,13 +282,14 @@ addWing(
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
         .executableTarget(
-            name: "megamd", dependencies: ["GoValues", "Engine", "StandardLog", argumentParser],
+            name: "megamd", dependencies: ["GoValues", "Engine", "PolicyManager", "StandardLog", argumentParser],
             linkerSettings: staticSwift),
         .executableTarget(name: "megam", dependencies: ["MegamCommands"], linkerSettings: staticSwift),
         .target(
             name: "MegamCommands",
             dependencies: [
                 "Archives", "TOSCA",
+                "FeedbackClient", "Policy",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
                 yams,
             ] + nio),

@@ -1,5 +1,6 @@
 import Containers
 import NodeKit
+import Telemetry
 
 /// Lists the runtimes and parts that an agent is made of.
 enum Parts {
@@ -10,6 +11,6 @@ enum Parts {
 
     /// Returns the parts, in the order in which they prepare and amend a run.
     static func all(_ context: NodeContext) throws -> [any AgentPart] {
-        []
+        [try Telemetry(context)]
     }
 }

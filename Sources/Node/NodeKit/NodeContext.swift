@@ -9,6 +9,7 @@ package final class NodeContext: Sendable {
     package let data: DataDirectory
     package let client: EtcdClient
     package let logger: Logger
+    private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
     private let port = Mutex<Int?>(nil)
 
@@ -28,6 +29,12 @@ package final class NodeContext: Sendable {
     /// The runs that are up, in no order. Only the agent sets them. Reading copies nothing.
     package var liveRuns: [LiveRun] {
         get { runs.withLock { $0 } }
-        set { runs.withLock { $0 = newValue } }
+        set {
+            let wasEmpty = runs.withLock { exchange(&$0, with: newValue) }.isEmpty
+            if wasEmpty, !newValue.isEmpty { for action in firstRunActions.withLock({ $0 }) { action() } }
+        }
     }
+
+    /// Calls `action` whenever ``liveRuns`` stops being empty, so that a part can sleep until then. It must be quick.
+    package func onFirstRun(_ action: @escaping @Sendable () -> Void) { firstRunActions.withLock { $0.append(action) } }
 }

@@ -4,6 +4,7 @@ import Engine
 import EtcdClient
 import Foundation
 import Logging
+import PolicyManager
 import StandardLog
 
 #if canImport(Glibc)
@@ -13,7 +14,7 @@ import StandardLog
 /// Runs the engine until a signal.
 func run(_ configuration: EngineConfiguration, _ level: Logger.Level) async -> Int32 {
     let logger = StandardLog.logger(label: "megamd", level: level)
-    let engine = Engine(configuration: configuration, logger: logger)
+    let engine = Engine(configuration: configuration, logger: logger) { await PolicyManager.run($0, logger: logger) }
     let running = Task { try await engine.run() }
     let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in
         // The default action would end the process before the source is told.

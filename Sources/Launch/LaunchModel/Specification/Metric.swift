@@ -11,7 +11,7 @@ public enum Metric: String, Sendable, CaseIterable {
     case networkOut = "network-out"
     /// As in ``Report/restarts``.
     case restarts
-    /// 1 while the instance counts as running, and otherwise 0.
+    /// 1 while the instance counts as running, 0 while its health check fails, and absent while it starts.
     case healthy
 
     /// Whether the metric counts bytes, or bytes a second.

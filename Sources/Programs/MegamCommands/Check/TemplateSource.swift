@@ -16,12 +16,12 @@ struct TemplateSource {
     let files: TemplateFiles
 
     /// The bytes of a FILE argument, which is read only once because it may be a pipe. A folder has none.
-    static func contents(of path: String) throws -> [UInt8] {
+    static func contents(of path: String, limit: Int = TOSCA.maximumFileBytes) throws -> [UInt8] {
         if isFolder(path) { return [] }
         let descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
         defer { if descriptor > STDIN_FILENO { close(descriptor) } }
         do {
-            return try readAll(descriptor) { Archive.isArchive($0) ? maximumBytes : TOSCA.maximumFileBytes }
+            return try readAll(descriptor) { Archive.isArchive($0) ? maximumBytes : limit }
         } catch { throw CommandFailure(.usage, "\(path) cannot be read: \(error)") }
     }
 

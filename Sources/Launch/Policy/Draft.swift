@@ -1,0 +1,64 @@
+import LaunchModel
+
+/// The kinds of reasons for not acting. ``Steering/told`` stores their names.
+enum Hindrance: String {
+    case maximum, update, feedback, brake
+    case upCooldown = "up-cooldown"
+    case downCooldown = "down-cooldown"
+    case givenUp = "given-up"
+}
+
+/// A policy's view of its components after a round.
+enum Verdict {
+    case content
+    /// It has acted, or must watch for longer. A stored hindrance stays, so that a new leader does not tell it again.
+    case undecided
+    case hindered(Hindrance, String)
+}
+
+/// The next steering, while the policies add to it.
+struct Draft {
+    var steering: Steering
+    let now: Timestamp
+    private let lastCopied: Int
+
+    init(_ situation: Situation, now: Timestamp) {
+        steering = situation.steering
+        self.now = now
+        lastCopied = situation.lastCopied
+    }
+
+    var hasRoom: Bool { steering.decisions.count { $0.sequence > lastCopied } < Pilot.mostUncopied }
+
+    mutating func tell(_ policy: String, _ text: String, about instance: InstanceID? = nil) {
+        let last = min(max(steering.decisions.last?.sequence ?? 0, lastCopied), .max - 1)
+        steering.decisions.append(.init(sequence: last + 1, time: now, policy: policy, text: text, instance: instance))
+    }
+
+    /// Records why a policy does not act. The text keeps its first figures, so a lasting hindrance costs one write.
+    ///
+    /// - Parameter isTold: another decision has said it already.
+    mutating func hinder(_ policy: String, _ kind: Hindrance, _ text: String, isTold: Bool = false) {
+        let told = steering.told?[policy] ?? []
+        guard told.last != kind.rawValue || isTold else { return }
+        if !isTold, !told.contains(kind.rawValue) { tell(policy, text) }
+        steering.hindrances[policy] = text
+        steering.told[creating: policy] = told.filter { $0 != kind.rawValue } + [kind.rawValue]
+    }
+
+    mutating func clearHindrance(of policy: String) {
+        steering.hindrances[policy] = nil
+        steering.told?[policy] = nil
+    }
+}
+
+extension Optional {
+    /// Accesses an optional dictionary of a record, and creates the dictionary on a write.
+    subscript<Value>(creating key: String) -> Value? where Wrapped == [String: Value] {
+        get { self?[key] }
+        set {
+            if self == nil { self = [:] }
+            self?[key] = newValue
+        }
+    }
+}

@@ -1,0 +1,33 @@
+import LaunchModel
+
+/// The sum of a metric over a component's instances.
+///
+/// An instance without feedback adds nothing. The sum can therefore prove that more instances are needed, but it proves
+/// that fewer would do only if it is complete.
+struct Load {
+    private(set) var total = 0.0
+    private(set) var measured = 0
+    /// The placed instances that lack a whole window of fresh feedback in good health.
+    private(set) var doubtful: [InstanceID] = []
+
+    init(of instances: [InstanceID], _ interest: Interest, _ situation: Situation, _ feedback: Windows, now: Timestamp)
+    {
+        // The last instances may have found no room. They carry no load, and must not keep the count up for ever.
+        let last = instances.lastIndex { situation.instances[$0] != nil } ?? 0
+        for instance in instances.prefix(last + 1) {
+            let placed = situation.instances[instance]
+            let mean = placed.flatMap { feedback.mean(of: instance, $0, interest, now: now) }
+            if let mean {
+                total += max(0, mean.value)
+                measured += 1
+            }
+            if mean?.wasHealthy != true { doubtful.append(instance) }
+        }
+    }
+
+    /// Returns the fewest instances that would each stay within the target.
+    func needed(for target: Double) -> Int {
+        // The small deduction keeps a rounding error from costing an instance.
+        Int(min(total / target - 1e-9, 1e9).rounded(.up))
+    }
+}

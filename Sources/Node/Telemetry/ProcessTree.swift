@@ -1,0 +1,117 @@
+/// Measures a run's main process with all its descendants.
+///
+/// Reading the clocks of the known processes is cheap. A survey reads their files, which costs some thirty times more: it
+/// finds new processes, the time of short-lived ones, memory, disk and network. A tree whose clocks stand still has
+/// neither forked nor written, so it needs no survey.
+struct ProcessTree {
+    /// The results of a survey. Rates are means since the survey before.
+    struct Findings: Equatable {
+        var memory: Double?
+        /// The cores used by processes whose clocks were not read.
+        var unclockedCores = 0.0
+        var disk: SIMD2<Double>?
+        var network: SIMD2<Double>?
+    }
+
+    private struct Member {
+        var pid: Int32
+        var startTicks: Double
+        /// nil for the guard, whose own time and memory are not the component's.
+        var seconds: Double?
+        /// The seconds of reaped children, and the bytes read and written.
+        var counters: SIMD3<Double>
+    }
+
+    private static let mostProcesses = 4_096
+    /// The kernel may take pages from an idle process.
+    private static let idleSurveyMilliseconds: Int64 = 120_000
+
+    private let main: Int32
+    private var guardian: Int32?
+    private var members: [Member] = []
+    /// The counted use of ended processes. It appears again in their parents' counters, at the next survey at the latest.
+    private var counted = SIMD3<Double>.zero
+    private var traffic: SIMD2<Double>?
+    private var hasWorked = true
+    private var surveyedAt: Int64?
+    private(set) var findings = Findings()
+
+    init(main: Int32) { self.main = main }
+
+    var isKnown: Bool { !members.isEmpty }
+
+    func needsSurvey(at now: Int64) -> Bool { hasWorked || now - (surveyedAt ?? now) >= Self.idleSurveyMilliseconds }
+
+    /// Returns the processor time that the known processes have used since the last call.
+    mutating func readClocks() -> Double {
+        var used = 0.0
+        for index in members.indices {
+            guard let before = members[index].seconds else { continue }
+            let seconds = ProcFiles.processorSeconds(of: members[index].pid)
+            if seconds != before { hasWorked = true }
+            guard let seconds, seconds > before else { continue }
+            used += seconds - before
+            members[index].seconds = seconds
+        }
+        return used
+    }
+
+    mutating func survey(_ files: ProcFiles, at now: Int64) {
+        if surveyedAt == nil {
+            // The guard inherits the run's orphans. In a container the main process does.
+            guardian = files.status(of: main).flatMap { files.status(of: $0.parent)?.isGuard == true ? $0.parent : nil }
+            if files.hasOwnNetwork(main) { traffic = .zero }
+        }
+        let (growth, memory, seesDisk) = walk(files)
+        let earlierTraffic = traffic
+        if traffic != nil { traffic = files.network(of: "\(main)") ?? traffic }
+        // The first survey only sets the marks: an adopted run may have worked for weeks.
+        let perSecond = surveyedAt.map { 1_000 / Double(max(1, now - $0)) } ?? 0
+        findings = Findings(
+            memory: isKnown ? memory : nil, unclockedCores: growth.x * perSecond,
+            disk: seesDisk ? SIMD2(growth.y, growth.z) * perSecond : nil,
+            network: traffic.map { pointwiseMax($0 - (earlierTraffic ?? $0), .zero) * perSecond })
+        // A rate holds until the next survey, so one more must bring it back to zero.
+        hasWorked = growth * perSecond != .zero || findings.network ?? .zero != .zero
+        surveyedAt = now
+    }
+
+    /// Finds the present members, and returns how much their counters have grown.
+    private mutating func walk(_ files: ProcFiles) -> (growth: SIMD3<Double>, memory: Double, seesDisk: Bool) {
+        var earlier = Dictionary(members.map { ($0.pid, $0) }) { first, _ in first }
+        // Lists of children can miss a process while others end, so the known ones are visited anyway.
+        var waiting = isKnown ? members.map(\.pid) : [guardian ?? main]
+        var seen = Set(waiting)
+        var (growth, own, shared, seesDisk) = (SIMD3<Double>.zero, 0.0, 0.0, false)
+        members.removeAll(keepingCapacity: true)
+        while let pid = waiting.popLast() {
+            guard let status = files.status(of: pid), earlier[pid]?.startTicks ?? status.startTicks == status.startTicks
+            else { continue }
+            let known = earlier.removeValue(forKey: pid)
+            var member = known ?? Member(pid: pid, startTicks: status.startTicks, counters: .zero)
+            member.counters.x = status.reapedSeconds
+            if let disk = files.disk(of: pid) {
+                (member.counters.y, member.counters.z) = (disk.x, disk.y)
+                seesDisk = seesDisk || pid != guardian
+            }
+            growth += member.counters - (known?.counters ?? .zero)
+            if pid != guardian {
+                if known == nil {
+                    member.seconds = ProcFiles.processorSeconds(of: pid) ?? 0
+                    growth.x += member.seconds ?? 0
+                }
+                // The workers of one server map the same files and shared memory, so these count once.
+                let memory = files.memory(of: pid)
+                own += memory.own
+                shared = max(shared, memory.shared)
+            }
+            members.append(member)
+            waiting += files.children(of: pid, threads: status.threads)
+                .filter { seen.count < Self.mostProcesses && seen.insert($0).inserted }
+        }
+        let ended = earlier.values.reduce(SIMD3<Double>.zero) { $0 + $1.counters + SIMD3($1.seconds ?? 0, 0, 0) }
+        growth = pointwiseMax(growth - counted, .zero)
+        counted = pointwiseMax(ended - growth, .zero)
+        return (pointwiseMax(growth - ended, .zero), own + shared, seesDisk)
+    }
+}

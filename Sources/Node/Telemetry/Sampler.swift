@@ -1,0 +1,79 @@
+import AgentCore
+import Feedback
+import Logging
+import NodeKit
+
+/// Samples the node and all its runs. Runs take turns at surveys, so the cost stays bounded however many are busy.
+struct Sampler {
+    /// A run of one thread takes seven files. The whole budget costs a few milliseconds.
+    private static let filesPerTick = 500
+
+    private let context: NodeContext
+    private let sockets: MetricSockets
+    private let files = ProcFiles()
+    private var node: NodeMeter
+    private var runs: [LiveRun] = []
+    private var meters: [RunMeter] = []
+    private var turn = 0
+    /// Negative after a large tree has overdrawn the budget.
+    private var filesLeft = 0
+    /// The time of the last tick; nil while the node has no runs.
+    private(set) var sampledAt: Int64?
+
+    init(_ context: NodeContext, sockets: MetricSockets) {
+        self.context = context
+        self.sockets = sockets
+        node = NodeMeter(dataDirectory: context.data.path)
+    }
+
+    /// Returns the change since the last tick. The first tick after a time without runs only sets the marks.
+    mutating func tick(at now: Int64) -> Change? {
+        var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
+        let seconds = Double(max(1, now - change.start)) / 1_000
+        for meter in meters { meter.readClocks(seconds: seconds) }
+        survey(at: now)
+        change.samples = [(Sample.node, node.sample(files, seconds: seconds))]
+        defer { sampledAt = meters.isEmpty ? nil : now }
+        guard sampledAt != nil else { return nil }
+        for meter in meters {
+            if let sample = meter.sample(at: now) { change.samples.append((meter.instance, sample)) }
+        }
+        return change
+    }
+
+    private mutating func survey(at now: Int64) {
+        let limit = files.filesRead + min(0, filesLeft) + Self.filesPerTick
+        for _ in meters.indices {
+            guard files.filesRead < limit else { break }
+            turn = (turn + 1) % meters.count
+            if meters[turn].tree.needsSurvey(at: now) { meters[turn].tree.survey(files, at: now) }
+        }
+        filesLeft = limit - files.filesRead
+    }
+
+    /// Gives each live run a meter, and returns the instances whose runs have ended.
+    private mutating func followRuns() -> [String] {
+        let live = context.liveRuns
+        defer { runs = live }
+        guard live != runs else { return [] }
+        var unmetered = Dictionary(live.map { ($0.key, $0) }) { first, _ in first }
+        var ended: [String] = []
+        meters = meters.filter { meter in
+            guard let run = unmetered.removeValue(forKey: meter.run.key) else {
+                sockets.close(meter.run.key)
+                ended.append(meter.instance)
+                return false
+            }
+            if run != meter.run { meter.run = run }
+            return true
+        }
+        for run in unmetered.values {
+            var socket: MetricSocket?
+            do { socket = try sockets.claim(run.key) } catch {
+                context.logger.warning("a run cannot report metrics", metadata: ["error": "\(error)"])
+            }
+            meters.append(RunMeter(run, socket: socket))
+        }
+        return ended
+    }
+}

@@ -1,0 +1,105 @@
+import AgentAPI
+import Foundation
+import GRPC
+import Glibc
+import NodeKit
+import RunModel
+import Synchronization
+
+/// # Telemetry: a node's feedback
+///
+/// ```
+///   /proc, clocks ──▶ ProcessTree ──▶ RunMeter ──▶ Sampler ──Change──▶ History ──▶ Feed ──▶ subscribers, by gRPC
+///   component ──"NAME VALUE"──▶ MetricSocket ──┘
+/// ```
+///
+/// One thread, `feedback`, samples once a second while the node has runs, and sleeps otherwise. The history lies in
+/// memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
+package final class Telemetry: AgentPart {
+    private static let tickMilliseconds: Int64 = 1_000
+    /// The pause after reading the sockets. It gathers the reports of many runs, and limits the rate of each.
+    private static let receivePauseMilliseconds: Int64 = 50
+
+    private let context: NodeContext
+    private let sockets: MetricSockets
+    private let feed = Feed()
+    /// A byte sent to one end wakes the thread at the other.
+    private let bell: [CInt]
+    private let isStopped = Atomic(false)
+
+    package init(_ context: NodeContext) throws(AgentError) {
+        self.context = context
+        sockets = try MetricSockets(context.data, logger: context.logger)
+        var ends: [CInt] = [-1, -1]
+        let kind = CInt(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
+        guard socketpair(AF_UNIX, kind, 0, &ends) == 0 else { throw AgentError(cannot: "make", "a pair of sockets") }
+        bell = ends
+        context.onFirstRun { [weak self] in self?.wake() }
+    }
+
+    deinit { for end in bell { close(end) } }
+
+    package var methods: [RPCMethod] { [RPCMethod(path: AgentMethod.feedback, serverStreaming: true)] }
+
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? { FeedbackService(feed) }
+
+    package func amend(_ run: inout PreparedRun) {
+        do {
+            let socket = try sockets.expect(run.key, until: uptimeMilliseconds() + 60_000)
+            wake()
+            // A container mounts the socket's directory at a short path.
+            run.variables["MEGAM_METRICS"] = run.component.kind == .container ? socket.path : try socket.makeShortPath()
+        } catch {
+            context.logger.warning("a run cannot report metrics", metadata: ["error": "\(error)"])
+        }
+    }
+
+    package func run() async {
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                let thread = Thread { [self] in
+                    sampleUntilStopped()
+                    continuation.resume()
+                }
+                thread.name = "feedback"
+                thread.start()
+            }
+        } onCancel: {
+            isStopped.store(true, ordering: .sequentiallyConsistent)
+            wake()
+        }
+        feed.close()
+    }
+
+    private func wake() { _ = write(bell[1], "!", 1) }
+
+    private func sampleUntilStopped() {
+        var sampler = Sampler(context, sockets: sockets)
+        var receiveAt: Int64 = 0
+        var rings = [UInt8](repeating: 0, count: 256)
+        while !isStopped.load(ordering: .sequentiallyConsistent) {
+            let now = uptimeMilliseconds()
+            let isDue = sampler.sampledAt.map { now >= $0 + Self.tickMilliseconds } ?? !context.liveRuns.isEmpty
+            if isDue, let change = sampler.tick(at: now) { feed.publish(change) }
+
+            let isPaused = now < receiveAt
+            let deadlines = [
+                sampler.sampledAt.map { $0 + Self.tickMilliseconds }, sockets.expire(at: now),
+                isPaused ? receiveAt : nil,
+            ]
+            let timeout = deadlines.compactMap { $0 }.min().map { max(0, $0 - uptimeMilliseconds()) } ?? -1
+            var watched = [bell[0], isPaused ? -1 : sockets.poller].map {
+                pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
+            }
+            poll(&watched, 2, CInt(timeout))
+            if watched[0].revents != 0 { _ = read(bell[0], &rings, rings.count) }
+            if watched[1].revents != 0 {
+                sockets.receive(at: uptimeMilliseconds())
+                receiveAt = uptimeMilliseconds() + Self.receivePauseMilliseconds
+            }
+        }
+    }
+}
+
+/// The history goes by this clock, because nobody can set it.
+func uptimeMilliseconds() -> Int64 { BootTime.now.nanoseconds / 1_000_000 }

@@ -1,0 +1,130 @@
+import ArgumentParser
+import AssemblyFile
+import LaunchModel
+import Operations
+import Policy
+
+struct PolicyCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "policy", abstract: "List, set, remove and try the policies of an assembly.",
+        subcommands: [PolicyListCommand.self, PolicySetCommand.self, PolicyRemoveCommand.self, PolicyTestCommand.self])
+}
+
+struct PolicySetCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set", abstract: "Add policies, or replace those of the same names.",
+        discussion: """
+            It writes a new revision, which restarts nothing. The next update takes the policies of its file again.
+
+            \(CommandStatus.help)
+            """)
+
+    @Argument(help: "The assembly.")
+    var name: String
+
+    @Argument(help: "A file with only `policies:`, as in an assembly's file; - reads standard input.")
+    var file: String
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let bytes = try TemplateSource.contents(of: file)
+        let outcome = try await session.store.revise(name, cause: .policy) { _ = try $0.setPolicies(bytes, file: file) }
+        try await session.finish(outcome, waiting)
+    }
+}
+
+struct PolicyRemoveCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rm", abstract: "Remove policies.",
+        discussion: "It writes a new revision. A scaled component returns to its own count.\n\n\(CommandStatus.help)")
+
+    @Argument(help: "The assembly.")
+    var name: String
+
+    @Argument(help: "The policies' names.")
+    var policies: [String]
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let outcome = try await session.store.revise(name, cause: .policy) { specification in
+            let removed = try policies.map(specification.policy)
+            specification.policies?.removeAll(where: removed.contains)
+            if specification.policies?.isEmpty == true { specification.policies = nil }
+        }
+        try await session.finish(outcome, waiting)
+    }
+}
+
+struct PolicyListCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "Show policies, their last decisions, and what holds them back.")
+
+    @Argument(help: "The assembly.")
+    var name: String
+
+    @OptionGroup var global: GlobalOptions
+
+    private struct Entry: Encodable {
+        var policy: Policy
+        /// The present count of a scaled component.
+        var count: Int?
+        var hindrance: String?
+        var lastDecision: Steering.Decision?
+    }
+
+    func run(in session: Session) async throws {
+        let assembly = try await session.store.assembly(name)
+        let specification = assembly.steered
+        var entries: [Entry] = []
+        var table = Table("POLICY", "COMPONENTS", "RULE")
+        for policy in specification.policies ?? [] {
+            let scaled = policy.scale == nil ? nil : policy.components.first.flatMap(specification.component)
+            let entry = Entry(
+                policy: policy, count: scaled?.count, hindrance: assembly.steering?.hindrances[policy.name],
+                lastDecision: assembly.steering?.decisions.last { $0.policy == policy.name })
+            entries.append(entry)
+            let last = entry.hindrance ?? entry.lastDecision.map { "\(Words.age(since: $0.time)) ago: \($0.text)" }
+            table.add(
+                policy.name, policy.components.joined(separator: ","), words(policy, scaled),
+                notes: (policy.scale?.schedules ?? []).map(words) + (last.map { [$0] } ?? []))
+        }
+        try session.print(entries) { table.text() }
+    }
+
+    private func words(_ policy: Policy, _ scaled: ComponentSpecification?) -> String {
+        if let rule = policy.scale, let scaled {
+            let aim = rule.metric.map { ", to keep \($0) at \(Figures.target(of: rule, for: scaled))" }
+            return "scale from \(rule.minimum) to \(rule.maximum), now \(scaled.count)\(aim ?? "")"
+        }
+        guard let rule = policy.heal else { return "\(policy.kindName) by \(policy.place?.by ?? "node")" }
+        return "heal after \(Figures.duration(rule.afterMilliseconds)): restarts \(rule.restarts), "
+            + "replacements \(rule.replacements), brake \(rule.brakePercent)%"
+    }
+
+    private func words(_ schedule: ScaleRule.Schedule) -> String {
+        let details = [schedule.timeZone, schedule.days?.joined(separator: ",")].compactMap { $0.map { " \($0)" } }
+        return "from \(schedule.from) until \(schedule.until)\(details.joined()): at least \(schedule.minimum)"
+            + (schedule.maximum.map { ", at most \($0)" } ?? "")
+    }
+}
+
+extension AssemblySpecification {
+    /// Puts the policies of a file in, and returns their names.
+    mutating func setPolicies(_ bytes: [UInt8], file: String) throws -> [String] {
+        do {
+            return try AssemblyFile.readPolicies(bytes, file: file == "-" ? "standard input" : file, into: &self)
+        } catch {
+            throw CommandFailure(.usage, error.description)
+        }
+    }
+
+    func policy(named wanted: String) throws -> Policy {
+        if let policy = policies?.first(where: { $0.name == wanted }) { return policy }
+        let known = policies?.map(\.name).joined(separator: ", ") ?? "none"
+        throw CommandFailure(.failed, "\(name) has no policy \"\(wanted)\"; it has \(known)")
+    }
+}
