@@ -32,7 +32,7 @@ public enum PolicyManager {
     }
 
     private static func commit(_ steps: [Step], _ leading: Leading, _ logger: Logger) async {
-        await withTaskGroup { group in
+        await withTaskGroup(of: Void.self) { group in
             for (index, step) in steps.enumerated() {
                 if index >= commitsAtOnce { await group.next() }
                 _ = group.addTaskUnlessCancelled {

@@ -33,7 +33,7 @@ final class FeedbackService: RPCLoopService {
         }
         bells[call] = bell
         Task { [feed] in
-            let isComplete = (try? await Self.answer(request, on: call, from: feed, rings, bell)) ?? false
+            let isComplete = (try? await FeedbackService.answer(request, on: call, from: feed, rings, bell)) ?? false
             bell.finish()
             call.eventLoop.execute {
                 call.finish(code: isComplete ? .ok : .unavailable, message: isComplete ? "" : "the agent stops")
