@@ -58,7 +58,8 @@ let package = Package(
         .executable(name: "fuzz", targets: ["fuzz"]),
         .library(name: "Raft", targets: ["Raft"]),
         .library(name: "Linearizability", targets: ["Linearizability"]),
-        .library(name: "EtcdClient", targets: ["EtcdClient"]),
+        .library(name: "EtcdClient", targets: ["EtcdClient", "MessageQueues"]),
+        .library(name: "EventStream", targets: ["EventStream", "LaunchModel"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
@@ -199,6 +200,7 @@ addWing(
         .target(name: "EtcdClient", dependencies: ["Retry", "GRPC", "EtcdAPI"] + nio),
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
+        .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
         .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
     ])
 
@@ -207,6 +209,7 @@ addWing(
     [
         .target(name: "Bundles", dependencies: ["ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
+        .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
@@ -229,6 +232,10 @@ addWing(
 addWing(
     "Node",
     [
+        .target(name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC"] + nio),
+        .target(name: "NodeFiles", dependencies: ["BundleTransfer", "NodeKit"]),
+        .target(
+            name: "NodeMessaging", dependencies: ["COpenSSL", "EventStream", "GoValues", "MessageQueues", "NodeKit"]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["WebClient"] + nio),
         .target(name: "Containers", dependencies: ["Docker", "NodeKit", "Retry", "WebClient"] + nio),
@@ -243,6 +250,7 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
+                "NodeFiles", "NodeMessaging",
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
                 "NodeKit", "Containers", "Telemetry",
             ] + nio),
@@ -290,6 +298,7 @@ addWing(
             dependencies: [
                 "Archives", "TOSCA",
                 "FeedbackClient", "Policy",
+                "BundleTransfer", "EventStream", "MessageQueues",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
                 yams,
             ] + nio),

@@ -1,5 +1,7 @@
 import Containers
+import NodeFiles
 import NodeKit
+import NodeMessaging
 import Telemetry
 
 /// Lists the runtimes and parts that an agent is made of.
@@ -11,6 +13,6 @@ enum Parts {
 
     /// Returns the parts, in the order in which they prepare and amend a run.
     static func all(_ context: NodeContext) throws -> [any AgentPart] {
-        [try Telemetry(context)]
+        [NodeFiles(context), NodeMessaging(context), try Telemetry(context)]
     }
 }

@@ -23,7 +23,7 @@ struct Megam: ParsableCommand {
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, NodesCommand.self, VolumesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self,
-            TopCommand.self, PolicyCommand.self,
+            TopCommand.self, PolicyCommand.self, QueuesCommand.self,
         ])
 
     @OptionGroup var global: GlobalOptions

@@ -69,8 +69,12 @@ struct AssemblySource: ParsableArguments {
 
     private func read(_ bytes: [UInt8], inputs: [String: String]) throws -> LoadedAssembly {
         do {
-            return LoadedAssembly(
-                specification: try AssemblyFile.read(bytes, file: shownName, name: name, inputs: inputs))
+            let files = ComponentFiles(beside: file)
+            var loaded = LoadedAssembly(
+                specification: try AssemblyFile.read(
+                    bytes, file: shownName, name: name, inputs: inputs, packFiles: files.pack))
+            loaded.bring(files.bundles)
+            return loaded
         } catch { throw CommandFailure(.usage, error.description) }
     }
 

@@ -1,0 +1,110 @@
+import EtcdClient
+import LaunchModel
+import MessageQueues
+
+/// # EventStream: the events of one assembly or of all, read from a position
+///
+/// The stream is the store's own history of the events' keys, so it costs no further write. The history also has the events
+/// that were trimmed or destroyed since. If it is compacted, a reader gets the events that are still stored, and
+/// ``EventPage/gap`` says so unless it is certain that none is missing.
+public struct EventStream: Sendable {
+    /// The most events in a page.
+    static let pageEvents = 10_000
+
+    private let client: EtcdClient
+    private let assembly: String?
+
+    private var range: KeyRange { .prefix(assembly.map(Keys.events) ?? Keys.assemblies) }
+
+    /// - Parameter assembly: nil for all. The stream of a name goes on through its destruction and later launches.
+    public init(_ client: EtcdClient, assembly: String? = nil) {
+        self.client = client
+        self.assembly = assembly
+    }
+
+    /// Returns the position after all events so far.
+    public func end() async throws -> EventPosition {
+        EventPosition(revision: try await client.get(.key(Keys.cluster)).header.revision)
+    }
+
+    /// Returns the events after a position. To follow the stream, call it again with each page's `next`.
+    ///
+    /// - Parameter wait: how long to wait if there is no such event yet.
+    /// - Throws: `EtcdError`; the same position can then be read again.
+    public func read(from position: EventPosition, wait: Duration = .zero) async throws -> EventPage {
+        let deadline = ContinuousClock.now + wait
+        var page = try await page(after: position)
+        while page.events.isEmpty, page.gap == nil, deadline > .now {
+            try await client.waitForPut(in: [range], after: page.next.revision, limit: deadline - .now)
+            page = try await self.page(after: page.next)
+        }
+        return page
+    }
+
+    private func page(after position: EventPosition) async throws -> EventPage {
+        let end = try await end()
+        if position == end { return EventPage(next: end) }
+        if position > end {
+            var page = try await stored(after: .start, upTo: end)
+            page.gap =
+                "the store has not reached position \(position): it was restored or replaced, so the events start over"
+            return page
+        }
+        if position != .start, let page = try await history(after: position, upTo: end) { return page }
+        return try await stored(after: position, upTo: end)
+    }
+
+    /// Replays the history; nil if it is compacted.
+    private func history(after position: EventPosition, upTo end: EventPosition) async throws -> EventPage? {
+        var options = WatchOptions()
+        options.ignoresDeletes = true
+        let watch = client.watch(range, from: position.nextRevision, options: options)
+        // Only an answer about progress tells that the history has no more events, and such a question can get lost.
+        let asking = Task {
+            for _ in 0..<100 {
+                try await Task.sleep(for: .milliseconds(200))
+                watch.requestProgress()
+            }
+            watch.cancel()
+        }
+        defer { asking.cancel() }
+        var page = EventPage(next: position)
+        for try await update in watch {
+            switch update {
+            case .compacted: return nil
+            case .started: watch.requestProgress()
+            case .progress(let revision): page.next = max(page.next, EventPosition(revision: revision))
+            case .events(let changes):
+                page.add(changes.map(\.kv), after: position)
+                page.next = max(page.next, EventPosition(revision: changes.last?.kv.modRevision ?? 0))
+            }
+            if page.next >= end || page.events.count >= Self.pageEvents { break }
+        }
+        guard page.next > position else { throw EtcdError(.deadlineExceeded, "the history of events did not arrive") }
+        page.cut(to: Self.pageEvents)
+        return page
+    }
+
+    /// Reads the events that are still stored.
+    private func stored(after position: EventPosition, upTo end: EventPosition) async throws -> EventPage {
+        var page = EventPage(next: end)
+        var oldest: [String: EventPosition] = [:]
+        for try await part in client.pages(of: range, size: Self.pageEvents, revision: end.revision) {
+            for found in part.kvs.compactMap(EventPosition.init(of:)) {
+                if let name = found.assembly, oldest[name] == nil { oldest[name] = found }
+            }
+            page.add(part.kvs, after: position)
+            page.cut(to: Self.pageEvents)
+        }
+        if position == .start {
+            let trimmed = oldest.filter { $0.value.sequence > 1 }.keys.sorted()
+            let names = trimmed.prefix(5).joined(separator: ", ") + (trimmed.count > 5 ? " and others" : "")
+            if !trimmed.isEmpty { page.gap = "the oldest events of \(names) were trimmed" }
+        } else if assembly.flatMap({ oldest[$0] }).map({ $0 > position }) ?? true {
+            // Only an event from before the position proves that nothing later was trimmed or destroyed.
+            page.gap =
+                "the history after position \(position) is compacted; events that were trimmed or destroyed since are missing"
+        }
+        return page
+    }
+}

@@ -1,0 +1,71 @@
+import AgentAPI
+import Bundles
+import EtcdClient
+import Foundation
+
+/// Puts bundles on the disks of several agents. It comes before the revision that names them.
+public struct BundleUpload: Sendable {
+    private let client: EtcdClient
+
+    public init(_ client: EtcdClient) { self.client = client }
+
+    /// Sends each bundle to three agents, unless they have an intact copy. Another agent stands in for one that fails.
+    ///
+    /// - Returns: warnings about bundles with fewer copies than the cluster could hold.
+    /// - Throws: `BundleError` if no agent took a bundle, or `EtcdError`.
+    public func send(_ bundles: [PackedBundle]) async throws -> [String] {
+        guard !bundles.isEmpty else { return [] }
+        let peers = try await Peer.all(in: client)
+        guard !peers.isEmpty else {
+            throw BundleError("no node that can hold files is up; start or upgrade a gulpd with --agent (megam nodes)")
+        }
+        var warnings: [String] = []
+        var sent: Set<String> = []
+        for packed in bundles where sent.insert(packed.bundle.digest).inserted {
+            let (copies, failures) = await spread(packed, over: peers)
+            let causes = failures.sorted().prefix(5).joined(separator: "; ")
+            guard copies > 0 else {
+                throw BundleError("no node took the files (\(causes)); megam must reach an agent that has room")
+            }
+            if copies < min(BundleTransfer.copies, peers.count) {
+                warnings.append("only \(copies) of \(peers.count) nodes took the files so far (\(causes))")
+            }
+        }
+        return warnings
+    }
+
+    private func spread(_ packed: PackedBundle, over peers: [Peer]) async -> (copies: Int, failures: [String]) {
+        await withTaskGroup(of: String?.self) { group in
+            var waiting = peers.ranked(for: packed.bundle.digest)[...]
+            var (copies, running, failures) = (0, 0, [String]())
+            while true {
+                while copies + running < BundleTransfer.copies, let peer = waiting.popFirst() {
+                    running += 1
+                    group.addTask {
+                        do { try await send(packed, to: peer) } catch { return "\(peer.name): \(error)" }
+                        return nil
+                    }
+                }
+                guard let failure = await group.next() else { return (copies, failures) }
+                running -= 1
+                if let failure { failures.append(failure) } else { copies += 1 }
+            }
+        }
+    }
+
+    private func send(_ packed: PackedBundle, to peer: Peer) async throws {
+        try await PeerConnection.open(to: peer) { connection in
+            if try await connection.verify(packed.bundle.digest) { return }
+            var chunk = Megam_FileChunk()
+            chunk.digest = packed.bundle.digest
+            chunk.total = packed.bundle.bytes
+            chunk.upload = .random(in: 0 ... .max)
+            for start in stride(from: 0, to: Int(chunk.total), by: OpenFile.chunkBytes) {
+                chunk.offset = Int64(start)
+                chunk.data = Data(try packed.file.read(start..<min(Int(chunk.total), start + OpenFile.chunkBytes)))
+                if try await connection.write(chunk).digests == [chunk.digest] { return }
+            }
+            throw BundleError("it did not confirm the upload")
+        }
+    }
+}

@@ -1,0 +1,50 @@
+import BundleTransfer
+import Bundles
+import GRPC
+import NodeKit
+
+/// # NodeFiles: the agent's part in bringing files to components
+///
+/// ```
+///   megam, peers ──▶ FileService ──▶ BundleShelf ◀── BundleFetcher ──▶ peers
+///                                      │    ▲
+///              a run's directory ◀─────┘    └── ShelfUpkeep: restores copies, and drops unused bundles
+/// ```
+///
+/// A bundle is checked against its digest when it arrives, and again before it is unpacked. This part writes nothing to the
+/// store and watches nothing; on a node without bundles it reads nothing either.
+package struct NodeFiles: AgentPart {
+    private let context: NodeContext
+    private let shelf: BundleShelf
+    private let fetcher: BundleFetcher
+
+    package init(_ context: NodeContext) {
+        self.context = context
+        shelf = BundleShelf(context.data, logger: context.logger)
+        fetcher = BundleFetcher(context, shelf: shelf)
+    }
+
+    package func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws {
+        guard let bundle = run.component.files else { return }
+        run.files = run.work
+        let installation = BundleInstallation(
+            directory: run.work, notes: "\(context.data.folder(of: run.key.instance))/unpacked",
+            owner: run.owner.map { ($0.uid, $0.gid) })
+        if installation.has(bundle) { return }
+        let packed = try await fetcher.obtain(bundle.digest) { progress("fetching its files") }
+        try await blocking { try installation.install(packed) }
+    }
+
+    package func run() async {
+        async let fetching: Void = fetcher.run()
+        var upkeep = ShelfUpkeep(context, shelf: shelf, fetcher: fetcher)
+        await upkeep.run()
+        await fetching
+    }
+
+    package var methods: [RPCMethod] { BundleTransfer.Method.allCases.map { RPCMethod(path: $0.rawValue) } }
+
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? {
+        FileService(shelf: shelf, fetcher: fetcher, firstMethod: firstMethod)
+    }
+}

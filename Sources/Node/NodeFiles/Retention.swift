@@ -1,0 +1,26 @@
+/// Decides when a bundle that no revision names is dropped. A restart forgets the times, which only keeps bundles longer.
+struct Retention {
+    /// The time that an uploader has to write its revision, however short the grace is.
+    static let promiseTime = Duration.seconds(3_600)
+
+    private(set) var unusedSince: [String: ContinuousClock.Instant] = [:]
+    private var promised: [String: ContinuousClock.Instant] = [:]
+
+    mutating func promise(_ digest: String, at now: ContinuousClock.Instant) {
+        promised[digest] = now
+        unusedSince[digest] = nil
+    }
+
+    /// Takes the result of a survey that began at `start`, and returns the bundles to drop.
+    mutating func review(
+        _ held: Set<String>, used: Set<String>, at start: ContinuousClock.Instant, grace: Duration
+    ) -> [String] {
+        promised = promised.filter { digest, time in
+            time >= start || (!used.contains(digest) && start - time < Self.promiseTime)
+        }
+        let unused = held.subtracting(used).subtracting(promised.keys)
+        let since = Dictionary(uniqueKeysWithValues: unused.map { ($0, unusedSince[$0] ?? start) })
+        unusedSince = since.filter { start - $0.value < grace }
+        return unused.subtracting(unusedSince.keys).sorted()
+    }
+}

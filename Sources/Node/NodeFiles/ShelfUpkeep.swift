@@ -1,0 +1,95 @@
+import AgentAPI
+import BundleTransfer
+import LaunchModel
+import NodeKit
+
+/// Sees to it that each bundle of this node has three intact copies while a revision names it, and none afterwards.
+///
+/// Every holder does this for its own bundles, so one surviving copy is enough and nobody has to lead.
+struct ShelfUpkeep {
+    /// How often all copies are read from the disk and offered again, although nothing seems to have changed.
+    private static let scrubInterval = Duration.seconds(86_400)
+
+    private let context: NodeContext
+    private let shelf: BundleShelf
+    private let fetcher: BundleFetcher
+    private var lastSurvey: ContinuousClock.Instant?
+    private var lastScrub = ContinuousClock.now
+    private var peers: [Peer] = []
+    /// The bundles that have all their copies among ``peers``.
+    private var settled: Set<String> = []
+
+    init(_ context: NodeContext, shelf: BundleShelf, fetcher: BundleFetcher) {
+        self.context = context
+        self.shelf = shelf
+        self.fetcher = fetcher
+    }
+
+    /// Works until the task is cancelled.
+    mutating func run() async {
+        var isFailing = false
+        while (try? await Task.sleep(for: context.configuration.leaseTTL / 2)) != nil {
+            do {
+                try await makeRound()
+                isFailing = false
+            } catch {
+                context.logger.log(
+                    level: isFailing || Task.isCancelled ? .debug : .warning,
+                    "cannot look after the packed files; trying again", metadata: ["error": "\(error)"])
+                isFailing = true
+            }
+        }
+    }
+
+    private mutating func makeRound() async throws {
+        let shelf = shelf
+        let held = Set(try await blocking { try shelf.takeStock() }.keys)
+        guard !held.isEmpty, let cluster = try context.data.readCluster()?.id else { return }
+        let survey = UseSurvey(client: context.client, cluster: cluster)
+        guard try await survey.ownRevision() != nil else { return }
+
+        let (start, grace) = (ContinuousClock.now, max(context.configuration.keep, .seconds(1)))
+        if lastSurvey.map({ start - $0 >= grace / 4 }) ?? true {
+            guard let used = try await survey.used(among: held) else { return }
+            try await blocking { try shelf.dropUnused(among: held, used: used, start: start, grace: grace) }
+            lastSurvey = start
+        }
+        if start - lastScrub >= Self.scrubInterval {
+            (lastScrub, settled) = (start, [])
+            for digest in held where !Task.isCancelled { _ = try await blocking { try shelf.verified(digest) } }
+        }
+
+        let (stock, unused) = try await blocking { (try shelf.takeStock(), shelf.unused) }
+        let wanted = stock.filter { !unused.contains($0.key) }
+        await fetcher.wish(for: Array(wanted.filter { $0.value == 0 }.keys))
+        let current = try await Peer.all(in: context.client)
+        if current != peers { (peers, settled) = (current, []) }
+        settled.formIntersection(wanted.keys)
+        await restoreCopies(of: wanted.filter { $0.value > 0 && !settled.contains($0.key) }.map(\.key))
+    }
+
+    /// Walks down each bundle's ranking until three nodes have it or are fetching it.
+    private mutating func restoreCopies(of digests: [String]) async {
+        let rankings = digests.map { (digest: $0, peers: peers.ranked(for: $0)) }
+        let needed = min(BundleTransfer.copies, peers.count)
+        var (copies, coming) = ([String: Int](), [String: Int]())
+        var unreachable: Set<Peer> = []
+        for rank in peers.indices {
+            let open = rankings.filter { copies[$0.digest, default: 0] + coming[$0.digest, default: 0] < needed }
+            for (peer, asked) in Dictionary(grouping: open, by: { $0.peers[rank] })
+            where !unreachable.contains(peer) && !Task.isCancelled {
+                var answer = Megam_Digests.with { $0.digests = asked.map(\.digest) }
+                if peer.name != context.configuration.nodeName {
+                    do { answer = try await PeerConnection.open(to: peer) { try await $0.keep(answer.digests) } } catch
+                    {
+                        unreachable.insert(peer)
+                        continue
+                    }
+                }
+                for digest in answer.digests { copies[digest, default: 0] += 1 }
+                for digest in answer.coming { coming[digest, default: 0] += 1 }
+            }
+        }
+        settled.formUnion(digests.filter { copies[$0, default: 0] >= needed })
+    }
+}

@@ -1,0 +1,122 @@
+import COpenSSL
+import GRPC
+import LaunchModel
+import MessageQueues
+import NIOPosix
+import NodeKit
+import Synchronization
+
+/// Serves `/KEY/ASSEMBLY/queues` and `/KEY/ASSEMBLY/events` to the node's components.
+///
+/// Runs outlive the agent with these URLs in their environment, so the port and the keys' secret are saved.
+final class ComponentPort: Sendable {
+    private struct Note: Record {
+        var secret = randomHexName() + randomHexName()
+        /// New runs get the last one. Earlier ones were in use at some start, and older runs may still name them.
+        var ports = [Int.random(in: ComponentPort.range)]
+    }
+
+    /// Linux gives outgoing connections higher ports, so none of them takes this one while gulpd restarts.
+    private static let range = 28_100...29_999
+    private static let mostPorts = 4
+
+    private let context: NodeContext
+    private let host: String
+    private let path: String
+    private let note: Mutex<Note>
+
+    init(_ context: NodeContext) {
+        self.context = context
+        host = context.configuration.listenHost
+        path = "\(context.data.path)/messaging"
+        note = Mutex(Self.read(path) ?? Note())
+    }
+
+    /// Returns the base of an assembly's URLs.
+    func url(of assembly: String, at host: String) -> String {
+        let port = note.withLock { $0.ports.last ?? 0 }
+        return "http://\(host.contains(":") ? "[\(host)]" : host):\(port)/\(key(of: assembly))/\(assembly)"
+    }
+
+    /// Serves until the task is cancelled.
+    func run() async {
+        let made = try? await RPCServer(group: MultiThreadedEventLoopGroup.singleton, methods: []) { _ in
+            WebService(mostRequests: 2_048) { try await self.answer($0) }
+        }
+        guard let server = made else { return context.logger.error("cannot serve the components' queues") }
+        var open: Set<Int> = []
+        var saved = Self.read(path)
+        var wasTold = false
+        while !Task.isCancelled {
+            var failure = await listen(server, open: &open)
+            let current = note.withLock { $0 }
+            do {
+                if saved != current { try replaceFile(path, current.json, isDurable: true) }
+                saved = current
+            } catch { failure = "\(error)" }
+            if let failure, !wasTold {
+                wasTold = true
+                context.logger.warning(
+                    "components may not reach their queues; trying again", metadata: ["error": "\(failure)"])
+            }
+            try? await Task.sleep(for: .seconds(failure == nil ? 86_400 : 1))
+        }
+        // Long polls would hold up the end, and every request can be repeated.
+        await server.shutdown(deadline: .milliseconds(100))
+    }
+
+    /// Opens the noted ports, and a further one if none is free. Returns why a noted port is not open.
+    private func listen(_ server: RPCServer, open: inout Set<Int>) async -> String? {
+        var failure: String?
+        for port in note.withLock({ $0.ports }) where !open.contains(port) {
+            do {
+                try await server.listen(host: host, port: port)
+                open.insert(port)
+            } catch { failure = "cannot listen on \(host):\(port): \(error)" }
+        }
+        for _ in 0..<10 where open.isEmpty {
+            if let port = try? await server.listen(host: host, port: .random(in: Self.range)).port { open.insert(port) }
+        }
+        note.withLock { note in
+            guard !open.contains(note.ports.last ?? 0), let port = open.first else { return }
+            note.ports = note.ports.filter { $0 != port }.suffix(Self.mostPorts - 1) + [port]
+        }
+        return failure
+    }
+
+    private func answer(_ request: WebRequest) async throws -> WebReply {
+        guard request.path.count >= 3, isKey(request.path[0], of: request.path[1]) else {
+            throw WebReply(403, error: "use the URL in MEGAM_QUEUES or MEGAM_EVENTS")
+        }
+        let (assembly, rest) = (request.path[1], Array(request.path[3...]))
+        switch request.path[2] {
+        case "queues":
+            return try await QueueRoutes(request: request, queues: MessageQueues(context.client, assembly: assembly))
+                .answer(rest)
+        case "events" where rest.isEmpty:
+            return try await EventRoutes.answer(request, assembly: assembly, context.client)
+        default: throw WebReply(404, error: "use the URL in MEGAM_QUEUES or MEGAM_EVENTS")
+        }
+    }
+
+    /// Returns half of an HMAC of the assembly's name.
+    private func key(of assembly: String) -> String {
+        let (secret, name) = (Array(note.withLock { $0.secret }.utf8), Array(assembly.utf8))
+        var code = [UInt8](repeating: 0, count: 32)
+        let result = HMAC(EVP_sha256(), secret, Int32(secret.count), name, name.count, &code, nil)
+        precondition(result != nil, "OpenSSL refused to compute an HMAC")
+        return code.prefix(16).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    }
+
+    private func isKey(_ given: String, of assembly: String) -> Bool {
+        let key = key(of: assembly)
+        return given.utf8.count == key.utf8.count && CRYPTO_memcmp(given, key, key.utf8.count) == 0
+    }
+
+    private static func read(_ path: String) -> Note? {
+        guard let bytes = try? readSmallFile(path), let note = try? Note(json: bytes), !note.secret.isEmpty,
+            note.ports.allSatisfy((1...65_535).contains)
+        else { return nil }
+        return note
+    }
+}

@@ -1,0 +1,59 @@
+import Foundation
+import GoValues
+
+/// A decoded HTTP request. Its methods throw a ``WebReply`` that names the wrong parameter.
+struct WebRequest: Sendable {
+    let method: String
+    let path: [String]
+    let body: [UInt8]
+    private(set) var query: [String: String] = [:]
+
+    init(_ method: String, _ target: String, body: [UInt8]) throws {
+        func decoded(_ text: Substring) throws -> String {
+            guard let plain = String(text.map { $0 == "+" ? " " : $0 }).removingPercentEncoding else {
+                throw WebReply(400, error: "the URL has a wrong percent escape")
+            }
+            return plain
+        }
+        self.method = method
+        self.body = body
+        path = try target.prefix { $0 != "?" }.split(separator: "/").map(decoded)
+        for pair in target.drop(while: { $0 != "?" }).dropFirst().split(separator: "&") {
+            let name = try decoded(pair.prefix { $0 != "=" })
+            guard query.updateValue(try decoded(pair.drop { $0 != "=" }.dropFirst()), forKey: name) == nil else {
+                throw WebReply(400, error: "\(name) is given twice")
+            }
+        }
+    }
+
+    /// Refuses other parameters, because a misspelt one would silently get its default.
+    func allow(_ names: [String]) throws {
+        guard let unknown = query.keys.sorted().first(where: { !names.contains($0) }) else { return }
+        let known = names.isEmpty ? "none" : names.joined(separator: ", ")
+        throw WebReply(400, error: "there is no parameter \(unknown); this route takes \(known)")
+    }
+
+    /// - Parameter usual: nil if the parameter is required.
+    func number(_ name: String, or usual: Int64? = nil) throws -> Int64 {
+        guard let number = query[name].map({ Int64($0) }) ?? usual, number >= 0 else {
+            throw WebReply(400, error: "\(name) must be a whole number, 0 or more")
+        }
+        return number
+    }
+
+    /// Reads a duration such as `1m30s`, or a number of seconds.
+    func duration(_ name: String, or usual: Duration) throws -> Duration {
+        guard let text = query[name] else { return usual }
+        guard let duration = try? GoDuration.parse(Double(text) == nil ? text : text + "s"), duration >= .zero else {
+            throw WebReply(400, error: "\(name) must be a duration such as 30s or 500ms")
+        }
+        return duration
+    }
+
+    /// The time of a long poll. Its limit is below the time that the server gives a request.
+    func wait() throws -> Duration {
+        let wait = try duration("wait", or: .zero)
+        guard wait <= .seconds(120) else { throw WebReply(400, error: "wait must be at most 2m; ask again after it") }
+        return wait
+    }
+}
