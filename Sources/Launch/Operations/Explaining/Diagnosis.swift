@@ -130,9 +130,10 @@ struct Diagnosis {
         let needs = component.requirements.resources
         let figures =
             needs == Resources() ? "" : " (it needs \(needs.millicores) millicores and \(needs.memoryBytes >> 20) MiB)"
+        let escape = "its volumes are there, and megam move \(instance) --without-data starts it empty elsewhere"
         // A refusal ends with its advice.
         let parts = refusal.description.split(separator: "; ", maxSplits: 1)
-        let advice = parts.dropFirst().map(String.init) + (pin == nil ? [] : ["its volumes are there (megam volumes)"])
+        let advice = parts.dropFirst().map(String.init) + (pin == nil ? [] : [escape])
         findings.append(
             Finding(
                 topic: .notPlaced, instance: instance, text: (parts.first ?? "") + figures, nodes: refusal.nodes,

@@ -37,11 +37,7 @@ public struct Assembly: Sendable {
         [Keys.specification(name), Keys.wanted(name), Keys.state(name), Keys.steering(name)].map { .key($0) }
     }
 
-    /// The last revision at which every instance ran. An engine of the first release noted none.
-    var settledRevision: Int? {
-        record.flatMap { $0.settledRevision ?? ($0.state == .running && $0.revision == nil ? 1 : nil) }
-    }
-
+    var settledRevision: Int? { record?.lastRevisionThatRan }
     var isStopped: Bool { wanted?.state == .stopped }
 }
 

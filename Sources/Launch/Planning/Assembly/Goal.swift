@@ -82,14 +82,6 @@ struct Goal {
     }
 }
 
-extension AssemblyRecord {
-    /// The first release recorded no revisions. Its assemblies count as having run unless their state says otherwise.
-    var lastRevisionThatRan: Int? {
-        settledRevision
-            ?? (revision == nil && [.bootstrapped, .running, .stopping, .stopped].contains(state) ? 1 : nil)
-    }
-}
-
 extension ComponentSpecification {
     func instances(of assembly: String) -> [InstanceID] {
         (0..<max(0, count)).map { InstanceID(assembly: assembly, component: name, index: $0) }
