@@ -64,6 +64,7 @@ test-simulate: release
 # Deliberate mistakes, each of which the simulator must catch: see Tests/Planted/planted.py.
 test-planted: deps
 	SWIFT="$(SWIFT)" python3 Tests/Planted/planted.py
+	SWIFT="$(SWIFT)" python3 Tests/Planted/planted_engine.py
 
 # A crash at every write, sync and rename: see Tests/CrashPoints/crash_points.py.
 test-crash-points: deps-test

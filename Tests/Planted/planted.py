@@ -99,13 +99,17 @@ def copy_sources(variants, directory):
     resolved = ROOT / "Package.resolved"
     if resolved.exists() and not (directory / "Package.resolved").exists():
         contents["Package.resolved"] = resolved.read_text()
+    refresh(directory, contents)
 
+
+def refresh(directory: Path, contents: dict[str, str]) -> None:
+    """Writes the files that differ, and removes the sources that are gone."""
     for file, text in contents.items():
         path = directory / file
         if not path.exists() or path.read_text() != text:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text)
-    for path in (directory / "Sources").rglob("*"):
+    for path in [*(directory / "Sources").rglob("*"), *(directory / "Tests").rglob("*")]:
         if path.is_file() and str(path.relative_to(directory)) not in contents:
             path.unlink()
 

@@ -7,6 +7,8 @@ extension Assignment {
         public var replaces: Int64?
         /// The run is about to end, so its address is no longer published.
         public var isWithdrawn: Bool?
+        /// The assembly's revision that has begun to end the instance, because it no longer wants it.
+        public var dismissedBy: Int?
         /// The last ``Assignment/boundVersion`` that needed a restart.
         public var restartingVersion: Int?
         /// The result of a job that had completed before an update ran it again.

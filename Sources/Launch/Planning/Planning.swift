@@ -1,3 +1,5 @@
+@_exported import ClusterState
+
 /// # Planning: the engine's decisions
 ///
 /// The module compares what is wanted with what the agents report, and returns the transactions that bring the two

@@ -4,53 +4,74 @@ import Testing
 
 @testable import Planning
 
-/// How many times ten seeds: GULP_ENGINE_SEEDS, else thirty seeds.
-private let blocks = (ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].flatMap(UInt64.init) ?? 30) / 10
+private let isLong = ProcessInfo.processInfo.environment["GULP_LONG"] == "1"
+private let seeds = ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].flatMap(UInt64.init) ?? (isLong ? 300 : 8)
 
-/// Seeds, faults and users at random; then calm, and everything must be as it is wanted.
 @Suite(.serialized) struct SimulationTests {
-    @Test(arguments: 0..<blocks)
-    func whateverHappensTheRulesHoldAndEverythingEndsWhereItShould(block: UInt64) async {
-        for seed in block * 10..<block * 10 + 10 {
-            var cluster = SimulatedCluster(seed: seed)
-            for _ in 0..<600 {
-                cluster.stir()
-                cluster.tick()
-                await Task.yield()
-                if !cluster.complaints.isEmpty { break }
-            }
-            // The faults end, there is room for all, and what has failed is started again.
-            cluster.isCalm = true
-            for index in cluster.agents.indices { cluster.agents[index].comeBack() }
-            cluster.agents.append(SimulatedAgent(name: "n9", millicores: 50_000))
-            for name in cluster.wanted.keys.sorted() where cluster.wanted[name]?.state == .running {
-                cluster.want(name, .running, again: true)
-            }
-            // Longer than a lease that is about to end, and the grace.
-            _ = await cluster.run(atMost: 20_000) { _ in false }
-            let isSettled = await cluster.run(atMost: 60_000) { $0.isSettled }
-            #expect(isSettled, "seed \(seed): \(describe(cluster))")
-            for name in cluster.wanted.keys where cluster.wanted[name]?.state == .running {
-                let all = cluster.store.value(Keys.specification(name), AssemblySpecification.self)?.instances ?? []
-                let runs = cluster.runs(name)
-                #expect(runs.count == all.count, "seed \(seed): of \(name) run \(runs)")
-            }
-            // And nothing is written any more, nor does any instance run twice.
-            _ = await cluster.run(atMost: 15_000) { _ in false }
-            for name in cluster.wanted.keys {
-                #expect(cluster.runs(name).values.allSatisfy { $0.count == 1 }, "seed \(seed): \(cluster.runs(name))")
-            }
-            let revision = cluster.store.revision
-            _ = await cluster.run(atMost: 20_000) { _ in false }
-            #expect(cluster.store.revision == revision, "seed \(seed): the store is written although nothing changes")
-            #expect(cluster.complaints.isEmpty, "seed \(seed): \(cluster.complaints.prefix(3))")
-        }
+    @Test(arguments: 1...seeds)
+    func whateverHappensTheRulesHoldAndEverythingEndsWhereItShould(seed: UInt64) {
+        #expect(SeededRun.failure(seed: seed) == nil)
     }
 
-    private func describe(_ cluster: SimulatedCluster) -> String {
-        cluster.wanted.sorted { $0.key < $1.key }.map { name, wanted in
-            let state = cluster.state(name)
-            return "\(name) is wanted \(wanted.state), is \(state?.state.rawValue ?? "gone") (\(state?.reason ?? ""))"
-        }.joined(separator: "; ") + " \(cluster.complaints.prefix(3))"
+    /// Launches, updates, rolls back, and lets an update fail. The engine is killed twice at the chosen steps: with the
+    /// step in flight, and again once its successor has committed the step.
+    ///
+    /// - Returns: all that users and components can tell afterwards, and the number of steps.
+    private func story(killingAt isChosen: (Int) -> Bool) -> (trace: [String], steps: Int) {
+        var cluster = SimulatedCluster.calm()
+        var (steps, killedBefore) = (0, -1)
+        let acts: [(inout SimulatedCluster) -> Void] = [
+            {
+                $0.launch(
+                    "a", [part("db"), part("job", binds: ["db"]), part("web", count: 2), part("front", binds: ["web"])])
+            },
+            { $0.revise("a") { for index in 0...2 { $0.components[index].arguments = ["2"] } } },
+            { $0.revise("a", .rollback, restoring: 1) },
+            { $0.revise("a") { $0.components[2].command = "sick" } },
+        ]
+        var trace: [String] = []
+        for act in acts {
+            act(&cluster)
+            for _ in 0..<2_000 where cluster.lastRequest?.state.isFinal != true {
+                // A new engine's claim of the request is no step of the work, or the killing would never end.
+                let isWork =
+                    cluster.engines.last?.stepsInFlight.contains { step in
+                        step.subject != .status
+                            && (!step.deletes.isEmpty
+                                || step.puts.contains { $0.key != Keys.state("a") && !$0.key.hasPrefix(Keys.requests) })
+                    } == true
+                if isWork, isChosen(steps), killedBefore != steps {
+                    killedBefore = steps
+                    cluster.elect()
+                    continue
+                }
+                cluster.tick()
+                if isWork, isChosen(steps) { cluster.elect() }
+                if isWork { steps += 1 }
+            }
+            trace.append(cluster.lastRequest?.state.rawValue ?? "")
+        }
+        let told = cluster.oracle.events.filter { $0.hasPrefix("revision") }.map { String($0.prefix(22)) }
+        return (trace + cluster.starts + told + cluster.store.keys(Keys.volumes) + cluster.oracle.complaints, steps)
+    }
+
+    @Test func anEngineKilledAtEveryStepRepeatsNothingAndDeletesNothing() {
+        let (trace, steps) = story { _ in false }
+        #expect(trace.prefix(4) == ["done", "done", "done", "failed"] && steps > 20)
+        #expect(trace.filter { $0.hasPrefix("a.job") } == ["a.job.0 run", "a.job.0 run 2"])
+        #expect(trace.last == "/megam/volumes/n1/a.db.0:data")
+        #expect(story { _ in true }.trace == trace)
+        for step in 0..<steps where isLong { #expect(story { $0 == step }.trace == trace, "killed at step \(step)") }
+    }
+
+    @Test func theWorkForALaunchDoesNotGrowWithTheAssembliesAtRest() {
+        var world = World(nodes: (1...(isLong ? 100 : 5)).map { "n\($0)" }, millicores: 100_000)
+        let count = isLong ? 1_000 : 40
+        for index in 0..<count { world.submit("a\(index)", [component(count: 3)]) }
+        world.pass(milliseconds: 1_000)
+        #expect(world.store.assigned.count == 3 * count && world.engine.rounds <= 3 * count)
+        let rounds = world.engine.rounds
+        world.launch("one-more", component())
+        #expect(world.engine.rounds - rounds <= 3)
     }
 }

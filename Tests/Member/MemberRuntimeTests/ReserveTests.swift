@@ -22,6 +22,8 @@ import Testing
         #expect(reserve(put(report), put(report + "1", state: "stopped")) == .whole)
         #expect(reserve(put(report + "1"), deletion) == .whole)
         #expect(reserve(put(report)) == .half)
+        #expect(reserve(put(Keys.state("shop")), put(Keys.binding("shop", "db"))) == .whole)
+        #expect(reserve(put(Keys.application("shop") + "own/key")) == .nothing)
         #expect(reserve(put(Keys.kept("n1") + "x")) == .half)
         #expect(reserve(put(Keys.specification("shop")), put(Keys.wanted("shop"))) == .nothing)
         #expect(reserve(put("/other", state: "stopped"), deletion) == .nothing)

@@ -63,7 +63,7 @@ extension AssemblyPlanning {
             return false
         }
         // Two instances that break one rule would both move, and might break it again.
-        if case .misplaced = departure, isAnotherOnItsWay(than: instance) {
+        if case .misplaced = departure, !old.wasWithdrawn, isAnotherOnItsWay(than: instance) {
             progress.waits[instance] = "\(old) waits for another instance to move first"
             return false
         }

@@ -150,7 +150,9 @@ extension AssemblyPlanning {
             var turn = beginTurn(of: component, instances)
             for instance in instances {
                 let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnTrial($0)) }
-                if isIdle || (isTime && !needed.contains(name)) {
+                // The withdrawal restarts the components that bind this one, which must not call it off again.
+                let hasBegun = roster[instance].contains { $0.wasWithdrawn && $0.notes.dismissedBy == goal.number }
+                if isIdle || hasBegun || (isTime && !needed.contains(name)) {
                     dismiss(instance)
                 } else {
                     followBindings(of: instance, &turn)
@@ -166,7 +168,9 @@ extension AssemblyPlanning {
         let reason =
             goal.components[instance.component].map { "\($0.name) has \(counted(instances: $0.count)) now" }
             ?? "revision \(goal.number) has no component \(instance.component)"
-        for holding in held where letGo(holding) {
+        for holding in held {
+            roster.change(holding) { $0.notes.dismissedBy = goal.number }
+            guard letGo(holding) else { continue }
             remove(holding, retiring: held.count == 1, because: reason)
             if directory.completion(of: holding) != nil {
                 roster.attach(to: instance) { $0.amendments.append(.removedJob(instance, isRemoved: true)) }

@@ -76,8 +76,3 @@ extension AssemblyView {
         return needed == all ? [] : needed
     }
 }
-
-extension Report.State {
-    /// Whether the instance has a process, or will soon have one again.
-    var isLive: Bool { self == .starting || self == .running || self == .waiting }
-}

@@ -30,6 +30,8 @@ struct Round {
             outcome = planning.plan()
             (draft, goal) = (planning.draft, planning.goal)
         }
+        // The verdict on an update and its way back are one step, or a new leader would wait all over again.
+        guard outcome?.read == nil else { return }
         let judge = RequestJudge(view: view, goal: goal, outcome: outcome)
         let answers = queue.edits(for: view.requests, &draft.clocks, judge: judge.verdict)
         if let outcome {

@@ -10,15 +10,25 @@ struct SimulatedAgent {
 
     struct Run: Hashable {
         var token: Int64
-        var launch: Int64
-        var generation: Int
-        var mustStop: Bool
-        /// It ends by itself, once and for all.
-        var isJob: Bool
+        /// The assignment as far as the run has followed it.
+        var assignment: Assignment
+        var ports: [String: Int]?
         var state: Report.State
         var until: Int64
         /// It is being stopped; its process still lives.
         var isStopping = false
+        var isUnhealthy = false
+
+        var mustStop: Bool { assignment.component.onDisconnect == .stop }
+
+        /// Whether an assignment with the same token wants another run.
+        func isReplaced(by new: Assignment) -> Bool {
+            if new.revision != assignment.revision { return true }
+            let restarting = (new.component.binds ?? []).filter { $0.onChange == .restart }.map(\.component)
+            return state != .completed
+                && (new.restart != assignment.restart
+                    || restarting.contains { new.bound?[$0] != assignment.bound?[$0] })
+        }
 
         /// There is a process.
         var isLive: Bool { state == .starting || state == .running }
@@ -33,7 +43,11 @@ struct SimulatedAgent {
     }
 
     let name: String
-    let capacity: Resources
+    private var record: NodeRecord
+    /// An instance whose check fails here.
+    var sick: InstanceID? { didSet { wakeAt = 0 } }
+    /// Without news or faults, nothing happens before this moment.
+    private var wakeAt: Int64 = 0
     private(set) var link = Link.up
     private(set) var runs: [InstanceID: Run] = [:]
     private var lease: String
@@ -42,18 +56,20 @@ struct SimulatedAgent {
     private var cursor = 0
     private var assignments: [InstanceID: (assignment: Assignment, token: Int64)] = [:]
     private var written: [InstanceID: Report] = [:]
-    /// What lies on its disk, by name, with the launch that it is of.
-    private(set) var directories: [KeptDirectory.ID: Int64] = [:]
-    /// Jobs that have completed, by its disk.
-    private var completed: Set<KeptDirectory.ID> = []
+    private(set) var directories: Set<KeptDirectory.ID> = []
+    /// The token that last used each volume.
+    private var volumes: [VolumeRecord.ID: Int64] = [:]
     /// Orders to delete, with their revisions.
     private var orders: [Deletion.Subject: Int64] = [:]
-    /// Launches of which something was deleted here.
-    private(set) var deleted: [(directory: KeptDirectory.ID, launch: Int64)] = []
+    private(set) var retired: Set<KeptDirectory.ID> = []
+    /// The instance and command of every run so far.
+    private(set) var starts: [String] = []
 
     init(name: String, millicores: Int64) {
         self.name = name
-        capacity = Resources(millicores: millicores, memoryBytes: 1 << 30)
+        record = NodeRecord(
+            name: name, address: name, agentAddress: "", capacity: Resources(millicores: millicores), version: "1")
+        record.features = [Feature.revisions.rawValue]
         lease = "\(name)-0"
     }
 
@@ -65,25 +81,43 @@ struct SimulatedAgent {
         case .cut(let since): link = .dead(since: since)
         case .dead: return
         }
-        runs.removeAll()
+        runs = runs.filter { $0.value.state == .completed }
         // It has to read again.
         cursor = 0
     }
 
     mutating func comeBack() { link = .up }
 
-    mutating func tick(_ store: inout SimulatedStore, _ dice: inout Dice, at now: Int64, isCalm: Bool) {
+    /// Comes back with room for everything.
+    mutating func enlarge(_ store: inout SimulatedStore) {
+        comeBack()
+        record.capacity.millicores = 50_000
+        store.put(Keys.node(name), record)
+    }
+
+    mutating func tick(_ store: inout SimulatedStore, _ dice: inout Dice, at now: Int64, lags: Bool, breaks: Bool) {
         switch link {
         case .cut(let since), .dead(let since):
+            wakeAt = 0
             if now >= since + Self.leaseTime - Self.margin { runs = runs.filter { !$0.value.mustStop } }
             if now >= since + Self.leaseTime, isRegistered {
                 store.endLease(lease)
                 isRegistered = false
             }
         case .up:
-            if !isRegistered || cursor == 0 { register(&store) } else if isCalm || !dice.one(in: 4) { follow(store) }
-            act(store, &dice, at: now, isCalm: isCalm)
-            report(&store, at: now)
+            if !isRegistered || cursor == 0 { register(&store) } else if !lags || !dice.one(in: 4) { follow(store) }
+            if breaks, dice.one(in: 150), let victim = runs.keys.sorted().randomElement(using: &dice),
+                runs[victim]?.state == .running
+            {
+                runs[victim]?.state = dice.one(in: 4) ? .failed : .waiting
+                runs[victim]?.until = now + 1_000
+                wakeAt = 0
+            }
+            guard now >= wakeAt else { return }
+            let before = runs
+            for instance in Set(runs.keys).union(assignments.keys).sorted() { act(instance, &store, &dice, at: now) }
+            wakeAt = runs == before ? runs.values.map(\.until).filter { $0 > now }.min() ?? .max : now
+            report(&store)
             tidy(&store)
         }
     }
@@ -93,8 +127,6 @@ struct SimulatedAgent {
         leaseCount += 1
         lease = "\(name)-\(leaseCount)"
         isRegistered = true
-        let record = NodeRecord(
-            name: name, address: "127.0.0.1", agentAddress: "127.0.0.1:1", capacity: capacity, version: "1")
         let presence = NodePresence(since: Timestamp(milliseconds: 0), pid: 1)
         if store.value(Keys.node(name), NodeRecord.self) != record { store.put(Keys.node(name), record) }
         store.put(Keys.alive(name), presence, lease: lease)
@@ -109,11 +141,16 @@ struct SimulatedAgent {
     }
 
     private mutating func follow(_ store: SimulatedStore) {
-        for (revision, key, change) in store.history[cursor...] { applyChange(key, change, at: revision) }
+        guard cursor < store.history.count else { return }
+        let prefix = Keys.agent(name)
+        for (revision, key, change) in store.history[cursor...] where key.hasPrefix(prefix) {
+            applyChange(key, change, at: revision)
+        }
         cursor = store.history.count
     }
 
     private mutating func applyChange(_ key: String, _ change: ClusterView.Change, at revision: Int64) {
+        wakeAt = 0
         switch ParsedKey(key: Array(key.utf8)) {
         case .assignment(name, let instance):
             switch change {
@@ -128,95 +165,86 @@ struct SimulatedAgent {
 
     /// Carries out the orders to delete, and takes them back when nothing is left that they are about.
     private mutating func tidy(_ store: inout SimulatedStore) {
-        for (subject, revision) in orders {
-            guard case .assembly(let assembly) = subject else { continue }
-            let concerned = directories.filter { $0.key.instance.assembly == assembly && $0.key.token < revision }
-            for (directory, launch) in concerned
-            where assignments[directory.instance]?.token != directory.token
-                && runs[directory.instance]?.token != directory.token
-            {
-                directories[directory] = nil
-                completed.remove(directory)
-                deleted.append((directory, launch))
+        for (subject, revision) in orders.inOrder {
+            func isInUse(_ name: String) -> Bool {
+                runs.contains { $0.key.assembly == name && $0.value.token < revision }
+                    || assignments.contains { $0.key.assembly == name && $0.value.token < revision }
             }
-            guard !directories.keys.contains(where: { $0.instance.assembly == assembly && $0.token < revision }),
-                store.entries[Keys.deletion(name, subject)]?.modRevision == revision
-            else { continue }
+            switch subject {
+            case .assembly(let assembly) where !isInUse(assembly):
+                directories = directories.filter { $0.instance.assembly != assembly || $0.token >= revision }
+            case .volumes(let assembly) where !isInUse(assembly):
+                for (id, token) in volumes.inOrder where id.instance.assembly == assembly && token < revision {
+                    volumes[id] = nil
+                    store.delete([Keys.volume(name, id)])
+                }
+            case .retired(let directory): retired.insert(directory)
+            default: continue
+            }
+            guard store.entries[Keys.deletion(name, subject)]?.modRevision == revision else { continue }
             store.delete([Keys.deletion(name, subject)])
             orders[subject] = nil
         }
     }
 
-    private mutating func act(_ store: SimulatedStore, _ dice: inout Dice, at now: Int64, isCalm: Bool) {
-        for instance in Set(runs.keys).union(assignments.keys).sorted() {
-            let wanted = assignments[instance]
-            guard var run = runs[instance] else {
-                if let wanted, wanted.assignment.run {
-                    let mustStop = wanted.assignment.component.onDisconnect == .stop
-                    // Its first report is written only where the assignment is, and the run begins after that.
-                    let key = Keys.assignment(name, instance)
-                    if mustStop, store.entries[key]?.createRevision != wanted.token { continue }
-                    let directory = KeptDirectory.ID(instance, token: wanted.token)
-                    directories[directory] = wanted.assignment.launch
-                    runs[instance] = Run(
-                        token: wanted.token, launch: wanted.assignment.launch,
-                        generation: wanted.assignment.generation,
-                        mustStop: mustStop, isJob: wanted.assignment.component.restart.when == .never,
-                        state: completed.contains(directory) ? .completed : .starting, until: now + 500)
-                }
-                continue
+    private mutating func act(_ instance: InstanceID, _ store: inout SimulatedStore, _ dice: inout Dice, at now: Int64)
+    {
+        guard var run = runs[instance] else { return start(instance, &store, at: now) }
+        let wanted = assignments[instance].flatMap { $0.token == run.token ? $0.assignment : nil }
+        if run.isStopping {
+            if now >= run.until { (run.state, run.isStopping, run.isUnhealthy) = (.stopped, false, false) }
+        } else if let wanted, !run.isReplaced(by: wanted), wanted.run || run.state == .completed {
+            let isRetried = run.state == .failed && wanted.generation > run.assignment.generation
+            if isRetried || run.state == .stopped || (run.state == .waiting && now >= run.until) {
+                return start(instance, &store, at: now)
             }
-            if run.isStopping {
-                guard now >= run.until else { continue }
-                let isSame = run.token == wanted?.token
-                runs[instance] = nil
-                if isSame {
-                    run.state = .stopped
-                    run.isStopping = false
-                    runs[instance] = run
-                }
-                continue
+            run.assignment = wanted
+            if run.isLive, now >= run.until {
+                run.isUnhealthy = wanted.component.command == "sick" || sick == instance
+                let isOver = run.state == .running && wanted.component.restart.when == .never
+                run.state =
+                    run.isUnhealthy
+                    ? .starting : wanted.component.command == "crash" ? .failed : isOver ? .completed : .running
             }
-            let isWanted = wanted.map { $0.token == run.token && $0.assignment.run } ?? false
-            if !isWanted {
-                if run.state == .completed, wanted?.token == run.token { continue }
-                if run.isLive {
-                    run.isStopping = true
-                    run.until = now + Int64(dice.number(0...8) * 100)
-                } else if wanted?.token == run.token {
-                    run.state = .stopped
-                } else {
-                    runs[instance] = nil
-                    continue
-                }
-            } else if let wanted, wanted.assignment.generation > run.generation || run.state == .stopped {
-                run.generation = wanted.assignment.generation
-                if !run.isLive, run.state != .completed {
-                    run.state = .starting
-                    run.until = now + 500
-                }
-            } else if run.state == .starting, now >= run.until {
-                run.state = .running
-            } else if run.state == .running, run.isJob, isCalm || dice.one(in: 20) {
-                run.state = .completed
-                completed.insert(KeptDirectory.ID(instance, token: run.token))
-            } else if run.state == .waiting, now >= run.until {
-                run.state = .starting
-                run.until = now + 500
-            } else if !isCalm, run.state == .running, dice.one(in: 150) {
-                run.state = dice.one(in: 3) ? .failed : .waiting
-                run.until = now + 1_000
-            }
-            run.generation = max(run.generation, isWanted ? wanted?.assignment.generation ?? 0 : 0)
-            runs[instance] = run
+        } else if run.isLive {
+            (run.isStopping, run.until) = (true, now + Int64(dice.number(0...8) * 100))
+        } else if let wanted {
+            (run.assignment, run.state) = (wanted, .stopped)
+        } else {
+            runs[instance] = nil
+            return
         }
+        runs[instance] = run
     }
 
-    private mutating func report(_ store: inout SimulatedStore, at now: Int64) {
-        for (instance, run) in runs.sorted(by: { $0.key < $1.key }) {
+    private mutating func start(_ instance: InstanceID, _ store: inout SimulatedStore, at now: Int64) {
+        // The first report is written only where the assignment is, and the run begins after that.
+        guard let (assignment, token) = assignments[instance], assignment.run,
+            store.entries[Keys.assignment(name, instance)]?.createRevision == token
+        else { return }
+        let component = assignment.component
+        for id in (component.volumes ?? []).map({ VolumeRecord.ID(instance, name: $0.name) })
+        where volumes.updateValue(token, forKey: id) != token {
+            store.put(Keys.volume(name, id), VolumeRecord(since: Timestamp(milliseconds: now), token: token))
+        }
+        directories.insert(.init(instance, token: token))
+        starts.append((["\(instance)", component.command] + component.arguments).joined(separator: " "))
+        let ports = component.ports?.first.map { [$0.name: $0.number ?? 1_000 + starts.count] }
+        runs[instance] = Run(token: token, assignment: assignment, ports: ports, state: .starting, until: now + 300)
+    }
+
+    private mutating func report(_ store: inout SimulatedStore) {
+        for (instance, run) in runs.inOrder {
+            let about = run.assignment
             var report = Report(
-                token: run.token, generation: run.generation, state: run.state, since: Timestamp(milliseconds: 0))
-            if run.state == .failed { report.reason = "it broke; mend it" }
+                token: run.token, generation: about.generation, state: run.state, since: Timestamp(milliseconds: 0))
+            (report.revision, report.restart, report.boundVersion) = (about.revision, about.restart, about.boundVersion)
+            (report.ports, report.unhealthy) = (run.ports, run.isUnhealthy ? "status 500" : nil)
+            if run.state == .failed {
+                (report.reason, report.hasFailedForGood) = ("it broke", about.component.restart.when == .never)
+                report.lastEnd = .init(time: Timestamp(milliseconds: run.until), text: "exit code 1")
+                report.lastEnd?.lastLines = ["out of luck"]
+            }
             guard written[instance] != report else { continue }
             written[instance] = report
             store.put(Keys.report(name, instance), report, lease: report.isFinal ? nil : lease)

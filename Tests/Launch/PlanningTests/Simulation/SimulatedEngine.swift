@@ -21,6 +21,12 @@ struct SimulatedEngine {
     private(set) var rounds = 0
     /// What is written reaches the store, but the watch tells nothing.
     var isDeaf = false
+    /// A refused step has shown it that it leads no longer.
+    private(set) var hasResigned = false
+
+    typealias Witness = (Step, _ before: SimulatedStore, _ after: SimulatedStore) -> Void
+
+    var stepsInFlight: [Step] { onTheirWay.map(\.step) }
 
     /// Is elected: puts its key, and reads.
     init(name: String, _ store: inout SimulatedStore, at now: Int64) {
@@ -48,8 +54,10 @@ struct SimulatedEngine {
     /// Its lease ends.
     func depose(_ store: inout SimulatedStore) { store.endLease(leadership.key) }
 
-    mutating func tick(_ store: inout SimulatedStore, _ dice: inout Dice, at now: Int64, isCalm: Bool) {
-        if !isCalm, reading == nil, dice.one(in: 60) {
+    mutating func tick(
+        _ store: inout SimulatedStore, _ dice: inout Dice, at now: Int64, isCalm: Bool, witness: Witness? = nil
+    ) {
+        if !isCalm, reading == nil, dice.one(in: 150) {
             beginReading(store, until: now + Int64(dice.number(1...10) * 100))
         }
         if let read = reading, read.until <= now {
@@ -57,7 +65,7 @@ struct SimulatedEngine {
             (cursor, reading, hasNews) = (read.cursor, nil, true)
         }
         if reading == nil { follow(store, &dice, isCalm: isCalm) }
-        execute(&store, at: now)
+        execute(&store, at: now, witness)
         guard reading == nil, view.isWhole else { return }
         let uptime = now - electedAt
         if book.nextMoment != nil || book.waitsToBeTold { hasNews = true }
@@ -109,11 +117,13 @@ struct SimulatedEngine {
         hasNews = true
     }
 
-    private mutating func execute(_ store: inout SimulatedStore, at now: Int64) {
+    private mutating func execute(_ store: inout SimulatedStore, at now: Int64, _ witness: Witness?) {
         let due = onTheirWay.filter { $0.executedAt <= now }
         onTheirWay.removeAll { $0.executedAt <= now }
         for (step, _, isAnswered) in due {
+            let before = witness == nil ? nil : store
             let revision = store.commit(step)
+            if let before, revision != nil { witness?(step, before, store) }
             precondition(revision == nil || isLeader(store), "\(name) wrote without leading: \(step)")
             guard isAnswered else { continue }
             hasNews = true
@@ -123,6 +133,7 @@ struct SimulatedEngine {
                 book.succeeded(step, at: revision)
             } else {
                 book.overtaken(step, at: store.revision)
+                hasResigned = !isLeader(store)
             }
         }
     }

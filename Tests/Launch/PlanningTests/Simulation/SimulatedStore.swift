@@ -14,19 +14,21 @@ struct SimulatedStore {
 
     private(set) var entries: [String: Entry] = [:]
     private(set) var revision: Int64 = 1
+    /// The keys of the assignments, parsed.
+    private(set) var assigned: [String: (node: String, instance: InstanceID)] = [:]
     private(set) var history: [(revision: Int64, key: String, change: ClusterView.Change)] = []
 
     /// Values that were read already: reading JSON is most of a simulation's time.
-    private final class Values { var values: [String: (modRevision: Int64, value: any Record)] = [:] }
+    private final class Values { var values: [String: [Int64: any Record]] = [:] }
     private let read = Values()
 
     func keys(_ prefix: String) -> [String] { entries.keys.filter { $0.hasPrefix(prefix) }.sorted() }
 
     func value<Value: Record>(_ key: String, _: Value.Type = Value.self) -> Value? {
         guard let entry = entries[key] else { return nil }
-        if let known = read.values[key], known.modRevision == entry.modRevision { return known.value as? Value }
+        if let known = read.values[key]?[entry.modRevision] { return known as? Value }
         let value = try? Value(json: entry.value)
-        read.values[key] = value.map { (entry.modRevision, $0) }
+        read.values[key, default: [:]][entry.modRevision] = value
         return value
     }
 
@@ -44,10 +46,15 @@ struct SimulatedStore {
             let created = entries[put.key]?.createRevision ?? revision
             entries[put.key] = Entry(
                 value: put.value, createRevision: created, modRevision: revision, lease: lease)
+            if created == revision, put.key.hasPrefix(Keys.agents),
+                case .assignment(let node, let instance) = ParsedKey(key: Array(put.key.utf8))
+            {
+                assigned[put.key] = (node, instance)
+            }
             history.append((revision, put.key, .put(put.value, createRevision: created)))
         }
         for key in deleted {
-            entries[key] = nil
+            (entries[key], assigned[key]) = (nil, nil)
             history.append((revision, key, .delete))
         }
         return revision

@@ -13,20 +13,20 @@ public struct ClusterView: Sendable {
     public private(set) var status: Stored<EngineStatus>?
     /// The view contains all changes up to this revision.
     public private(set) var revision: Int64
-    private(set) var drains: Set<String> = []
+    package private(set) var drains: Set<String> = []
     /// The instances that each node reports as live.
-    private(set) var liveRuns: [String: Set<InstanceID>] = [:]
+    package private(set) var liveRuns: [String: Set<InstanceID>] = [:]
     /// The requests to drain that have not ended, by node and id.
-    private(set) var drainRequests: [String: [String: Stored<Request>]] = [:]
+    package private(set) var drainRequests: [String: [String: Stored<Request>]] = [:]
     /// The mod revisions of the requests that have ended, by id.
-    private(set) var endedRequests: [String: Int64] = [:]
+    package private(set) var endedRequests: [String: Int64] = [:]
     private var openRequests: [String: Stored<Request>] = [:]
 
     /// The parts of the view that have changed since the planner last asked.
-    struct Changes: Sendable {
-        var assemblies: Set<String> = []
+    package struct Changes: Sendable {
+        package var assemblies: Set<String> = []
         /// A node has changed or the view is new, which concerns every assembly.
-        var concernAll = true
+        package var concernAll = true
     }
     private var changes = Changes()
 
@@ -118,7 +118,7 @@ public struct ClusterView: Sendable {
     }
 
     /// Returns the changes since the last call.
-    mutating func collectChanges() -> Changes {
+    package mutating func collectChanges() -> Changes {
         defer { changes = Changes(concernAll: false) }
         return changes
     }

@@ -7,18 +7,24 @@ public struct RevisionRead: Sendable, Hashable {
     /// The mod revision of the specification for which the answer holds.
     var specification: Int64
 
+    package init(assembly: String, number: Int, specification: Int64) {
+        self.assembly = assembly
+        self.number = number
+        self.specification = specification
+    }
+
     /// The key to read. Its value goes to ``ClusterView/supply(_:for:)``.
     public var key: String { Keys.revision(assembly, number) }
 }
 
 /// Says how an assembly's latest revisions came about, without their content.
-struct History: Sendable, Hashable {
+package struct History: Sendable, Hashable {
     private struct Heading: Record { var revision: RevisionNote? }
 
     private static let notesKept = 16
 
     /// The notes in ascending order: the latest ones, and the last that may have changed how components run.
-    private(set) var notes: [RevisionNote] = []
+    package private(set) var notes: [RevisionNote] = []
 
     mutating func apply(_ change: ClusterView.Change, to number: Int) {
         notes.removeAll { $0.number == number }
@@ -31,5 +37,5 @@ struct History: Sendable, Hashable {
 
 extension RevisionNote {
     /// Whether the revision may change more than counts and policies.
-    var changesRuns: Bool { cause != .scale && cause != .policy }
+    package var changesRuns: Bool { cause != .scale && cause != .policy }
 }

@@ -14,14 +14,14 @@ public struct AssemblyView: Sendable, Hashable {
     /// The directories of this assembly that each node keeps.
     public var keepers: [String: Set<KeptDirectory.ID>] = [:]
     /// The volumes, by their ids and nodes.
-    var volumes: [VolumeRecord.ID: [String: Stored<VolumeRecord>]] = [:]
+    package var volumes: [VolumeRecord.ID: [String: Stored<VolumeRecord>]] = [:]
     /// The revisions of the pending orders to delete volumes, by subject and node.
     var volumeOrders: [Deletion.Subject: [String: Int64]] = [:]
     /// The requests that have not ended, by id.
-    var requests: [String: Stored<Request>] = [:]
-    var history = History()
+    package var requests: [String: Stored<Request>] = [:]
+    package var history = History()
     /// The old revisions that were read for the present specification, by number.
-    var supplied: [Int: Stored<AssemblySpecification>] = [:]
+    package var supplied: [Int: Stored<AssemblySpecification>] = [:]
 
     /// The policy manager's decisions; nil unless they are about this launch.
     public var currentSteering: Steering? {
@@ -29,7 +29,9 @@ public struct AssemblyView: Sendable, Hashable {
     }
 
     /// The record; nil unless it is about this launch.
-    var currentRecord: AssemblyRecord? { record?.value?.launch == specification?.createRevision ? record?.value : nil }
+    package var currentRecord: AssemblyRecord? {
+        record?.value?.launch == specification?.createRevision ? record?.value : nil
+    }
 
     /// Returns a node's report on an instance; nil unless it is about the current assignment.
     public func report(of instance: InstanceID, on node: String) -> Report? {
@@ -40,7 +42,9 @@ public struct AssemblyView: Sendable, Hashable {
     }
 
     /// Returns where an instance's newest data is. Volumes that a person has ordered to be deleted do not count.
-    func newestVolume(of instance: InstanceID, _ component: ComponentSpecification) -> (token: Int64, node: String)? {
+    package func newestVolume(of instance: InstanceID, _ component: ComponentSpecification) -> (
+        token: Int64, node: String
+    )? {
         var found: [(token: Int64, node: String)] = []
         for volume in component.volumes ?? [] {
             let id = VolumeRecord.ID(instance, name: volume.name)
@@ -62,13 +66,13 @@ public struct AssemblyView: Sendable, Hashable {
 
 extension Dictionary {
     /// Sets or removes a value of an inner dictionary, and drops that dictionary when it is empty.
-    mutating func set<Inner, Leaf>(_ key: Key, _ inner: Inner, to leaf: Leaf?) where Value == [Inner: Leaf] {
+    package mutating func set<Inner, Leaf>(_ key: Key, _ inner: Inner, to leaf: Leaf?) where Value == [Inner: Leaf] {
         self[key, default: [:]][inner] = leaf
         if self[key]?.isEmpty == true { self[key] = nil }
     }
 
     /// Adds or removes a member of an inner set, and drops that set when it is empty.
-    mutating func set<Member>(_ key: Key, _ member: Member, isPresent: Bool) where Value == Set<Member> {
+    package mutating func set<Member>(_ key: Key, _ member: Member, isPresent: Bool) where Value == Set<Member> {
         if isPresent { self[key, default: []].insert(member) } else { self[key]?.remove(member) }
         if self[key]?.isEmpty == true { self[key] = nil }
     }
@@ -76,5 +80,10 @@ extension Dictionary {
 
 extension Dictionary where Key: Comparable {
     /// The elements in the order of their keys, so that no decision depends on hashing.
-    var inOrder: [Element] { sorted { $0.key < $1.key } }
+    package var inOrder: [Element] { sorted { $0.key < $1.key } }
+}
+
+extension Report.State {
+    /// Whether the instance has a process, or will soon have one again.
+    package var isLive: Bool { self == .starting || self == .running || self == .waiting }
 }

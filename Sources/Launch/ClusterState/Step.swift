@@ -82,11 +82,18 @@ public struct Step: Sendable, Hashable {
         public var node: String
         public var instance: InstanceID
         public var resources: Resources
-        public var ports: [Int] = []
+        public var ports: [Int]
+
+        package init(node: String, instance: InstanceID, resources: Resources, ports: [Int] = []) {
+            self.node = node
+            self.instance = instance
+            self.resources = resources
+            self.ports = ports
+        }
     }
 
     /// The most operations, and compares, of one step. The stores' own limit is 128.
     public static let maximumOperations = 100
     /// The most bytes of values of one step with several changes. The stores' own limit is 1.5 MiB.
-    static let maximumBytes = 512 << 10
+    package static let maximumBytes = 512 << 10
 }

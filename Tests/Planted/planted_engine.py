@@ -1,0 +1,74 @@
+#!/usr/bin/env python3
+"""Plants the mistakes of `engine/` in a copy of the planner, and checks that the engine's simulation catches each.
+
+The simulation lives among the unit tests, so the copy wraps it in a program that answers as `simulate` does.
+`.build/planted-engine/.build/debug/simulate --seed N` replays a seed afterwards.
+"""
+
+import argparse
+import subprocess
+import sys
+from pathlib import Path
+
+from planted import ROOT, SWIFT, BuildError, Simulator, check, manifest, refresh
+from variant import Variant, VariantError, chooser, edited, edits_by_file, read_variants
+
+# Each target may import the ones before it.
+FOLDERS = {
+    "Retry": "Sources/Shared/Retry",
+    "SeededRandom": "Sources/Shared/SeededRandom",
+    **{name: f"Sources/Launch/{name}" for name in ["LaunchModel", "Placement", "ClusterState", "Planning"]},
+    "simulate": "Tests/Launch/PlanningTests/Simulation",
+}
+MAIN = r"""import Foundation
+
+let seed = UInt64(CommandLine.arguments[2]) ?? 0
+let failure = String(decoding: try JSONEncoder().encode(SeededRun.failure(seed: seed)), as: UTF8.self)
+print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
+"""
+
+
+def build(variants: list[Variant], directory: Path) -> Simulator:
+    """Makes or refreshes the copy, and builds it for debugging, which `@testable import` needs."""
+    contents = {
+        str(path.relative_to(ROOT)): path.read_text() for folder in FOLDERS.values() for path in (ROOT / folder).rglob("*.swift")}
+    for file, changes in edits_by_file(variants).items():
+        contents[file] = "import CPlanted\n" + edited(contents[file], changes)
+    targets = [
+        {"name": name, "path": folder, "type": "executable" if name == "simulate" else "regular",
+         "dependencies": [{"byName": [other]} for other in list(FOLDERS)[:index]]}
+        for index, (name, folder) in enumerate(FOLDERS.items())]
+    contents["Package.swift"] = manifest(targets, {"dependencies": []})
+    contents[f"{FOLDERS['simulate']}/main.swift"] = MAIN
+    contents["Sources/CPlanted/include/planted.h"], contents["Sources/CPlanted/planted.c"] = chooser(variants)
+    refresh(directory, contents)
+    done = subprocess.run(
+        [SWIFT, "build", "-debug-info-format", "none", "--package-path", directory], capture_output=True, text=True)
+    if done.returncode:
+        raise BuildError(f"the copy with the variants does not build:\n{done.stdout}{done.stderr}")
+    return Simulator(directory / ".build/debug/simulate")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description="Checks that the engine's simulation catches deliberate mistakes.")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="the variants to run; all without")
+    names = parser.parse_args().names
+    variants = read_variants(Path(__file__).parent / "engine")
+    if unknown := set(names) - {variant.name for variant in variants}:
+        raise VariantError(f"no variant is named {', '.join(sorted(unknown))}")
+    simulator = build(variants, ROOT / ".build/planted-engine")
+    passed = []
+    for variant in variants:
+        if not names or variant.name in names:
+            verdict = check(simulator, variant, 1)
+            print(verdict, flush=True)
+            passed.append(verdict.passed)
+    print(f"{passed.count(True)} passed, {passed.count(False)} failed")
+    return 0 if all(passed) else 1
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except (VariantError, BuildError) as error:
+        sys.exit(str(error))
