@@ -168,6 +168,7 @@ def test_a_drained_node_keeps_only_volumes_and_gets_nothing_new(site: Site) -> N
     drain = ask(site, "drain", node, "--wait")
     assert len(drain["moving"]) == 1 and [stay["instance"] for stay in drain["staying"]] == [db]
     assert re.search(rf"{node} +up,drained", site.megam("nodes").out)
+    wait_said(site, ["why", name], f"next: .*megam move {db}")
     site.megam("scale", name, "web=4", "--wait")
     assert len(versions(site, name)) == 5
     assert [instance for instance, at in places(site, name).items() if at == node] == [db]

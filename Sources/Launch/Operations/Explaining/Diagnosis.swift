@@ -58,6 +58,12 @@ struct Diagnosis {
                 lastLines: lastLines, next: next))
     }
 
+    /// The engine and placement put their advice behind a semicolon.
+    private static func splitAdvice(_ sentence: String) -> (fact: String, advice: String?) {
+        guard let gap = sentence.firstRange(of: "; ") else { return (sentence, nil) }
+        return (String(sentence[..<gap.lowerBound]), String(sentence[gap.upperBound...]))
+    }
+
     // MARK: The assembly
 
     private mutating func examineEngine() {
@@ -80,10 +86,8 @@ struct Diagnosis {
         let explained = Set(findings.compactMap(\.instance))
         for (key, text) in (record.hindrances ?? [:]).sorted(by: { $0.key < $1.key }) {
             guard let instance = InstanceID(key), !explained.contains(instance) else { continue }
-            findings.append(
-                Finding(
-                    topic: .waiting, instance: instance, text: text.hasPrefix(key) ? text : "\(key): \(text)",
-                    next: follow))
+            let (fact, advice) = Self.splitAdvice(text.contains(key) ? text : "\(key): \(text)")
+            findings.append(Finding(topic: .waiting, instance: instance, text: fact, next: advice ?? follow))
         }
         if findings.isEmpty, record.state != .running {
             let reason = record.reason.map { ": \($0)" } ?? ""
@@ -131,13 +135,10 @@ struct Diagnosis {
         let figures =
             needs == Resources() ? "" : " (it needs \(needs.millicores) millicores and \(needs.memoryBytes >> 20) MiB)"
         let escape = "its volumes are there, and megam move \(instance) --without-data starts it empty elsewhere"
-        // A refusal ends with its advice.
-        let parts = refusal.description.split(separator: "; ", maxSplits: 1)
-        let advice = parts.dropFirst().map(String.init) + (pin == nil ? [] : [escape])
+        let (fact, advice) = Self.splitAdvice(refusal.description)
+        let next = [advice, pin == nil ? nil : escape].compactMap(\.self).joined(separator: "; ")
         findings.append(
-            Finding(
-                topic: .notPlaced, instance: instance, text: (parts.first ?? "") + figures, nodes: refusal.nodes,
-                next: advice.joined(separator: "; ")))
+            Finding(topic: .notPlaced, instance: instance, text: fact + figures, nodes: refusal.nodes, next: next))
     }
 
     private mutating func examine(_ holding: Layout.Holding) {
