@@ -48,9 +48,15 @@ class Writes:
 
 
 def assert_quiet(site):
-    """Once it has ended where it does, nothing is written any more."""
-    with Writes(site, most=0):
+    """Once it has ended where it does, only the retries of its request are written, after pauses that double."""
+
+    def records() -> dict:
+        return {key: entry.value for key, entry in site.keys().items() if not key.startswith("/megam/requests/")}
+
+    before = records()
+    with Writes(site, most=4):
         time.sleep(QUIET_SECONDS)
+    assert records() == before
 
 
 def test_a_launch_that_no_node_can_take_says_why_and_goes_on_when_one_can(site):
