@@ -25,13 +25,14 @@ public enum TOSCA {
 
     /// Whether a file is meant as TOSCA rather than as an assembly file, even if it is broken.
     public static func isTemplate(_ bytes: [UInt8]) -> Bool {
-        let signs = ["tosca_definitions_version", "topology_template", "node_types"]
+        let signs = ["tosca_", "topology_template", "node_types"]
         if let root = Composer.compose(bytes, file: "", report: Report()), root.isMap {
-            return signs.contains { root[$0] != nil }
+            return root.entries?.contains { signs.contains(where: $0.key.name.hasPrefix) } == true
         }
         let text = (try? TextFile.decode(bytes)) ?? String(decoding: bytes, as: UTF8.self)
         return text.split(whereSeparator: \.isNewline).contains { line in
-            signs.contains(where: line.drop { !$0.isLetter && $0 != "#" }.hasPrefix)
+            signs.contains(where: line.hasPrefix)
+                || line.drop { !$0.isLetter && $0 != "#" }.hasPrefix("tosca_definitions")
         }
     }
 

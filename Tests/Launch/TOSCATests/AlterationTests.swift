@@ -56,6 +56,18 @@ private struct Alteration {
         let defined = Set(([index] + body).flatMap { Self.words(before[$0]).prefix(1) })
         let quoted = error.text.split(separator: "\"").dropFirst().prefix(1).flatMap { Self.words(String($0)) }
         if !defined.isDisjoint(with: quoted) { return "misses a name that the line or its block defined" }
+        let named = Set(([index] + body).flatMap { Self.words(before[$0]) }.map(Self.lastPart))
+        let wanted = Self.words(error.text.components(separatedBy: "; add a node").dropFirst().joined()).map(
+            Self.lastPart)
+        if wanted.contains(where: { $0.first?.isUppercase == true && named.contains($0) }) {
+            return "misses a target of a type that the block named"
+        }
+        if let key = Self.words(before[index]).first, error.text.hasPrefix("lacks"), error.text.contains(key) {
+            return "asks for the line's key"
+        }
+        if before[index].contains("tosca_definitions_version"), !before[index].contains("tosca_simple") {
+            return "was hidden by the line's foreign version"
+        }
         if (heads + [index]).contains(where: { before[$0].hasPrefix("imports") }), error.text.contains(" type \"") {
             return "misses an imported type"
         }
@@ -75,6 +87,8 @@ private struct Alteration {
     private static func words(_ text: String) -> [Substring] {
         text.split { " :,;[]{}\"'".contains($0) }.filter { $0 != "-" }
     }
+
+    private static func lastPart(_ name: Substring) -> Substring { name.split(separator: ".").last ?? name }
 
     private func filled(_ range: Range<Int>) -> some BidirectionalCollection<Int> {
         range.lazy.filter { Self.indent(before[$0]) != nil }
@@ -96,7 +110,7 @@ private struct Alteration {
 }
 
 @Test(.enabled(if: RealTemplate.areNeeded)) func everyErrorOfAnAlteredTemplateLeadsToTheAlteration() throws {
-    let templates = try RealTemplate.names().map(RealTemplate.init).map { ($0, $0.read().errors) }
+    let templates = try RealTemplate.names().map(RealTemplate.init).map { ($0, $0.read()) }
     var counts: [String: Int] = [:]
     var (errors, explainedByChance) = (0, 0)
     for seed in 0..<(ProcessInfo.processInfo.environment["GULP_LONG"] == "1" ? 10_000 : 270) {
@@ -113,13 +127,15 @@ private struct Alteration {
         let decoy = Alteration(file: file, lines: lines, random: &random)
         template.files[file] = Array(alteration.after.joined(separator: "\n").utf8)
         for error in template.read().errors
-        where !known.contains(where: {
+        where !known.errors.contains(where: {
             $0.position.line == error.position.line && $0.position.file == error.position.file
         }) {
             errors += 1
             if decoy.explanation(of: error) != nil { explainedByChance += 1 }
             if let rule = alteration.explanation(of: error) {
                 counts[rule, default: 0] += 1
+            } else if known.warnings.contains(where: { $0.text == error.text && $0.position == error.position }) {
+                counts["was a warning while a substitute covered it", default: 0] += 1
             } else {
                 Issue.record(
                     "seed \(seed), \(file):\(alteration.index + 1) `\(lines[alteration.index])` to `\(alteration.after[alteration.index])`: \(error)"

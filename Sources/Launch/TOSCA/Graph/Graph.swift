@@ -166,7 +166,9 @@ final class Link: Instance {
     unowned var target: NodeInstance?
     unowned var capability: CapabilityInstance?
     var requirement = ""
+    var requirementDefinition: Element?
 
+    override var declaration: Element? { type?.isNormative == false ? type?.element : requirementDefinition }
     override var entity: Entity? { source == nil ? nil : .relationship(name) }
     var isHosting: Bool { type?.isA("tosca.relationships.HostedOn") == true }
 }

@@ -39,7 +39,9 @@ extension GraphBuilder {
         if let definition = definitions[key.name] { return (key.name, definition) }
         var undeclared = RequirementDefinition(element: key, order: 0, occurrences: 0...Int.max)
         if !node.isIncomplete, value["relationship"] != nil || value["capability"] != nil,
-            report.nearest(to: key.name, among: definitions.keys).map({ abs($0.count - key.name.count) > 1 }) ?? true
+            key.name.last?.isNumber == true
+                || report.nearest(to: key.name, among: definitions.keys).map({ abs($0.count - key.name.count) > 1 })
+                    ?? true
         {
             report.warn(key, "the node's type does not declare this requirement; it is taken as it is written")
             return (key.name, undeclared)

@@ -177,7 +177,10 @@ final class GraphBuilder {
             report.add(
                 isError: isError, instance.element,
                 "\(instance.name) lacks the required property \(name); give it a value",
-                see: [slot.definition.element])
+                see: [
+                    slot.definition.element.place.file == NormativeTypes.file
+                        ? instance.declaration : slot.definition.element
+                ])
             if isError { slot.source = .broken }
         }
     }

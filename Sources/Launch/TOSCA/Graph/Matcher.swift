@@ -176,8 +176,9 @@ final class Matcher {
         }
         report.error(
             need.element,
-            "no node fulfils the requirement \(need.name) of \(node.name); add a \(definition.node?.name ?? "node")\(capability ?? "")",
-            see: [definition.element])
+            "no node fulfils the requirement \(need.name) of \(node.name); "
+                + "add a node\(definition.node.map { " of type \($0.name)" } ?? "")\(capability ?? "")",
+            see: [definition.element, graph.fields["substitution_mappings"]])
         return nil
     }
 
@@ -204,6 +205,7 @@ final class Matcher {
         let name = builder.uniqueLinkName("\(node.name).\(need.name)")
         let link = Link(name: name, element: need.element, type: need.definition.relationship, in: graph)
         (link.source, link.requirement, link.target, link.capability) = (node, need.name, target, capability)
+        link.requirementDefinition = need.definition.element
         for section in need.definition.interfaces {
             catalog.refine(&link.interfaces, by: section, inTemplate: false, isLenient: link.isIncomplete)
         }
@@ -212,7 +214,7 @@ final class Matcher {
         capability?.uses += 1
         joined.insert([node.name, need.name, target.name])
         node.links[need.name, default: []].append(link)
-        if link.isIncomplete { node.lacksTargets = true }
+        if link.isIncomplete || need.definition.isBroken { node.lacksTargets = true }
         if link.isHosting, node.hostLink == nil { node.hostLink = link }
         if let template = need.templateName { graph.templateUses[template, default: []].append(link) }
         return link

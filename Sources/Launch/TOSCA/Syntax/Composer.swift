@@ -168,6 +168,7 @@ struct Composer {
         if parser.error == YAML_READER_ERROR {
             (position.line, position.column) = (1 + text.utf8.prefix(parser.problem_offset).count { $0 == 0x0a }, 0)
         }
+        if problem.hasPrefix("Maximum nesting") { return tooDeep(at: Element.Place(file: file, line: position.line)) }
         let usual =
             problem.contains("tab char") || problem.contains("cannot start")
             ? "indent with spaces, not tabs, and put values that begin with @, ` or % in quotes"

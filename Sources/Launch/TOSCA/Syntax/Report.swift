@@ -69,8 +69,10 @@ final class Report {
 
     func nearest(to name: String, among known: some Collection<String>) -> String? {
         // Many wrong names among many right ones would cost the product of both numbers.
-        guard comparedNames < 100_000 else { return nil }
-        comparedNames += known.count
+        if known.count > 20 {
+            guard comparedNames < 100_000 else { return nil }
+            comparedNames += known.count
+        }
         // The first of equally near names wins, and one of similar length is likelier than a mere beginning.
         let ranked = known.map { (abs($0.utf8.count - name.utf8.count), $0) }
             .filter { $0 <= 3 || name.hasPrefix($1) || $1.hasPrefix(name) }

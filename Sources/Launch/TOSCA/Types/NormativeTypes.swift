@@ -19,7 +19,10 @@ enum NormativeTypes {
         uniqueKeysWithValues: TypeKind.allCases.map { kind in
             var names = formerNames.filter { $0.key.hasPrefix(kind.prefix) }
             let written = (root?[kind.section]?.entries ?? []).map(\.key.name)
-            let lastWords = written.map { (String($0.split(separator: ".").last ?? ""), $0) }
+            // `BlockStorage` is a short name, but `Application` would hide that a type of the template's own is missing.
+            let lastWords = written.filter { !$0.hasPrefix("Container.") && !$0.hasPrefix("Endpoint.") }.map {
+                (String($0.split(separator: ".").last ?? ""), $0)
+            }
             // Whole names come last, so that `Compute` does not mean `Abstract.Compute`.
             for (short, name) in lastWords + written.map({ ($0, $0) }) {
                 for form in [short, "tosca:" + short, kind.prefix + name] { names[form] = kind.prefix + name }

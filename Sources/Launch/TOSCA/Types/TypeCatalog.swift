@@ -73,6 +73,9 @@ final class TypeCatalog {
     func reportUnknown(_ element: Element, _ noun: String, kinds: [TypeKind], others: some Collection<String>) {
         func text() -> String {
             let start = "there is no \(noun) \"\(element.name.abridged)\""
+            if let other = TypeKind.allCases.first(where: { !kinds.contains($0) && own[$0]?[element.name] != nil }) {
+                return "\(start); that name is defined under \(other.section)"
+            }
             let space = namespace(of: element.place.file)
             var names = Array(others)
             for kind in kinds {

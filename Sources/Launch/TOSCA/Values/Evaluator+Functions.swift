@@ -17,7 +17,7 @@ enum Function: String, CaseIterable {
 
     fileprivate var signature: (count: ClosedRange<Int>, usage: String) {
         switch self {
-        case .concat: (0...Int.max, "[TEXT, …]")
+        case .concat: (1...Int.max, "[TEXT, …]")
         case .join: (1...2, "[LIST, DELIMITER]")
         case .token: (3...3, "[TEXT, CHARACTERS, INDEX]")
         case .input: (1...Limits.valueDepth, "NAME or [NAME, KEY, …]")
@@ -69,10 +69,12 @@ extension Evaluator {
     func isMisspeltFunction(_ key: Element, _ arguments: Element) -> Bool {
         let name = key.name
         guard Function(rawValue: name) == nil, arguments.items != nil || name.utf8.count > 7 else { return false }
-        let similar = Function.allCases.map(\.rawValue).filter { abs($0.utf8.count - name.utf8.count) <= 1 }
+        let similar = Function.allCases.map(\.rawValue).filter {
+            abs($0.utf8.count - name.utf8.count) <= 1 && Set($0.utf8).symmetricDifference(name.utf8).count <= 2
+        }
         if let near = report.nearest(to: name, among: similar) {
             let isError =
-                name.hasPrefix("$") || (near.hasPrefix("get_") && Set(name).symmetricDifference(near).count <= 1)
+                name.hasPrefix("$") || (near.hasPrefix("get_") && !name.hasPrefix("set_") && !name.hasPrefix("net_"))
             report.add(isError: isError, key, "there is no function \"\(name)\"; did you mean \(near)?")
             return isError
         }
@@ -87,6 +89,13 @@ extension Evaluator {
         var (term, schema) = (whole, schema.flattened)
         for key in path {
             guard let outer = term else { return nil }
+            if let primitive = schema.primitive, primitive.isScalar {
+                report.error(
+                    key,
+                    "a value of type \(primitive.rawValue) has no entry \(key.name.abridged); end the path before it",
+                    see: [schema.element])
+                return nil
+            }
             let property = schema.dataType?.members.properties[key.name]
             if let type = schema.dataType, property == nil, !type.isIncomplete, !type.members.properties.isEmpty {
                 report.error(

@@ -48,6 +48,14 @@ extension Evaluator {
             if let other: Instance = graph.relationshipTemplates[name.name] ?? graph.groupsByName[name.name] {
                 return [other]
             }
+            guard report.spend(graph.policies.count, at: name) else { return nil }
+            let policies = graph.policies.filter { $0.name == graph.prefix + name.name || $0.type?.name == name.name }
+            if policies.count == 1 {
+                report.warn(
+                    name,
+                    "is read as the policy \(policies[0].name), although functions name only nodes and relationships")
+                return policies
+            }
             let keywords = ["SELF", "HOST", "SOURCE", "TARGET"]
             report.error(
                 name,
@@ -90,7 +98,8 @@ extension Evaluator {
         {
             return openMember(path, of: need, in: top)
         }
-        guard !candidates.contains(where: \.owner.isIncomplete) else { return nil }
+        guard !candidates.contains(where: \.owner.isIncomplete), (scope.owner as? Link)?.source?.lacksTargets != true
+        else { return nil }
         guard let node = owners.first as? NodeInstance else { return refuse(candidates, isAttribute: isAttribute) }
         if path.count > 1 {
             if let need = node.openNeeds.first(where: { $0.name == first.name }) {
@@ -236,7 +245,7 @@ extension Evaluator {
             report.unknown(
                 isAttribute ? "attribute" : "property", best.name.name, of: best.owner.name,
                 among: owners.flatMap(known)),
-            see: owners.prefix(3).map(\.declaration))
+            see: owners.prefix(2).map(\.declaration) + owners.compactMap { ($0 as? Link)?.element }.prefix(1))
         return nil
     }
 }

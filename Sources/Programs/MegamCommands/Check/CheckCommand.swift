@@ -64,10 +64,11 @@ struct CheckCommand: ParsableCommand {
             name, usual in
             CheckResult.Input(name: name, required: usual == nil, missing: usual == nil && given[name] == nil)
         }
-
+        let files = ComponentFiles(beside: source.file)
         let (outcome, blamed) = StandIns.search(for: result.inputs.filter(\.missing).map(\.name)) { standIns in
             StandIns.Outcome { () throws(AssemblyFileError) in
-                try AssemblyFile.read(bytes, file: file, name: source.name, inputs: standIns.merging(given) { $1 })
+                try AssemblyFile.read(
+                    bytes, file: file, name: source.name, inputs: standIns.merging(given) { $1 }, packFiles: files.pack)
             }
         }
         if case .failure(var error) = outcome, let blamed {

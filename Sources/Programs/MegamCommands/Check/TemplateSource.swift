@@ -30,7 +30,7 @@ struct TemplateSource {
         let shownPath = path == "-" ? "standard input" : path
         if Self.isFolder(path) {
             (root, entry, files) = (path, nil, Self.files(in: path))
-        } else if Archive.isArchive(bytes) {
+        } else if Archive.isArchive(bytes) || [".csar", ".zip"].contains(where: path.lowercased().hasSuffix) {
             guard bytes.count <= Self.maximumBytes else {
                 throw CommandFailure(.usage, "\(shownPath) is larger than 64 MiB; unpack it and name its folder")
             }
