@@ -25,6 +25,7 @@ def check(programs: Programs, tmp_path: Path) -> Check:
     def run(*arguments: str | Path, text: str = "") -> dict:
         command = [programs.megam, "check", "-o", "json", *arguments]
         result = subprocess.run(command, cwd=tmp_path, input=text, capture_output=True, text=True, check=False)
+        assert result.stdout, result.stderr
         document = json.loads(result.stdout)
         assert (result.returncode, document["valid"]) == ((2, False) if document["errors"] else (0, True))
         return document
