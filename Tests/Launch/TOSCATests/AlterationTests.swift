@@ -85,7 +85,7 @@ private struct Alteration {
     }
 
     private static func words(_ text: String) -> [Substring] {
-        text.split { " :,;[]{}\"'".contains($0) }.filter { $0 != "-" }
+        text.split { " \u{feff}:,;[]{}\"'".contains($0) }.filter { $0 != "-" }
     }
 
     private static func lastPart(_ name: Substring) -> Substring { name.split(separator: ".").last ?? name }

@@ -37,7 +37,7 @@ extension GraphBuilder {
     {
         let definitions = node.type?.members.requirements ?? [:]
         if let definition = definitions[key.name] { return (key.name, definition) }
-        var undeclared = RequirementDefinition(element: key, order: 0, occurrences: 0...Int.max)
+        var undeclared = RequirementDefinition(element: node.declaration ?? key, order: 0, occurrences: 0...Int.max)
         if !node.isIncomplete, value["relationship"] != nil || value["capability"] != nil,
             key.name.last?.isNumber == true
                 || report.nearest(to: key.name, among: definitions.keys).map({ abs($0.count - key.name.count) > 1 })
