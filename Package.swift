@@ -212,11 +212,15 @@ addWing(
         .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
+        .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
+        .target(name: "TOSCAMapping", dependencies: ["Bundles", "COpenSSL", "Lifecycle"]),
+        .testTarget(name: "LifecycleTests", dependencies: ["SeededRandom", "TOSCA", "TOSCAMapping"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
         .testTarget(name: "TOSCATests", dependencies: ["Archives", "SeededRandom", "TOSCA"], exclude: ["Scenarios"]),
-        .target(name: "Operations", dependencies: ["AssemblyFile", "EtcdClient", "LaunchModel", "Placement"]),
+        .target(
+            name: "Operations", dependencies: ["AssemblyFile", "EtcdClient", "LaunchModel", "Lifecycle", "Placement"]),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "ClusterState", dependencies: ["LaunchModel", "Retry"]),
         .target(name: "Planning", dependencies: ["ClusterState", "LaunchModel", "Placement"]),
@@ -244,6 +248,7 @@ addWing(
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
         .target(name: "Telemetry", dependencies: ["AgentAPI", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
         .target(name: "CGuard"),
+        .target(name: "LifecycleRunner", dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "NodeKit"]),
         .target(name: "Guard", dependencies: ["CGuard", "Retry", "RunModel"]),
         .target(
             name: "NodeKit",
@@ -253,7 +258,7 @@ addWing(
             dependencies: [
                 "NodeFiles", "NodeMessaging",
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
-                "NodeKit", "Containers", "Telemetry",
+                "NodeKit", "Containers", "LifecycleRunner", "Telemetry",
             ] + nio),
         .testTarget(name: "GuardTests", dependencies: ["Guard", "gulp-guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),
@@ -297,7 +302,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "Archives", "TOSCA",
+                "Archives", "TOSCA", "TOSCAMapping",
                 "FeedbackClient", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,

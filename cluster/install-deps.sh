@@ -15,6 +15,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 level=${1:-run}
 packages=(git ca-certificates pkg-config libarchive-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
+# The TOSCA sample starts an nginx of its own.
+packages+=(nginx)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
@@ -65,9 +67,17 @@ install_packages() {
     echo "installing ${missing[*]}"
     # A list of some third party that cannot be fetched must not stop us: the install decides.
     as_root apt-get -qq -o Acquire::Retries=3 update || echo "apt-get update did not succeed for every source" >&2
+    # nginx's package would start a server on port 80. The mask ends with the next boot at the latest.
+    local masks_nginx=false
+    if [[ " ${missing[*]} " = *" nginx "* ]] && [ -d /run/systemd/system ]; then masks_nginx=true; fi
+    if $masks_nginx; then as_root systemctl --quiet mask --runtime nginx; fi
     as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
         --no-install-recommends "${missing[@]}" </dev/null >/dev/null ||
         die "apt-get could not install: ${missing[*]}"
+    if $masks_nginx; then
+        as_root systemctl --quiet unmask --runtime nginx
+        as_root systemctl --quiet disable nginx
+    fi
     # These packages start a service on all addresses. The tests start their own on loopback.
     for package in etcd-discovery docker-registry; do
         if [[ " ${missing[*]} " = *" $package "* ]] && [ -d /run/systemd/system ]; then

@@ -37,7 +37,7 @@ extension InstanceMachine {
     /// When the present run counts as running, if it does not yet and has no health check.
     var readyAt: BootTime? {
         guard let record, record.state != .running, let assignment = record.assignment,
-            assignment.component.health == nil
+            assignment.component.health == nil, !record.awaitsRunner
         else { return nil }
         return state.upSince.map { $0 + .milliseconds(assignment.component.readyAfterMilliseconds) }
     }

@@ -143,6 +143,7 @@ extension InstanceMachine {
     /// Handles the end of a run. All of its processes are dead.
     mutating func ended(_ key: RunKey, _ outcome: RunOutcome, _ now: Now) {
         guard state.run?.key == key, var record else { return }
+        let outcome = record.takeRunnerFailure(into: outcome)
         let wasUp = state.upSince != nil
         state.ended()
         failedStarts = 0
@@ -156,7 +157,7 @@ extension InstanceMachine {
         let sequel = RestartRules.sequel(
             of: outcome, upMilliseconds: upMilliseconds, failures: record.failuresInRow,
             policy: assignment.component.restart, instance: instance)
-        follow(sequel, &record, now)
+        follow(record.runnerSequel(of: outcome) ?? sequel, &record, now)
     }
 
     /// Handles a run that the node failed to create. None of its processes is alive.

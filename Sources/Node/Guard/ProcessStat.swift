@@ -45,7 +45,7 @@ struct ProcessStat {
 }
 
 /// Lists the children of a process. Their pids are not reused until it reaps them.
-func childProcesses(of parent: pid_t) -> [pid_t] {
+package func childProcesses(of parent: pid_t) -> [pid_t] {
     if let list = try? readFile("/proc/\(parent)/task/\(parent)/children") {
         return list.split(separator: UInt8(ascii: " ")).compactMap { pid_t(String(decoding: $0, as: UTF8.self)) }
     }

@@ -37,7 +37,9 @@ package final class ProcessRuntime: Runtime {
             ProcessInfo.processInfo.environment["PATH"]
             ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
         let specification = RunSpecification(
-            runID: data.runID(run.key), command: component.command, arguments: component.arguments,
+            runID: data.runID(run.key),
+            command: component.runsLifecycle == true ? configuration.ownExecutable : component.command,
+            arguments: component.arguments,
             environment: defaults.merging(run.environment) { _, own in own },
             workingDirectory: component.workingDirectory ?? run.files ?? run.work, user: component.user,
             stopGrace: .milliseconds(component.stopGraceMilliseconds), logLimitBytes: configuration.logLimitBytes,

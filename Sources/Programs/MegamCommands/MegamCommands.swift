@@ -55,7 +55,7 @@ public enum MegamCommands {
             // The reader has closed the output, which is not an error.
             return .done
         } catch let failure as CommandFailure {
-            console.complain(failure.text)
+            for line in failure.details + [failure.text] { console.complain(line) }
             return failure.status
         } catch let error as OperationError {
             let failure = CommandFailure(error)

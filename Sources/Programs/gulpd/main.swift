@@ -1,10 +1,12 @@
 import CGuard
 import Containers
 import Foundation
+import LifecycleRunner
 import MemberProcess
 import StandardLog
 
 ServiceProcess.prepare()
+LifecycleProgram.runIfAsked()
 // A client's connection is an open file, and so is each table of the store. Without more than was given it serves fewer.
 _ = cguard_raise_open_files()
 Task.detached {

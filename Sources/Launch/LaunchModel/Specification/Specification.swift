@@ -10,6 +10,8 @@ public struct AssemblySpecification: Record {
     /// The components, in the order of the file.
     public var components: [ComponentSpecification]
     public var policies: [Policy]?
+    /// The outputs of a TOSCA template, each as the JSON of a `Formula`. Only readers such as `megam show` use them.
+    public var outputs: [String: String]?
     /// Which revision this is; nil before it is stored, or if an earlier release wrote it.
     public var revision: RevisionNote?
 
@@ -72,6 +74,8 @@ public struct ComponentSpecification: Record {
     public var binds: [Binding]?
     /// nil for the defaults.
     public var update: UpdateRule?
+    /// The process is the agent's own gulpd, which follows a plan among the files. See ``LifecycleContract``.
+    public var runsLifecycle: Bool?
 
     public init(
         name: String, kind: Kind = .process, command: String, arguments: [String] = [],

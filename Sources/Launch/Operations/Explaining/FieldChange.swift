@@ -18,6 +18,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
             old.policies ?? [], new.policies ?? [], in: "policies", name: \.name, fields: { flatten($0) },
             summary: { "for \($0.components.joined(separator: ", "))" })
         return between(old.inputs, new.inputs, in: "inputs") + components + policies
+            + between(old.outputTerms, new.outputTerms, in: "outputs")
     }
 
     /// Returns the names of the fields for which a run must be replaced.

@@ -29,6 +29,8 @@ public struct AssemblyDetail: Codable, Sendable {
     public var wanted: Wanted?
     public var state: AssemblyRecord?
     public var instances: [Instance]
+    /// The outputs of a TOSCA template that are known now.
+    public var outputs: [String: String]?
 
     init(_ assembly: Assembly, _ inventory: Inventory) {
         name = assembly.name
@@ -75,6 +77,8 @@ extension LaunchStore {
     public func show(_ name: String) async throws -> AssemblyDetail {
         let (assembly, inventory) = try await read(
             name, with: [.prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports)])
-        return AssemblyDetail(assembly, inventory)
+        var detail = AssemblyDetail(assembly, inventory)
+        detail.outputs = try await outputs(of: assembly)
+        return detail
     }
 }

@@ -42,6 +42,10 @@ struct RunSetup: Sendable {
     /// Completes a run just before it is created.
     func finish(_ run: inout PreparedRun, _ assignment: Assignment) throws(AgentError) {
         run.variables["MEGAM_REVISION"] = String(assignment.revision ?? 1)
+        if run.component.runsLifecycle == true {
+            run.variables[LifecycleContract.launchVariable] = String(assignment.launch)
+            run.variables[LifecycleContract.attemptVariable] = "\(assignment.generation).\(assignment.revision ?? 1)"
+        }
         if run.bindings != nil {
             run.variables.merge(try writeBindings(assignment.bound ?? [:], of: run.key)) { own, _ in own }
         }

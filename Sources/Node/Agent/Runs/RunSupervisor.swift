@@ -1,6 +1,7 @@
 import AgentCore
 import Dispatch
 import LaunchModel
+import LifecycleRunner
 import Logging
 import NodeKit
 import RunModel
@@ -19,6 +20,7 @@ final class RunSupervisor: Sendable {
     private let health: HealthMonitor
     private let volumes: VolumeStore
     private let instances: InstanceStore
+    private let farewells: Farewells
     private let emit: @Sendable (Event) -> Void
     private let logger: Logger
     private let queue = DispatchQueue(label: "agent.runs")
@@ -47,6 +49,7 @@ final class RunSupervisor: Sendable {
         preparer = Preparer(setup, runtimes: runtimes, emit: emit)
         health = HealthMonitor(context, emit: emit)
         volumes = VolumeStore(data: data)
+        farewells = Farewells(context, queue: queue)
         instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
     }
 
@@ -72,6 +75,7 @@ final class RunSupervisor: Sendable {
         isClosed.withLock { $0 = true }
         await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
         health.close()
+        farewells.close()
         await preparer.close()
         await withCheckedContinuation { continuation in
             slowQueue.async(flags: .barrier) { continuation.resume() }
@@ -110,6 +114,7 @@ final class RunSupervisor: Sendable {
         switch effect {
         case .save(let instance, let record):
             if record.kept != nil { preparer.forget(instance) }
+            if record.kept?.until != nil { farewells.run(for: instance) }
             do throws(AgentError) {
                 try instances.save(record, of: instance)
             } catch {
@@ -142,7 +147,7 @@ final class RunSupervisor: Sendable {
             beginKill(key)
         case .clear(let instance):
             preparer.forget(instance)
-            slowQueue.async { [self] in instances.clear(instance) }
+            farewells.run(for: instance) { [self] in slowQueue.async { [self] in instances.clear(instance) } }
         case .measure(let instance): slowQueue.async { [self] in instances.measure(instance) }
         case .moveAway(let instance, let record):
             preparer.forget(instance)

@@ -62,12 +62,16 @@ struct AssemblySource: ParsableArguments {
     var shownName: String { file == "-" ? "standard input" : file }
 
     private func outline(_ bytes: [UInt8]) throws -> AssemblyOutline {
+        if let template = try TemplateSource(path: file, bytes: bytes) { return template.outline }
         do { return try AssemblyFile.outline(bytes, file: shownName) } catch {
             throw CommandFailure(.usage, error.description)
         }
     }
 
     private func read(_ bytes: [UInt8], inputs: [String: String]) throws -> LoadedAssembly {
+        if let template = try TemplateSource(path: file, bytes: bytes) {
+            return try template.load(name: name, inputs: inputs)
+        }
         do {
             let files = ComponentFiles(beside: file)
             var loaded = LoadedAssembly(

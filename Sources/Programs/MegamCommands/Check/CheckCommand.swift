@@ -2,6 +2,7 @@ import ArgumentParser
 import AssemblyFile
 import LaunchModel
 import TOSCA
+import TOSCAModel
 
 /// It has no session, whose client would call the store.
 struct CheckCommand: ParsableCommand {
@@ -55,6 +56,11 @@ struct CheckCommand: ParsableCommand {
         result.describe(reading.topology, given: given)
         result.errors = reading.errors.map { CheckResult.Remark(template.shown($0)) }
         result.warnings = reading.warnings.map { CheckResult.Remark(template.shown($0)) }
+        guard reading.errors.isEmpty else { return }
+        // A template may be valid TOSCA although gulp cannot run it.
+        let mapping = template.map(reading.topology, name: source.name)
+        let refusals = mapping.errors.map { Finding(at: $0.position, "a launch is refused: \($0.text)") }
+        result.warnings += (mapping.warnings + refusals).map { CheckResult.Remark(template.shown($0)) }
     }
 
     private func checkAssembly(_ bytes: [UInt8], into result: inout CheckResult) throws {

@@ -30,6 +30,8 @@ enum CommandStatus: Int32, Sendable {
 struct CommandFailure: Error {
     var status: CommandStatus
     var text: String
+    /// Complaints that come before the text, each on a line of its own.
+    var details: [String] = []
 
     init(_ status: CommandStatus, _ text: String) {
         self.status = status

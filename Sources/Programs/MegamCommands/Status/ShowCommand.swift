@@ -35,6 +35,9 @@ extension AssemblyDetail {
             let inputs = specification.inputs.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
             lines.append("inputs    \(printable(inputs.joined(separator: ", ")))")
         }
+        for name in specification.outputs?.keys.sorted() ?? [] {
+            lines.append("output    " + printable(outputs?[name].map { "\(name)=\($0)" } ?? "\(name) is not known now"))
+        }
         return lines.map { $0 + "\n" }.joined() + "\n" + componentsText(within: width) + "\n"
             + instancesText(within: width)
     }

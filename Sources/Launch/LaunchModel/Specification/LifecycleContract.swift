@@ -1,0 +1,16 @@
+/// The words between an agent and the runner of a component that has ``ComponentSpecification/runsLifecycle``.
+public enum LifecycleContract {
+    /// The hidden subcommand of gulpd.
+    public static let subcommand = "run-lifecycle"
+    /// The instance counts as running once this output is ``readyState``. Until then it names the present step.
+    public static let stateOutput = "lifecycle"
+    public static let readyState = "started"
+    /// The output that says why the runner has ended.
+    public static let failureOutput = "failure"
+    /// The exit code that asks for no restart.
+    public static let finalExitCode: Int32 = 78
+    /// The variable with ``Assignment/launch``.
+    public static let launchVariable = "MEGAM_LAUNCH"
+    /// The variable that changes with the assignment's generation and revision.
+    public static let attemptVariable = "MEGAM_ATTEMPT"
+}

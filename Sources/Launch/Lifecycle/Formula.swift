@@ -1,0 +1,92 @@
+import Foundation
+import LaunchModel
+import TOSCAModel
+
+/// A term, and where each of its unknowns is found at run time.
+public struct Formula: Record {
+    /// The place of one value in the hosts' records.
+    public struct Source: Record {
+        /// The hosts that may set it.
+        public var hosts: [String]
+        public var key: String
+        /// The value until then; nil if a reader must wait.
+        public var initial: Term?
+        /// Whether a step that has read the value is outdated when it changes.
+        public var isFollowed = false
+        /// Whether it belongs to a relationship, so that each link has its own.
+        public var isOfLink = false
+
+        public init(hosts: [String], key: String, initial: Term? = nil) {
+            (self.hosts, self.key, self.initial) = (hosts, key, initial)
+        }
+
+        /// Returns the value that was set last.
+        func latest(in values: (_ host: String) -> [String: HostRecord.Value]?) -> String? {
+            hosts.compactMap { values($0)?[key] }.max { $0.version < $1.version }?.text
+        }
+    }
+
+    public var term: Term
+    /// By the unknown's description. It covers the unknowns of initial values too.
+    public var sources: [String: Source] = [:]
+
+    public init(_ term: Term) { self.term = term }
+
+    /// Evaluates the term; nil while a value is missing.
+    func text(_ find: (Source) -> String?) throws -> String? {
+        var budget = 100_000
+        func evaluate(_ term: Term, depth: Int, parses: Bool) throws -> Term {
+            try term.evaluated { unknown in
+                budget -= 1
+                guard depth < 16, budget > 0 else { throw EvaluationError("\(unknown) needs too many other values") }
+                guard let source = sources[unknown.description] else { return nil }
+                if let text = find(source) {
+                    return (parses ? Term(collection: text) : nil) ?? .string(text)
+                }
+                return try source.initial.map { try evaluate($0, depth: depth + 1, parses: parses) }
+            }
+        }
+        // Scripts export only texts. They are read as JSON if a function needs a list or a map.
+        let result = try (try? evaluate(term, depth: 0, parses: false)) ?? evaluate(term, depth: 0, parses: true)
+        return result.unknowns.isEmpty ? result.text : nil
+    }
+
+    /// Evaluates an output of a template; nil while a host that it needs is not ready.
+    public func text(among records: [HostRecord]) throws -> String? {
+        let ready = Peers(records.filter(\.isReady))
+        guard sources.values.flatMap(\.hosts).allSatisfy({ ready.first(of: $0) != nil }) else { return nil }
+        return try text { source in source.latest { ready.first(of: $0)?.values } }
+    }
+}
+
+extension Term {
+    /// Parses a JSON list or map; nil for any other text.
+    fileprivate init?(collection text: String) {
+        guard text.first == "[" || text.first == "{",
+            let parsed = try? JSONDecoder().decode(PlainJSON.self, from: Data(text.utf8))
+        else { return nil }
+        self = parsed.term
+    }
+}
+
+private struct PlainJSON: Decodable {
+    let term: Term
+
+    init(from decoder: any Decoder) throws {
+        guard decoder.codingPath.count < 16 else { throw EvaluationError("the JSON is nested too deeply") }
+        let value = try decoder.singleValueContainer()
+        if value.decodeNil() {
+            term = .null
+        } else if let text = try? value.decode(String.self) {
+            term = .string(text)
+        } else if let truth = try? value.decode(Bool.self) {
+            term = .boolean(truth)
+        } else if let number = try? value.decode(Double.self) {
+            term = (try? value.decode(Int.self)).map(Term.integer) ?? .float("\(number)")
+        } else if let items = try? value.decode([PlainJSON].self) {
+            term = .list(items.map(\.term))
+        } else {
+            term = .map(try value.decode([String: PlainJSON].self).mapValues(\.term))
+        }
+    }
+}

@@ -1,0 +1,93 @@
+import LaunchModel
+import TOSCAModel
+
+/// Everything that one host has to do. It holds no line numbers, so an edit elsewhere in a template leaves it equal.
+public struct HostPlan: Record {
+    /// One step towards a started node.
+    public struct Step: Record {
+        public enum Kind: String, Codable, Sendable { case create, configure, start }
+        /// Unique in the template: `create of web`.
+        public var name: String
+        public var node: String
+        public var kind: Kind
+        public var script: Script?
+        /// The steps of other hosts that come first, by host.
+        public var awaits: [String: [String]] = [:]
+
+        public init(name: String, node: String, kind: Kind, script: Script?) {
+            (self.name, self.node, self.kind, self.script) = (name, node, kind, script)
+        }
+    }
+
+    /// This host's end of a relationship. Its scripts run once for each instance of the other end.
+    public struct End: Record {
+        public var relationship: String
+        public var isSource: Bool
+        public var node: String
+        public var otherNode: String
+        public var otherHost: String
+        public var add: Script?
+        public var change: Script?
+        public var remove: Script?
+        /// Whether either end has scripts. Only then do the hosts keep links.
+        public var keepsLinks = false
+
+        public init(relationship: String, isSource: Bool, node: String, otherNode: String, otherHost: String) {
+            (self.relationship, self.isSource, self.node) = (relationship, isSource, node)
+            (self.otherNode, self.otherHost) = (otherNode, otherHost)
+        }
+    }
+
+    public var format = LifecycleLayout.format
+    /// A part of one order of all hosts' steps, so hosts never wait for each other in a circle.
+    public var steps: [Step] = []
+    public var ends: [End] = []
+    /// By node.
+    public var stops: [String: Script] = [:]
+    public var deletes: [String: Script] = [:]
+    /// The names of the component's ports.
+    public var ports: [String] = []
+    /// The path of a symbolic link to each volume, by the volume's name.
+    public var mounts: [String: String] = [:]
+    /// The containers that this host deals with. They have no runner, so their bindings stand in for their records.
+    public var containers: [String] = []
+
+    public init() {}
+
+    /// The hosts whose values or progress it reads.
+    public var hostsRead: Set<String> {
+        var scripts = steps.compactMap(\.script) + Array(stops.values) + Array(deletes.values)
+        scripts += ends.flatMap { [$0.add, $0.change, $0.remove] }.compactMap { $0 }
+        return Set(scripts.flatMap(\.sources).flatMap(\.hosts) + steps.flatMap(\.awaits.keys))
+    }
+}
+
+/// An operation that a shell performs.
+public struct Script: Record {
+    /// A path among the component's files; nil if there is only something to copy.
+    public var file: String?
+    /// The shell and its options.
+    public var shell: [String] = []
+    /// The content of a `delete`, which may have to run after an update has removed its file.
+    public var content: String?
+    /// Covers the file and the artifacts that it uses.
+    public var digest = ""
+    /// The files to copy first, by their destination.
+    public var copies: [String: String] = [:]
+    public var inputs: [String: Formula] = [:]
+    /// The exported variable that each value is taken from, by the value's key.
+    public var outputs: [String: String] = [:]
+    public var timeoutSeconds: Int32
+
+    public init(timeoutSeconds: Int32) { self.timeoutSeconds = timeoutSeconds }
+
+    /// The sources of all its inputs.
+    public var sources: [Formula.Source] { inputs.values.flatMap(\.sources.values) }
+
+    /// Whether a run of `other` is as good as a run of this script.
+    func acts(like other: Script) -> Bool {
+        var other = other
+        other.timeoutSeconds = timeoutSeconds
+        return other == self
+    }
+}

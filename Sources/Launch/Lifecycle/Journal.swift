@@ -1,0 +1,53 @@
+import LaunchModel
+
+/// The memory of one instance on one machine. It must be durable before an action of the machine is performed.
+public struct Journal: Record {
+    /// A script that has begun.
+    struct Entry: Record {
+        var script: Script
+        /// Why it is not done. It is set before the script starts, and cleared by its success.
+        var failure: String?
+        /// The followed values that it has read.
+        var facts: [String: String]
+        /// For `start`: it has left a service before, so it fails if it leaves none.
+        var hasService = false
+    }
+
+    /// A relationship to one instance of the other end.
+    struct Link: Record {
+        var end: HostPlan.End
+        /// The other end as it was, because `remove_target` needs the address of an instance that is gone.
+        var peer: HostRecord
+        var failure: String?
+        var facts: [String: String] = [:]
+        /// The outputs of this link's scripts.
+        var values: [String: String] = [:]
+    }
+
+    /// A node whose `create` has begun.
+    struct Created: Record {
+        var node: String
+        var delete: Script?
+    }
+
+    public var format = LifecycleLayout.format
+    /// Changes with `megam start` and with an update. Only then are failed steps tried again.
+    var attempt = ""
+    /// Whether the host has been ready in this attempt.
+    var wasReady = false
+    /// By the step's name.
+    var entries: [String: Entry] = [:]
+    var links: [Link] = []
+    var created: [Created] = []
+    /// The values that scripts have set.
+    var values: [String: HostRecord.Value] = [:]
+    /// The instance that stands for each other host, as it was last seen.
+    var chosen: [String: HostRecord] = [:]
+
+    public init() {}
+}
+
+extension HostPlan.End {
+    var name: String { "\(isSource ? "source" : "target") of \(relationship)" }
+    var otherName: String { "\(isSource ? "target" : "source") of \(relationship)" }
+}

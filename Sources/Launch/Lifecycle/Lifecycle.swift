@@ -1,0 +1,38 @@
+import LaunchModel
+
+/// # Lifecycle: which script of a TOSCA host runs next
+///
+/// Each host of a template is one component. Its process is a runner, which performs the operations of all node
+/// templates on that host. This module holds the runner's decisions and does no I/O. "Node" means a node template here.
+///
+/// ```
+///  HostPlan (in the files) ──►┌─────────────┐──► run a script, end processes, wait, exit
+///  Journal (on the disk) ◄───►│ HostMachine │
+///  the peers' HostRecords ───►└─────────────┘──► its own HostRecord (in the store)
+/// ```
+///
+/// A step is in the journal before its script starts. So no step but `start` runs twice by itself, whatever is killed.
+/// docs/decisions/025-lifecycle.md has the reasons.
+public enum LifecycleLayout {
+    /// The runner's folder within an instance's working directory.
+    public static let folder = ".lifecycle"
+    /// ``HostPlan``.
+    public static let plan = "\(folder)/plan.json"
+    /// ``Journal``.
+    public static let journal = "\(folder)/journal.json"
+    /// The version of plan and journal. A runner refuses newer ones.
+    public static let format = 1
+
+    /// Prefix of an assembly's ``HostRecord``s.
+    public static func records(_ assembly: String) -> String { "\(Keys.application(assembly))lifecycle/" }
+}
+
+/// The times that a stopping runner allows. The component's stop grace covers their sum.
+public enum StopPatience {
+    /// For the script that runs when the stop arrives.
+    public static let scriptSeconds = 10
+    /// For other hosts to remove their links to one node.
+    public static let peerSeconds = 15
+    /// For a node's processes after SIGTERM.
+    public static let processSeconds = 10
+}

@@ -1,0 +1,176 @@
+"""TOSCA templates whose scripts run, and write down that they did."""
+
+import json
+import os
+import re
+import shutil
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from harness import Processes, Server
+from launch_harness import Answer, Programs, Site, process_state, running_site, wait_for
+
+pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
+
+ADDRESS = {"get_attribute": ["HOST", "private_address"]}
+
+
+@pytest.fixture(scope="module")
+def site(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
+    with running_site(server, programs, module_processes, agents=1, engines=1, lease=30, engine_lease=5) as site:
+        yield site
+
+
+class Template:
+    """A template in a folder of its own, which its scripts know as $HERE."""
+
+    def __init__(self, site: Site, word: str) -> None:
+        self.site, self.name = site, site.name(word)
+        self.folder = site.processes.directory / self.name
+        self.folder.mkdir()
+        (self.folder / "calls").touch()
+        self.topology: dict = {"node_templates": {}}
+        self.taken = 0
+
+    def script(self, name: str, body: str = "", shell: str = "bash", timeout: int = 120, **inputs: object) -> dict:
+        """An operation whose file was saved on Windows, and is not executable."""
+        note = f'echo "$MEGAM_COMPONENT$MEGAM_INDEX:{name}${{MEGAM_PEER:+>$MEGAM_PEER}}" >>"$HERE/calls"'
+        file = f"{name}-{len(body)}.sh"
+        (self.folder / file).write_text(f"#!/bin/{shell} -e\n{note}\n{body}\n", "utf-8-sig", newline="\r\n")
+        return {"implementation": {"primary": file, "timeout": timeout}, "inputs": {"HERE": str(self.folder), **inputs}}
+
+    def node(self, name: str, host: str, *requirements: dict, **operations: dict) -> None:
+        """A node with all five operations."""
+        plain = {each: self.script(each) for each in ("create", "configure", "start", "stop", "delete")}
+        self.topology["node_templates"].setdefault(host, {"type": "Compute"})
+        self.topology["node_templates"][name] = {
+            "type": "SoftwareComponent",
+            "requirements": [{"host": host}, *requirements],
+            "interfaces": {"Standard": {"operations": plain | operations}},
+        }
+
+    def write(self) -> Path:
+        head = {"tosca_definitions_version": "tosca_simple_yaml_1_3", "metadata": {"template_name": self.name}}
+        (self.folder / "t.yaml").write_text(json.dumps(head | {"topology_template": self.topology}, indent=1))
+        return self.folder / "t.yaml"
+
+    def do(self, command: str, *arguments: str, expect: int = 0) -> Answer:
+        subject = self.write() if command in ("launch", "update") else self.name
+        return self.site.megam(command, subject, *arguments, "--wait", expect=expect)
+
+    def expect(self, calls: str) -> None:
+        """Waits until exactly these scripts have begun since the last call."""
+
+        def new() -> list[str]:
+            return (self.folder / "calls").read_text().split()[self.taken :]
+
+        wait_for(lambda: "" if len(new()) >= len(calls.split()) else f"only {new()}", 60, calls)
+        assert new() == calls.split()
+        self.taken += len(calls.split())
+
+    def report(self, host: str) -> dict:
+        return self.site.report(self.name, f"{self.name}.{host}.0")
+
+
+def test_operations_run_on_their_sides_and_in_order_through_a_whole_life(site: Site) -> None:
+    t = Template(site, "life")
+    text = "a 'b' \"c\" $(exit 1) `exit 1`;\n*"
+    names = [f"{when}_configure_{side}" for when in ("pre", "post") for side in ("source", "target")]
+    configure = {name: t.script(name) for name in [*names, "add_target", "add_source", "remove_target"]}
+    link = {"node": "db", "relationship": {"type": "DependsOn", "interfaces": {"Configure": configure}}}
+    made = {"get_operation_output": ["db", "Standard", "create", "MADE"]}
+    copy = t.script("configure", 'export SEEN="$X"', "sh", X=made) | {"outputs": {"SEEN": ["SELF", "tosca_name"]}}
+    t.node("app", "a", {"dependency": link}, configure=copy)
+    t.node("db", "b", create=t.script("create", 'trap : EXIT\nexport MADE="$X@$Y"\nexit', X=text, Y=ADDRESS))
+    t.topology["outputs"] = {"seen": {"value": {"get_attribute": ["app", "tosca_name"]}}}
+    t.write()
+    site.megam("launch", shutil.make_archive(str(t.folder), "zip", t.folder), "--wait")
+    target = "b0:create b0:pre_configure_target b0:configure b0:post_configure_target b0:start"
+    linked = "a0:add_target>b.0 b0:add_source>a.0"
+    t.expect(f"{target} a0:create a0:pre_configure_source a0:configure a0:post_configure_source a0:start {linked}")
+    assert site.megam("show", t.name, "-o", "json").json["outputs"] == {"seen": f"{text}@127.0.0.1"}
+
+    t.do("scale", "b=2")
+    t.expect(f"{target.replace('b0', 'b1')} a0:add_target>b.1 b1:add_source>a.0")
+    t.do("scale", "b=1")
+    t.expect("a0:remove_target>b.1 b1:stop b1:delete")
+    t.do("stop")
+    t.expect("a0:remove_target>b.0 a0:stop b0:stop")
+    t.do("start")
+    t.expect(f"b0:start a0:start {linked}")
+    t.do("destroy")
+    t.expect("a0:remove_target>b.0 a0:stop a0:delete b0:stop b0:delete")
+    assert not site.keys(f"/app/{t.name}/")
+
+
+def test_kills_repeat_no_step_and_a_dead_service_is_started_again(site: Site) -> None:
+    t = Template(site, "kills")
+    held = {name: t.script(name, f'until [ -e "$HERE/{name}" ]; do sleep 0.2; done') for name in ("create", "configure", "delete")}
+    t.node("app", "a", start=t.script("start", 'setsid sleep 300 &\necho $! >"$HERE/pid"'), **held)
+    site.megam("launch", t.write())
+    t.expect("a0:create")
+    for program in site.agents + site.engines:
+        program.kill().start()
+    (t.folder / "create").touch()
+    t.expect("a0:configure")
+    site.wait_up()
+    wait_for(lambda: t.report("a")["outputs"] != {"lifecycle": "configure of app"}, 60, "the step in the report")
+    assert t.report("a")["state"] == "starting"
+
+    os.kill(t.report("a")["pid"], signal.SIGKILL)
+    assert "configure of app was cut off" in site.wait_state(t.name, "posterror")["reason"]
+    t.expect("")
+    (t.folder / "configure").touch()
+    t.do("start")
+    t.expect("a0:configure a0:start")
+
+    os.kill(int((t.folder / "pid").read_text()), signal.SIGKILL)
+    t.expect("a0:start")
+    wait_for(lambda: "service of app ended by signal 9" not in str(t.report("a")), 30, "the reason")
+    t.do("stop")
+    assert process_state(int((t.folder / "pid").read_text())) is None
+    site.megam("destroy", t.name)
+    t.expect("a0:stop a0:delete")
+    site.agents[0].kill().start()
+    site.wait_up()
+    assert site.record(t.name)["state"] == "destroying"
+    (t.folder / "delete").touch()
+    wait_for(lambda: site.record(t.name), 60, "the end of the assembly")
+    t.expect("")
+
+
+def test_failures_are_named_and_an_update_runs_only_what_has_changed(site: Site) -> None:
+    t = Template(site, "mend")
+    t.node("app", "a", configure=t.script("configure", "echo no luck >&2\nsh -c 'exit 7'\ntrue"))
+    storage = {"node": "disk", "relationship": {"type": "AttachesTo", "properties": {"location": "var/data"}}}
+    t.topology["node_templates"]["a"]["requirements"] = [{"local_storage": storage}]
+    t.topology["node_templates"]["disk"] = {"type": "BlockStorage", "properties": {"name": "d", "size": "1 GB"}}
+    said = t.do("launch", expect=3).err
+    assert re.search(r"configure of app \(configure-\d+.sh\) ended with exit code 7", said) and "no luck" in said
+    t.expect("a0:create a0:configure")
+
+    t.node("app", "a", configure=t.script("configure", 'test var/data -ef "$MEGAM_VOLUME_DISK"'))
+    t.node("extra", "a", delete=t.script("delete-extra"))
+    t.do("update")
+    t.expect("a0:configure a0:start a0:create a0:configure a0:start")
+    del t.topology["node_templates"]["extra"]
+    t.do("update")
+    t.expect("a0:stop a0:stop a0:delete-extra a0:start")
+
+    t.node("app", "a", configure=t.script("hang", "sleep 300", timeout=1))
+    assert "timeout of 1 s" in t.do("update", expect=3).err
+    t.expect("a0:stop a0:hang a0:configure a0:start")
+
+
+def test_a_refused_template_writes_nothing(site: Site) -> None:
+    t = Template(site, "refused")
+    (site.processes.directory / "private.sh").touch()
+    (t.folder / "link.sh").symlink_to("../private.sh")
+    (t.folder / "play.yml").touch()
+    t.node("app", "a", create={"implementation": "play.yml"}, start={"implementation": "link.sh"})
+    said = t.do("launch", expect=2).err
+    assert re.search(r"t.yaml:\d+:.*play.yml is an Ansible playbook.*\n.*t.yaml:\d+:.*leaves the template's folder", said)
+    assert not site.keys(f"/megam/assemblies/{t.name}/")
+    assert "a launch is refused: play.yml" in site.megam("check", t.write()).err

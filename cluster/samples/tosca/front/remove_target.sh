@@ -1,0 +1,4 @@
+#!/bin/bash -eu
+. front/nginx.sh
+rm -f "nginx/backends/$BACKEND"
+reload
