@@ -112,3 +112,17 @@ def test_an_assembly_file_is_checked_without_its_required_inputs(check: Check, t
     assert "components.db.count" in errors(check("-", "--input", "many=few", text=text))
     assert "components.web.files" in errors(check("-", text=text.replace("site", "gone")))
     assert "needs the input when" in check("-", text=text.replace("always", ""))["warnings"][0]["text"]
+
+
+@pytest.mark.parametrize(
+    ("name", "culprit"),
+    [
+        ("substitution/substitution-mapping.yaml", "admin"),
+        ("substitution-client/substitution-mapping-client.yaml", "loadbalancer"),
+        ("opera-order/service.yaml", "playbooks/sleep.yaml"),
+    ],
+)
+def test_a_valid_template_that_cannot_be_launched_passes_with_a_warning(check: Check, name: str, culprit: str) -> None:
+    found = check(shared_data("tosca", name))
+    assert found["valid"]
+    assert any("a launch is refused" in each["text"] and culprit in each["text"] for each in found["warnings"]), found["warnings"]
