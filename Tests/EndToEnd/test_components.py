@@ -292,8 +292,8 @@ def test_a_volume_and_a_check_follow_the_components_user(server: Server, program
     fields = {"volumes": ["data"], "binds": ["other"], "secrets": {"S": {"file": str(secret)}}}
     with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site:
         other = site.shell("other", IDLE, **QUICK)
-        db = site.shell("db", IDLE, user=USER, health={"command": ["sh", "-c", check]}, **fields)
+        db = site.shell("db", IDLE, health={"command": ["sh", "-c", check]}, **fields)
         name = site.launch("user", other, db)
-        update(site, name, other, {**db, "user": "daemon"})
+        update(site, name, other, {**db, "user": USER})
         (table,) = site.agents[0].data.glob("agent/volumes/*/*/data/table")
-        assert table.stat().st_uid == pwd.getpwnam("daemon").pw_uid
+        assert table.stat().st_uid == pwd.getpwnam(USER).pw_uid
