@@ -108,7 +108,6 @@ public final class Agent: Sendable {
         _ inbox: AsyncInbox<NodeLoop.Message>, _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart]
     ) async throws {
         let service = try await listen(context, parts)
-        context.servicePort = service.port
         logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
         let registrar = Registrar(
             client: context.client, configuration: configuration, data: data,

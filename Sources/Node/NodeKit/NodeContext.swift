@@ -11,19 +11,12 @@ package final class NodeContext: Sendable {
     package let logger: Logger
     private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
-    private let port = Mutex<Int?>(nil)
 
     package init(_ configuration: AgentConfiguration, data: DataDirectory, client: EtcdClient, logger: Logger) {
         self.configuration = configuration
         self.data = data
         self.client = client
         self.logger = logger
-    }
-
-    /// The port of the agent's service; nil until it listens. Only the agent sets it.
-    package var servicePort: Int? {
-        get { port.withLock { $0 } }
-        set { port.withLock { $0 = newValue } }
     }
 
     /// The runs that are up, in no order. Only the agent sets them. Reading copies nothing.

@@ -1,6 +1,5 @@
 import AgentCore
 import EtcdClient
-import Glibc
 import LaunchModel
 
 /// Everything that a runtime needs to create a run. Paths are absolute paths of the node.
@@ -54,11 +53,5 @@ package struct PreparedRun: Sendable {
         for (name, number) in ports { all["MEGAM_PORT_\(Names.variable(name))"] = String(number) }
         if all["PORT"] == nil, let first = component.ports?.first { all["PORT"] = ports[first.name].map(String.init) }
         return all
-    }
-
-    /// Gives a file or directory, but not its content, to ``owner``.
-    package func handOver(_ path: String) throws(AgentError) {
-        guard let owner, lchown(path, owner.uid, owner.gid) != 0 else { return }
-        throw AgentError(cannot: "give user \(owner.name)", path)
     }
 }
