@@ -157,6 +157,11 @@ bench-raft:
 bench-launches: deps-test release-run
 	$(PYTHON) bench/launches.py
 
+# The processor time of 200 policies, and of the feedback of 2,000 components: see bench/policies.py.
+.PHONY: bench-policies
+bench-policies: deps-test release-run
+	$(PYTHON) bench/policies.py
+
 # What up to 1,000 proxies with agents cost three voters: see bench/proxies.py.
 bench-proxies: deps-test release-run
 	$(PYTHON) bench/proxies.py

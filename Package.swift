@@ -230,6 +230,8 @@ addWing(
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
         .target(
             name: "PolicyManager", dependencies: ["Engine", "FeedbackClient", "Planning", "Policy", "Retry", logging]),
+        .testTarget(name: "PolicyTests", dependencies: ["AssemblyFile", "Policy"]),
+        .testTarget(name: "PolicyManagerTests", dependencies: ["AssemblyFile", "PolicyManager", "SeededRandom"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
         .testTarget(name: "EngineTests", dependencies: ["Engine", "TestSupport"]),
     ])
@@ -247,6 +249,7 @@ addWing(
         .testTarget(name: "ContainersTests", dependencies: ["Containers", "SeededRandom"]),
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
         .target(name: "Telemetry", dependencies: ["AgentAPI", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
+        .testTarget(name: "TelemetryTests", dependencies: ["SeededRandom", "Telemetry"]),
         .target(name: "CGuard"),
         .target(name: "LifecycleRunner", dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "NodeKit"]),
         .target(name: "Guard", dependencies: ["CGuard", "Retry", "RunModel"]),

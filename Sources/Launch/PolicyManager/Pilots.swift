@@ -77,7 +77,7 @@ extension Situation {
         self.init(steering: assembly.currentSteering ?? Steering(launch: record.launch))
         lastCopied = record.lastDecision ?? 0
         isRunning = wanted.state == .running
-        isUpdating = record.rollout != nil
+        isUpdating = record.rollout != nil && record.isRolloutStuck != true
         hasOtherNodes = view.alive.count > 1
         for (instance, places) in assembly.assignments {
             guard let (node, stored) = places.max(by: { $0.value.createRevision < $1.value.createRevision }),

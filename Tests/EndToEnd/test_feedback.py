@@ -1,0 +1,120 @@
+"""Agents measure their runs, take what these report, and serve both."""
+
+import json
+import os
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from harness import Processes, Server, wait_until
+from identity import USER
+from launch_harness import Programs, Site, holds_for, process_environment, running_site, tidy
+from policy_harness import python, reporter, top
+
+pytestmark = pytest.mark.gulpd_only("etcd has no agents")
+
+# At SIGUSR1 it uses 0.2 s each in a short-lived child, a child that is seen before it ends, an orphan and itself.
+WORKER = """
+import os, signal, time
+def burn():
+    end = time.process_time() + 0.2
+    while time.process_time() < end: pass
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGUSR1])
+signal.sigwait([signal.SIGUSR1])
+for pause in (0, 1.5):
+    if not os.fork():
+        burn(); time.sleep(pause); os._exit(0)
+    os.wait()
+burn()
+open("data", "wb", 0).write(bytes(4 << 20))
+if not os.fork():
+    if os.fork(): os._exit(0)
+    burn()
+    held = b"x" * (48 << 20)
+signal.pause()
+"""
+
+
+@pytest.fixture(scope="module")
+def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
+    with running_site(server, programs, module_processes, agents=1, engines=1, lease=30) as site:
+        yield site
+
+
+@pytest.fixture
+def site(shared: Site) -> Iterator[Site]:
+    with tidy(shared):
+        yield shared
+
+
+def latest(site: Site, instance: str) -> dict[str, float]:
+    return next((line["instances"][instance]["metrics"] for line in top(site, instance) if line["instances"]), {})
+
+
+def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: Site) -> None:
+    name = site.launch("tree", python("work", WORKER))
+    instance = f"{name}.work.0"
+    lines = site.processes.start([site.programs.megam, "--endpoints", site.store.endpoints, "top", name, "-w", "-o", "json"], "top")
+
+    def watched() -> list[tuple[float, dict[str, float]]]:
+        frames = map(json.loads, [line for line in (site.processes.directory / "top.log").read_text().split("\n")[:-1] if line.startswith("{")])
+        return [(frame["spanMilliseconds"] / 1000, frame["instances"][instance]["metrics"]) for frame in frames]
+
+    def rests_with(memory: int) -> bool:
+        return any(metrics.get("cpu") == 0 and metrics["memory"] > memory for _, metrics in watched())
+
+    wait_until(lambda: rests_with(1 << 20), 60, "the first samples")
+    revision, pid = site.revision(), site.report(name, instance)["pid"]
+    os.kill(pid, signal.SIGUSR1)
+    wait_until(lambda: rests_with(48 << 20), 60, "the orphan's memory")
+    lines.terminate()
+
+    # The kernel's own account of the run: each living process with the children that it has waited for.
+    fields = [Path(f"/proc/{each}/stat").read_text().rpartition(")")[2].split() for each in site.runs(name)[instance].pids]
+    used = sum(int(ticks) for each in fields for ticks in each[11:15]) / os.sysconf("SC_CLK_TCK")
+    written = int(Path(f"/proc/{pid}/io").read_text().split()[11])
+    assert sum(span * metrics.get("cpu", 0) for span, metrics in watched()) == pytest.approx(used, abs=0.15)
+    assert sum(span * metrics["disk-write"] for span, metrics in watched()) == pytest.approx(written, abs=1 << 20)
+    assert "network-in" not in watched()[-1][1] and site.revision() == revision
+    assert {"cpu", "memory", "disk-write", "disk-free", "network-in"} <= top(site)[0]["metrics"].keys()
+    assert "no component" in site.megam("top", f"{name}.none", expect=1).err
+
+
+def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_sleeps(site: Site) -> None:
+    file, agent = site.processes.directory / "lines", site.agents[0]
+    file.write_text("jobs 7\nnonsense\nrestarts 9")
+    name = site.launch("long" * 12, reporter("name" * 12, file))
+    instance = f"{name}.{'name' * 12}.0"
+    wait_until(lambda: latest(site, instance).get("jobs") == 7, 60, "the report")
+    assert "jobs=7\n" in site.megam("top").out and agent.log.count("dropping metrics") == 1
+    link = Path(process_environment(site.report(name, instance)["pid"])["MEGAM_METRICS"]).parent
+
+    agent.kill()
+    assert "the agent of n1 gives no feedback" in site.megam("top", expect=1).err
+    file.write_text("jobs 8")
+    agent.start()
+    site.wait_up()
+    wait_until(lambda: latest(site, instance).items() >= {("jobs", 8), ("restarts", 0), ("healthy", 1)}, 60, "the next report")
+
+    assert link.is_symlink()
+    site.destroy_all()
+    wait_until(lambda: not link.is_symlink(), 60, "the link to go")
+    thread = next(task for task in Path(f"/proc/{agent.process.pid}/task").iterdir() if (task / "comm").read_text() == "feedback\n")
+
+    def sleeps() -> int:
+        return int((thread / "status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
+
+    wait_until(lambda: "(sleeping)" in (thread / "status").read_text(), 60, "the last tick")
+    before = sleeps()
+    holds_for(lambda: "it woke" * (sleeps() > before + 1), 2.5, "the sampler sleeps without runs")
+
+
+@pytest.mark.needs_root("it runs a component as another user")
+def test_another_user_can_report(server: Server, programs: Programs, processes: Processes) -> None:
+    processes.directory.chmod(0o755)
+    file = processes.directory / "lines"
+    file.write_text("jobs 7")
+    with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site:
+        name = site.launch("user", reporter("a", file, user=USER))
+        wait_until(lambda: latest(site, f"{name}.a.0").get("jobs") == 7, 60, "the report")

@@ -1,0 +1,109 @@
+"""The processor time that policies cost the engine, and feedback an agent (`make bench-policies`).
+
+One agent runs all components. An idle one sleeps. A busy one wakes each second and reports a new value, so all its
+figures must be read and recorded. The thread `feedback` samples and records; the whole agent also serves the stream and
+supervises the runs. A row counts only if all instances have feedback, and the policies must all act at the end.
+
+    GULPD              gulpd, with the other programs beside it   (.build/release/gulpd)
+    BENCH_POLICIES     assemblies of two, with a scaling policy   (200)
+    BENCH_COMPONENTS   instances on the agent                     (2000)
+    BENCH_SECONDS      the time that each row measures            (30)
+"""
+
+import os
+import shutil
+import signal
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import Any
+
+ROOT = Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
+
+from harness import Processes, Server
+from launch_harness import Site, component, find_programs, running_site, wait_for
+from policy_harness import top
+
+POLICIES = int(os.environ.get("BENCH_POLICIES", 200))
+COMPONENTS = int(os.environ.get("BENCH_COMPONENTS", 2000))
+SECONDS = float(os.environ.get("BENCH_SECONDS", 30))
+# Perl, because 2,000 Pythons take too much memory. It sleeps until SIGUSR1, and each further one raises its value.
+SCRIPT = """$SIG{USR1} = sub { $level++ }; socket S, 1, 2, 0;
+while (1) { send S, "jobs " . (10 * $level + rand), 0, pack("S Z108", 1, $ENV{MEGAM_METRICS}) if $level; sleep($level ? 1 : 1e6) }"""
+
+
+def worker(count: int) -> dict[str, Any]:
+    return component("work", "perl", "-e", SCRIPT, count=count)
+
+
+def processor_seconds(path: Path) -> float:
+    return sum(map(int, (path / "stat").read_text().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
+def wait_sampled(site: Site, count: int, metric: str) -> None:
+    def missing() -> str:
+        time.sleep(1)
+        found = sum({metric, "healthy"} <= run["metrics"].keys() for line in top(site) for run in line["instances"].values())
+        return "" if found == count else f"{found} have it"
+
+    wait_for(missing, 600, f"{metric} of {count} instances")
+
+
+def stir(site: Site, count: int) -> None:
+    """Raises the level of `count` instances, spread over a second."""
+    for report in list(site.keys("/megam/reports/").values())[:count]:
+        os.kill(report.value["pid"], signal.SIGUSR1)
+        time.sleep(1 / count)
+
+
+def measure(site: Site, title: str) -> None:
+    agent = Path(f"/proc/{site.agents[0].process.pid}")
+    thread = next(task for task in (agent / "task").iterdir() if (task / "comm").read_text() == "feedback\n")
+    paths = [Path(f"/proc/{site.engines[0].process.pid}"), thread, agent]
+    revision, before, start = site.revision(), [processor_seconds(path) for path in paths], time.monotonic()
+    time.sleep(SECONDS)
+    shares = [f"{(processor_seconds(path) - used) / (time.monotonic() - start):.2%}" for path, used in zip(paths, before, strict=True)]
+    print(f"| {title} | {' | '.join(shares)} | {site.revision() - revision} |", flush=True)
+
+
+def measure_policies(site: Site) -> None:
+    rule = {"metric": "jobs", "target": 11, "minimum": 2, "maximum": 3, "window": "10s", "grace": "0"}
+    for index in range(POLICIES):
+        site.launch(f"p{index}", worker(2), wait=False, policies={"busy": {"scale": rule}})
+    wait_sampled(site, 2 * POLICIES, "cpu")
+    stir(site, 2 * POLICIES)
+    wait_sampled(site, 2 * POLICIES, "jobs")
+    # The windows fill, and complaints of missing feedback end.
+    time.sleep(25)
+    measure(site, f"{POLICIES} policies on {2 * POLICIES} busy components")
+    stir(site, 2 * POLICIES)
+    wait_sampled(site, 3 * POLICIES, "cpu")
+
+
+def measure_feedback(site: Site) -> None:
+    for first in range(0, COMPONENTS, 500):
+        site.launch(f"f{first}", worker(min(500, COMPONENTS - first)), wait=False)
+    wait_sampled(site, COMPONENTS, "cpu")
+    for busy in (0, COMPONENTS // 10, COMPONENTS):
+        stir(site, busy)
+        wait_sampled(site, busy, "jobs")
+        measure(site, f"{COMPONENTS} components, {busy} busy")
+
+
+def main() -> None:
+    server = Server(os.path.abspath(os.environ.get("GULPD", ROOT / ".build/release/gulpd")), "gulpd")
+    print(f"{server.binary}; shares of one core, of {os.cpu_count()}\n")
+    print("| load | engine | thread `feedback` | whole agent | writes |\n| --- | ---: | ---: | ---: | ---: |")
+    for part in (measure_policies, measure_feedback):
+        directory = Path(tempfile.mkdtemp(prefix="gulp-bench-"))
+        try:
+            with running_site(server, find_programs(server), Processes(directory), agents=1, engines=1, lease=60) as site:
+                part(site)
+        finally:
+            shutil.rmtree(directory, ignore_errors=True)
+
+
+if __name__ == "__main__":
+    main()
