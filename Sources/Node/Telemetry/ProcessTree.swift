@@ -1,6 +1,6 @@
 /// Measures a run's main process with all its descendants.
 ///
-/// Reading the clocks of the known processes is cheap. A survey reads their files, which costs some thirty times more: it
+/// Reading the clocks of the known processes is cheap. A survey reads their files, which costs far more: it
 /// finds new processes, the time of short-lived ones, memory, disk and network. A tree whose clocks stand still has
 /// neither forked nor written, so it needs no survey.
 struct ProcessTree {
@@ -57,7 +57,8 @@ struct ProcessTree {
     }
 
     mutating func survey(_ files: ProcFiles, at now: Int64) {
-        if surveyedAt == nil {
+        if !isKnown {
+            surveyedAt = nil
             // The guard inherits the run's orphans. In a container the main process does.
             guardian = files.status(of: main).flatMap { files.status(of: $0.parent)?.isGuard == true ? $0.parent : nil }
             if files.hasOwnNetwork(main) { traffic = .zero }
@@ -72,7 +73,7 @@ struct ProcessTree {
             disk: seesDisk ? SIMD2(growth.y, growth.z) * perSecond : nil,
             network: traffic.map { pointwiseMax($0 - (earlierTraffic ?? $0), .zero) * perSecond })
         // A rate holds until the next survey, so one more must bring it back to zero.
-        hasWorked = growth * perSecond != .zero || findings.network ?? .zero != .zero
+        hasWorked = !isKnown || growth * perSecond != .zero || findings.network ?? .zero != .zero
         surveyedAt = now
     }
 
@@ -80,11 +81,12 @@ struct ProcessTree {
     private mutating func walk(_ files: ProcFiles) -> (growth: SIMD3<Double>, memory: Double, seesDisk: Bool) {
         var earlier = Dictionary(members.map { ($0.pid, $0) }) { first, _ in first }
         // Lists of children can miss a process while others end, so the known ones are visited anyway.
-        var waiting = isKnown ? members.map(\.pid) : [guardian ?? main]
+        // Parents come first, so that a child that is reaped meanwhile is never seen both alive and in its parent.
+        var waiting = ArraySlice(isKnown ? members.map(\.pid) : [guardian, main].compactMap { $0 })
         var seen = Set(waiting)
         var (growth, own, shared, seesDisk) = (SIMD3<Double>.zero, 0.0, 0.0, false)
         members.removeAll(keepingCapacity: true)
-        while let pid = waiting.popLast() {
+        while let pid = waiting.popFirst() {
             guard let status = files.status(of: pid), earlier[pid]?.startTicks ?? status.startTicks == status.startTicks
             else { continue }
             let known = earlier.removeValue(forKey: pid)

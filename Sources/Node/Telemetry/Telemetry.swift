@@ -58,10 +58,11 @@ package final class Telemetry: AgentPart {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let thread = Thread { [self] in
+                    // Linux learns a name only if the running thread sets it.
+                    Thread.current.name = "feedback"
                     sampleUntilStopped()
                     continuation.resume()
                 }
-                thread.name = "feedback"
                 thread.start()
             }
         } onCancel: {
