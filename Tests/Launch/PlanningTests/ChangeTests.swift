@@ -65,6 +65,16 @@ extension SimulatedCluster {
         cluster.expect(.failed, "revision 9 is missing")
     }
 
+    @Test func aWayBackThatFailsGoesNoFurther() {
+        var cluster = SimulatedCluster.calm(nodes: 1, [part("web")])
+        cluster.agents[0].sick = InstanceID("a.web.0")
+        cluster.revise("a") { $0.components[0].arguments = ["2"] }
+        cluster.expect(.failed, "this is the way back already")
+        cluster.agents[0].sick = nil
+        cluster.run(atMost: 1_000)
+        #expect(cluster.state("a")?.settledRevision == 3)
+    }
+
     @Test func noWayBackRunsAJobAgain() {
         var cluster = SimulatedCluster.calm([part("web"), part("job")])
         cluster.revise("a") { $0.components[1].command = "crash" }
