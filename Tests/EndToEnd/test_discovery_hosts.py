@@ -71,6 +71,7 @@ def test_gulp_join_finds_the_private_address(hosts: list[Host]) -> None:
     assert "cannot reach this machine at 10.77.0.2" in join("--address", "10.77.0.2", expect=1)
     assert "--name" in join("--name", "a\nGULPD_AGENT=false", expect=1)
     assert join("--zone=west", "--no-agent", "--address=eth0").endswith("GULPD_AGENT=false\nGULPD_AUTOPILOT_ZONE=west")
+    assert join("--address=eth0", "--container-engine=unix:///e.sock").endswith("GULPD_AGENT_CONTAINER_ENGINE=unix:///e.sock")
     assert "discovery URL" in join(service="two words", expect=2)
     for interface in ("eth0", "second"):
         ip(host.holder, f"link set {interface} down")

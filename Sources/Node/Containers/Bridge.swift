@@ -47,12 +47,10 @@ final class Bridge: Sendable {
         if run.endpoints.isEmpty {
             explain("MEGAM_ENDPOINTS", "the store", "--listen-client-urls or --agent-endpoints")
         }
-        if var url = run.variables["MEGAM_QUEUES"].flatMap({ URLComponents(string: $0) }), Self.isLoopback(url.host) {
-            let node = configuration.advertiseHost
-            url.host = node.contains(":") ? "[\(node)]" : node
-            let isReachable = !Self.isLoopback(node) && !Self.isLoopback(configuration.listenHost)
-            run.variables["MEGAM_QUEUES"] = isReachable ? url.string : ""
-            if !isReachable { explain("MEGAM_QUEUES", "the queues", "--agent-listen-address") }
+        for (variable, service) in [("MEGAM_QUEUES", "the queues"), ("MEGAM_EVENTS", "the events")] {
+            guard let url = run.variables[variable], Self.isLoopback(URLComponents(string: url)?.host) else { continue }
+            run.variables[variable] = ""
+            explain(variable, service, "--agent-listen-address")
         }
         return notices
     }
