@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from container_harness import ContainerEngine, busybox_layer, require_containers
 from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, process_state, running_site, wait_for
 
@@ -32,6 +33,7 @@ class Template:
         self.folder.mkdir()
         (self.folder / "calls").touch()
         self.topology: dict = {"node_templates": {}}
+        self.types: dict = {}
         self.taken = 0
 
     def script(self, name: str, body: str = "", shell: str = "bash", timeout: int = 120, **inputs: object) -> dict:
@@ -53,7 +55,7 @@ class Template:
 
     def write(self) -> Path:
         head = {"tosca_definitions_version": "tosca_simple_yaml_1_3", "metadata": {"template_name": self.name}}
-        (self.folder / "t.yaml").write_text(json.dumps(head | {"topology_template": self.topology}, indent=1))
+        (self.folder / "t.yaml").write_text(json.dumps(head | {"node_types": self.types, "topology_template": self.topology}, indent=1))
         return self.folder / "t.yaml"
 
     def do(self, command: str, *arguments: str, expect: int = 0) -> Answer:
@@ -148,7 +150,7 @@ def test_failures_are_named_and_an_update_runs_only_what_has_changed(site: Site)
     t.topology["node_templates"]["a"]["requirements"] = [{"local_storage": storage}]
     t.topology["node_templates"]["disk"] = {"type": "BlockStorage", "properties": {"name": "d", "size": "1 GB"}}
     said = t.do("launch", expect=3).err
-    assert re.search(r"configure of app \(configure-\d+.sh\) ended with exit code 7", said) and "no luck" in said
+    assert re.search(r"configure of app \(configure-\d+.sh\) ended with exit code 7, after .no luck.;", said), said
     t.expect("a0:create a0:configure")
 
     t.node("app", "a", configure=t.script("configure", 'test var/data -ef "$MEGAM_VOLUME_DISK"'))
@@ -174,3 +176,44 @@ def test_a_refused_template_writes_nothing(site: Site) -> None:
     assert re.search(r"t.yaml:\d+:.*play.yml is an Ansible playbook.*\n.*t.yaml:\d+:.*leaves the template's folder", said)
     assert not site.keys(f"/megam/assemblies/{t.name}/")
     assert "a launch is refused: play.yml" in site.megam("check", t.write()).err
+
+
+def test_a_service_that_dies_at_once_never_counts_as_running(site: Site) -> None:
+    t = Template(site, "dying")
+    t.node("app", "a", start=t.script("start", "(until rm die 2>/dev/null; do sleep 0.05; done; exit 5) &\necho $! >pid"))
+    # It dies while the next node starts, whose service must not be taken for its successor.
+    t.node("next", "a", start=t.script("next", "touch die\nwhile kill -0 $(cat pid); do sleep 0.05; done\nsleep 300 &"))
+    site.megam("launch", t.write())
+    wait_for(lambda: "service of app ended with exit code 5" not in str(t.report("a")), 30, "the reason")
+    assert site.record(t.name)["state"] != "running"
+    t.do("destroy")
+
+
+@pytest.mark.needs_root("it runs a container engine")
+def test_a_script_reaches_the_container_that_it_requires(server: Server, programs: Programs, processes: Processes) -> None:
+    require_containers()
+    engine = ContainerEngine(processes).start()
+
+    def prepare(site: Site) -> None:
+        site.agents[0].flags = ("--agent-container-engine", engine.address)
+
+    engine.call("POST", "/images/create?fromSrc=-&repo=localhost/busybox", busybox_layer())
+    with running_site(server, programs, processes, prepare, agents=1, engines=1, lease=30) as site:
+        try:
+            t = Template(site, "box")
+            command = ["/bin/sh", "-c", "echo hello >/index.html; exec httpd -f -h / -p 127.0.0.1:$PORT"]
+            t.types["Box"] = {
+                "derived_from": "tosca.nodes.Container.Application",
+                "properties": {"command": {"type": "list", "entry_schema": "string", "default": command}},
+                "capabilities": {"http": "tosca.capabilities.Endpoint"},
+                "artifacts": {"image": {"type": "tosca.artifacts.Deployment.Image.Container.Docker", "file": "localhost/busybox"}},
+            }
+            t.topology["node_templates"] = {"docker": {"type": "Container.Runtime"}, "box": {"type": "Box"}}
+            ask = 'export PAGE=$(curl -s --noproxy "*" --retry 9 --retry-connrefused "127.0.0.1:$P")'
+            t.node("app", "a", {"dependency": "box"}, create=t.script("create", ask, P={"get_attribute": ["box", "http", "port"]}))
+            t.topology["outputs"] = {"page": {"value": {"get_operation_output": ["app", "Standard", "create", "PAGE"]}}}
+            t.do("launch")
+            assert "output    page=hello" in site.megam("show", t.name).out
+        finally:
+            site.agents[0].kill()
+            engine.end()

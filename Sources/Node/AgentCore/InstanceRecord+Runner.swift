@@ -23,6 +23,17 @@ extension InstanceRecord {
             let name = assignment?.instance.assembly
         else { return nil }
         let remedy = "\"megam start \(name)\" runs this step again, and \"megam update FILE\" a corrected one"
-        return .failed(reason: "\(outcome.words); \(remedy)", isFinal: false)
+        let lines = scriptLines(namedIn: outcome.words).suffix(3)
+        let said = lines.isEmpty ? "" : ", after \"\(lines.joined(separator: " | "))\""
+        return .failed(reason: "\(outcome.words)\(said); \(remedy)", isFinal: false)
+    }
+
+    /// Returns the output of the script that failed. The runner's own lines and other nodes' stops follow it in the log.
+    private func scriptLines(namedIn failure: String) -> ArraySlice<String> {
+        let (lines, mark) = ((lastEnd?.lastLines ?? []).dropLast(), "\(LifecycleContract.stateOutput): ")
+        let title = lines.lastIndex {
+            $0.hasPrefix(mark) && failure.hasPrefix("ended because \($0.dropFirst(mark.count)) ")
+        }
+        return lines.dropFirst(title.map { $0 + 1 } ?? 0).prefix { !$0.hasPrefix(mark) }
     }
 }

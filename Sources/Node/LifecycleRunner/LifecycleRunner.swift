@@ -34,7 +34,7 @@ public enum LifecycleProgram {
 
 /// Writes a line to the instance's log.
 func say(_ text: String) {
-    let line = "lifecycle: \(text)\n"
+    let line = "\(LifecycleContract.stateOutput): \(text)\n"
     _ = write(STDOUT_FILENO, line, line.utf8.count)
 }
 

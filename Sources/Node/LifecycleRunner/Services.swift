@@ -51,9 +51,11 @@ struct Services {
 
     /// Adopts the processes that a script has left, and returns whether there are any.
     mutating func adoptLeftovers(of node: String, isStart: Bool) -> Bool {
-        // A script may restart a service, also that of the node that hosts it.
-        let replaced = ends.last { $0.owner.startedAt != nil }?.owner
-        let serving = owners.values.first { $0.node == node && $0.startedAt != nil }
+        // A script may restart a service, also that of the node that hosts it. A crash is no such restart.
+        let replaced = ends.last { owner, end in
+            owner.startedAt != nil && service(of: owner.node) == nil && (end.isOrderly || owner.node == node)
+        }?.owner
+        let serving = service(of: node)
         guard adopt(as: replaced ?? serving ?? Owner(node: node, startedAt: isStart ? .now : nil)) else { return false }
         ends.removeAll { $0.owner.node == replaced?.node }
         return true
@@ -70,10 +72,11 @@ struct Services {
         return ends.compactMap { owner, end in
             guard let node = owner.node, let startedAt = owner.startedAt else { return nil }
             if end.isSuccess, .now < startedAt + Self.helperTime { return nil }
-            let goesOn = owners.values.contains { $0.node == node && $0.startedAt != nil }
-            return goesOn && end.isOrderly ? nil : (node, end.words)
+            return service(of: node) != nil && end.isOrderly ? nil : (node, end.words)
         }
     }
+
+    private func service(of node: String?) -> Owner? { owners.values.first { $0.node == node && $0.startedAt != nil } }
 
     @discardableResult
     private mutating func adopt(as owner: Owner) -> Bool {

@@ -18,6 +18,7 @@ private struct World {
     var runners: [Runner] = []
     var calls: [String] = []
     var random: SplitMix64
+    var exported = "[1,\"x\"]"
 
     /// `app` on host `a` requires `db` on host `b`, whose `pre_configure_target` needs an output of app's `create`.
     static let mapping = map(
@@ -30,6 +31,7 @@ private struct World {
           requirements: [host: a, dependency: {node: db, relationship: {type: DependsOn, interfaces: {Configure: {
             pre_configure_target: {implementation: s.sh, inputs: {X: {join: [{get_operation_output: [app, Standard, create, L]}, +]}}},
             add_target: s.sh, add_source: s.sh,
+            target_changed: {implementation: s.sh, inputs: {X: {get_operation_output: [db, Standard, start, L]}}},
             remove_target: {implementation: s.sh, inputs: {X: {get_attribute: [b, private_address]}}}}}}}]}
         """
     ).files
@@ -68,7 +70,7 @@ private struct World {
             guard runner.ending == nil else { continue }
             if hasStore { runner.machine.see(runners.filter { $0.ending == nil }.map(\.machine.record)) }
             if runner.call.take() != nil {
-                runner.machine.finish(.succeeded(exported: ["L": "[1,\"x\"]"], leftProcesses: true))
+                runner.machine.finish(.succeeded(exported: ["L": exported], leftProcesses: true))
             }
             switch runner.machine.next() {
             case .run(let call):
@@ -116,6 +118,14 @@ struct MachineTests {
         #expect(world.run() == "app.remove_target=2")
         try world.add("b", at: "3")
         #expect(world.run().hasSuffix("db.start app.stop app.configure=3 app.start app.add_target db.add_source"))
+    }
+
+    @Test func aSourceHearsOnceOfItsTargetsNewOutput() throws {
+        var world = try World(seed: 1)
+        world.run()
+        world.exported = "new"
+        try world.restart(1)
+        #expect(world.run() == "db.start app.target_changed=new")
     }
 
     @Test func aServiceStartsAgainWithoutTheStore() throws {
