@@ -98,3 +98,16 @@ def test_no_end_is_reported_while_the_container_cannot_be_killed(node: Node) -> 
     node.engine.start()
     node.megam("stop", node.name, "--wait")
     assert process_state(pid) in (None, "Z") and "a run is over" in log.read_text()
+
+
+def test_a_container_is_measured_with_its_network_and_reports_as_any_user(node: Node) -> None:
+    # logger is busybox's only sender of datagrams. It writes to /dev/log, and the agent drops its first line.
+    script = """ln -s $MEGAM_METRICS /dev/log; httpd -p $PORT; echo other:x:1234:1234::/: >>/etc/passwd
+        exec start-stop-daemon -S -c 1234:1234 -n none -a /bin/sh -- -c 'while :; do logger "\njobs 5\n"; sleep 1; done'"""
+    node.launch(script, ports={"http": 8080}, health={"tcp": "http", "interval": "200ms"})
+
+    def is_measured() -> bool:
+        runs = json.loads(node.megam("top", node.name, "-o", "json") or "{}").get("instances", {})
+        return any(all(run["metrics"].get(name) for name in ("jobs", "memory", "network-in")) for run in runs.values())
+
+    wait_until(is_measured, 60, "the container's figures")

@@ -61,13 +61,14 @@ def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: S
         frames = map(json.loads, [line for line in (site.processes.directory / "top.log").read_text().split("\n")[:-1] if line.startswith("{")])
         return [(frame["spanMilliseconds"] / 1000, frame["instances"][instance]["metrics"]) for frame in frames]
 
-    def rests_with(memory: int) -> bool:
-        return any(metrics.get("cpu") == 0 and metrics["memory"] > memory for _, metrics in watched())
+    def has_finished() -> bool:
+        return any(metrics.get("cpu") == 0 and metrics["memory"] > 48 << 20 for _, metrics in watched())
 
-    wait_until(lambda: rests_with(1 << 20), 60, "the first samples")
+    # The work follows a rest, over which it must not be averaged.
+    wait_until(lambda: sum(metrics.get("cpu") == 0 for _, metrics in watched()) >= 3, 60, "the run to rest")
     revision, pid = site.revision(), site.report(name, instance)["pid"]
     os.kill(pid, signal.SIGUSR1)
-    wait_until(lambda: rests_with(48 << 20), 60, "the orphan's memory")
+    wait_until(has_finished, 60, "the orphan's memory")
     lines.terminate()
 
     # The kernel's own account of the run: each living process with the children that it has waited for.

@@ -4,7 +4,7 @@
 /// finds new processes, the time of short-lived ones, memory, disk and network. A tree whose clocks stand still has
 /// neither forked nor written, so it needs no survey.
 struct ProcessTree {
-    /// The results of a survey. Rates are means since the survey before.
+    /// The results of a survey. Rates are means since the survey before, or since the end of a rest.
     struct Findings: Equatable {
         var memory: Double?
         /// The cores used by processes whose clocks were not read.
@@ -34,6 +34,8 @@ struct ProcessTree {
     private var traffic: SIMD2<Double>?
     private var hasWorked = true
     private var surveyedAt: Int64?
+    /// The last time at which the clocks had not moved since the survey.
+    private var restedAt: Int64 = 0
     private(set) var findings = Findings()
 
     init(main: Int32) { self.main = main }
@@ -43,7 +45,7 @@ struct ProcessTree {
     func needsSurvey(at now: Int64) -> Bool { hasWorked || now - (surveyedAt ?? now) >= Self.idleSurveyMilliseconds }
 
     /// Returns the processor time that the known processes have used since the last call.
-    mutating func readClocks() -> Double {
+    mutating func readClocks(at now: Int64) -> Double {
         var used = 0.0
         for index in members.indices {
             guard let before = members[index].seconds else { continue }
@@ -53,6 +55,7 @@ struct ProcessTree {
             used += seconds - before
             members[index].seconds = seconds
         }
+        if !hasWorked { restedAt = now }
         return used
     }
 
@@ -68,12 +71,15 @@ struct ProcessTree {
         if traffic != nil { traffic = files.network(of: "\(main)") ?? traffic }
         // The first survey only sets the marks: an adopted run may have worked for weeks.
         let perSecond = surveyedAt.map { 1_000 / Double(max(1, now - $0)) } ?? 0
+        // Traffic can arrive during a rest, but work cannot happen then.
+        let working = Double(max(1_000, now - max(surveyedAt ?? now, restedAt))) / 1_000
+        let rates = surveyedAt == nil ? .zero : growth / working
         findings = Findings(
-            memory: isKnown ? memory : nil, unclockedCores: growth.x * perSecond,
-            disk: seesDisk ? SIMD2(growth.y, growth.z) * perSecond : nil,
+            memory: isKnown ? memory : nil, unclockedCores: rates.x,
+            disk: seesDisk ? SIMD2(rates.y, rates.z) : nil,
             network: traffic.map { pointwiseMax($0 - (earlierTraffic ?? $0), .zero) * perSecond })
         // A rate holds until the next survey, so one more must bring it back to zero.
-        hasWorked = !isKnown || growth * perSecond != .zero || findings.network ?? .zero != .zero
+        hasWorked = !isKnown || rates != .zero || findings.network ?? .zero != .zero
         surveyedAt = now
     }
 

@@ -21,7 +21,9 @@ final class RunMeter {
     }
 
     /// - Parameter seconds: the time since the last call.
-    func readClocks(seconds: Double) { clockedCores = tree.isKnown ? tree.readClocks() / seconds : nil }
+    func readClocks(at now: Int64, seconds: Double) {
+        clockedCores = tree.isKnown ? tree.readClocks(at: now) / seconds : nil
+    }
 
     /// Returns the run's sample if it has changed. For an idle run it allocates nothing.
     func sample(at now: Int64) -> Sample? {

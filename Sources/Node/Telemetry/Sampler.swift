@@ -30,7 +30,7 @@ struct Sampler {
     mutating func tick(at now: Int64) -> Change? {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
         let seconds = Double(max(1, now - change.start)) / 1_000
-        for meter in meters { meter.readClocks(seconds: seconds) }
+        for meter in meters { meter.readClocks(at: now, seconds: seconds) }
         survey(at: now)
         change.samples = [(Sample.node, node.sample(files, seconds: seconds))]
         defer { sampledAt = meters.isEmpty ? nil : now }
