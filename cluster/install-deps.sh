@@ -2,7 +2,7 @@
 # Installs what building (`run`) or testing (`test`) needs and is not there yet. It is quiet, and touches
 # neither the network nor the package database, when nothing is missing.
 #
-#   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, python3 for the sample
+#   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3) and
 #                                      .venv/clients (the client libraries that do not go with these)
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
@@ -15,8 +15,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 level=${1:-run}
 packages=(git ca-certificates pkg-config libarchive-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
-# The TOSCA sample starts an nginx of its own.
-packages+=(nginx)
+# The samples start an nginx and a PostgreSQL of their own.
+packages+=(nginx postgresql-15 python3-psycopg2)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
@@ -71,9 +71,16 @@ install_packages() {
     local masks_nginx=false
     if [[ " ${missing[*]} " = *" nginx "* ]] && [ -d /run/systemd/system ]; then masks_nginx=true; fi
     if $masks_nginx; then as_root systemctl --quiet mask --runtime nginx; fi
+    # PostgreSQL's package would create and start a database for the whole machine.
+    local no_database=/etc/postgresql-common/createcluster.d/gulp.conf status=0
+    if [[ " ${missing[*]} " = *" postgresql-15 "* ]]; then
+        as_root mkdir -p "${no_database%/*}"
+        echo "create_main_cluster = false" | as_root tee $no_database >/dev/null
+    fi
     as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
-        --no-install-recommends "${missing[@]}" </dev/null >/dev/null ||
-        die "apt-get could not install: ${missing[*]}"
+        --no-install-recommends "${missing[@]}" </dev/null >/dev/null || status=$?
+    [ ! -e $no_database ] || as_root rm $no_database
+    [ $status = 0 ] || die "apt-get could not install: ${missing[*]}"
     if $masks_nginx; then
         as_root systemctl --quiet unmask --runtime nginx
         as_root systemctl --quiet disable nginx

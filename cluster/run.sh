@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Starts three gulpd on loopback, each a member of the store and an agent, and two megamd, with their data under ./.run/;
-# launches the sample assembly, shows where everything listens, streams the interesting lines of the logs, and
+# launches the samples, shows where everything listens, streams the interesting lines of the logs, and
 # stops it all cleanly on Ctrl-C or SIGTERM (then returns 0). Run again, it finds the data of the time before.
 #
 #   GULPD GULPCTL        the programs                   (.build/release/…; gulp-guard lies beside gulpd)
@@ -8,19 +8,21 @@
 #   GULP_RUN_DIR         where data and logs go         (.run)
 #   GULP_CLIENT_PORTS    client ports of m1 m2 m3       (2379 22379 32379)
 #   GULP_PEER_PORTS      peer ports of m1 m2 m3         (2380 22380 32380)
-#   GULP_SAMPLE          what is launched, - for nothing (cluster/samples/hello.yaml)
-#   GULP_SAMPLE_PORT     the sample's first port        (8080)
+#   GULP_SAMPLE          what is launched, - for nothing (hello, shop and site from cluster/samples)
+#   GULP_SAMPLE_PORT     the first port of hello        (8080)
+#   GULP_SITE_PORT       the port of site               (GULP_SAMPLE_PORT + 10)
 #   GULP_LOG_FILTER      which log lines are shown, an extended regular expression
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 gulpd=${GULPD:-.build/release/gulpd}
-gulpctl=${GULPCTL:-.build/release/gulpctl}
+gulpctl=${GULPCTL:-$(dirname "$gulpd")/gulpctl}
 megamd=${MEGAMD:-.build/release/megamd}
 megam=${MEGAM:-.build/release/megam}
 run_dir=${GULP_RUN_DIR:-.run}
 sample=${GULP_SAMPLE:-cluster/samples/hello.yaml}
 sample_port=${GULP_SAMPLE_PORT:-8080}
+site_port=${GULP_SITE_PORT:-$((sample_port + 10))}
 read -r -a client_ports <<<"${GULP_CLIENT_PORTS:-2379 22379 32379}"
 read -r -a peer_ports <<<"${GULP_PEER_PORTS:-2380 22380 32380}"
 filter=${GULP_LOG_FILTER:-ready to serve|leader|election|snapshot|removed|refus|corrupt|shut|stopp|warn|error|fatal|panic|leading|standing by|registered|lost}
@@ -142,18 +144,36 @@ wait_until_ready() {
     done
 }
 
-# The sample runs from one run to the next: launched by the first, started by the others.
-launch_sample() {
-    launched=yes
-    [ "$sample" != - ] || return 0
-    local name
-    name=$(sed -n 's/^name: *//p' "$sample" | head -n 1)
-    local arguments=(launch "$sample" --input "port=$sample_port")
+# launch_or_start NAME FILE [FLAG…]: a sample lasts from one run to the next. The first launches it, the others start it.
+launch_or_start() {
+    local name=$1 arguments=(launch "${@:2}")
     ! "$megam" --endpoints "$endpoints" show "$name" >/dev/null 2>&1 || arguments=(start "$name")
     # In the background, so that a signal need not wait for it.
     "$megam" --endpoints "$endpoints" "${arguments[@]}" --wait --wait-timeout "${ready_seconds}s" </dev/null &
-    wait $! && return 0
-    echo "run: $name does not run yet; see: $megam --endpoints $endpoints show $name" >&2
+    if wait $!; then
+        local urls
+        urls=$("$megam" --endpoints "$endpoints" show "$name" | grep -o 'http://[^ ,]*' | sort -u | paste -sd ' ') || true
+        [ -z "$urls" ] || echo "run: $name serves $urls"
+    else
+        echo "run: $name does not run yet; see: $megam --endpoints $endpoints why $name" >&2
+    fi
+}
+
+# The shop's database is created with this password, so it is written once.
+store_password() {
+    local key=/app/shop/password stored
+    stored=$("$gulpctl" --endpoints "$endpoints" get $key --keys-only)
+    [ -n "$stored" ] || od -An -N16 -tx1 /dev/urandom | tr -d ' \n' | "$gulpctl" --endpoints "$endpoints" put $key >/dev/null
+}
+
+launch_samples() {
+    launched=yes
+    [ "$sample" != - ] || return 0
+    launch_or_start "$(sed -n 's/^name: *//p' "$sample" | head -n 1)" "$sample" --input "port=$sample_port"
+    [ -z "${GULP_SAMPLE:-}" ] || return 0
+    store_password
+    launch_or_start shop cluster/samples/shop/shop.yaml
+    launch_or_start site cluster/samples/tosca/service.yaml --input "port=$site_port"
 }
 
 show() {
@@ -220,5 +240,5 @@ for i in 0 1 2; do wait_until_ready $i; done
 for i in 3 4; do start_engine $i; done
 show
 for i in "${!names[@]}"; do stream_log $i; done
-launch_sample
+launch_samples
 watch_members

@@ -1,7 +1,8 @@
-"""What `make run` does once it has built: three members with agents, two engines and the sample on two nodes; Ctrl-C
-stops all of it cleanly, and a second run finds the data again and starts the sample."""
+"""What `make run` does once it has built: three members with agents, two engines and the samples; Ctrl-C
+stops all of it cleanly, and a second run finds the data again and starts the samples."""
 
 import os
+import re
 import signal
 import subprocess
 import urllib.error
@@ -16,7 +17,7 @@ from harness import READY, ROOT, clean_environment, free_ports, wait_until
 class Run:
     """cluster/run.sh in a process group of its own, as a terminal has it."""
 
-    def __init__(self, server, directory, clients, peers, sample, output="output"):
+    def __init__(self, server, directory, clients, peers, sample, site, output="output"):
         self.output = directory / output
         beside = os.path.dirname(server.binary)
         with open(self.output, "wb") as output:
@@ -29,7 +30,7 @@ class Run:
                     GULPD=server.binary, MEGAMD=os.environ.get("MEGAMD", f"{beside}/megamd"),
                     MEGAM=os.environ.get("MEGAM", f"{beside}/megam"), GULP_RUN_DIR=str(directory / "run"),
                     GULP_CLIENT_PORTS=" ".join(map(str, clients)), GULP_PEER_PORTS=" ".join(map(str, peers)),
-                    GULP_SAMPLE_PORT=str(sample),
+                    GULP_SAMPLE_PORT=str(sample), GULP_SITE_PORT=str(site),
                 ),
             )  # fmt: skip
 
@@ -42,7 +43,7 @@ class Run:
             assert self.process.poll() is None, f"it ended with {self.process.returncode}:\n{self.text}"
             return all(text in self.text for text in texts)
 
-        wait_until(there, 60, f"all of {texts} to be shown")
+        wait_until(there, 120, f"all of {texts} to be shown")
 
     def interrupt(self):
         """Ctrl-C: to the whole group. Returns the exit status."""
@@ -72,14 +73,15 @@ def two_ports_in_a_row():
 
 
 @pytest.mark.gulpd_only("etcd has no agent")
-def test_the_sample_runs_on_two_nodes_until_ctrl_c_and_again_with_the_next_run(server, tmp_path):
+def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_path):
     ports = free_ports(6)
     clients, peers = ports[:3], ports[3:]
+    (site,) = free_ports(1)
     sample = two_ports_in_a_row()
     with grpc.insecure_channel(f"127.0.0.1:{clients[1]}") as channel:
         kv = rpc_pb2_grpc.KVStub(channel)
         for first in (True, False):
-            run = Run(server, tmp_path, clients, peers, sample)
+            run = Run(server, tmp_path, clients, peers, sample, site)
             try:
                 run.wait_for("Three members serve", *(f"http://127.0.0.1:{port}" for port in ports))
                 run.wait_for(*(f"[m{number}] " for number in (1, 2, 3)), READY, "all 2 instances run")
@@ -88,17 +90,22 @@ def test_the_sample_runs_on_two_nodes_until_ctrl_c_and_again_with_the_next_run(s
                     "Hello from hello.web.0", "Hello from hello.web.1"
                 ]  # fmt: skip
                 assert len({text.split(" on ")[1].split(",")[0] for text in pages}) == 2, f"on one node: {pages}"
+                run.wait_for("run: shop serves", "run: site serves")
+                shop = int(re.search(r"run: shop serves http://127.0.0.1:(\d+)", run.text)[1])
+                assert "Hello" in page(site)
                 if first:
+                    urllib.request.urlopen(f"http://127.0.0.1:{shop}/", b"tea", timeout=20).close()
                     kv.Put(rpc_pb2.PutRequest(key=b"greeting", value=b"hello"), timeout=10, wait_for_ready=True)
-                    refused = Run(server, tmp_path, clients, peers, sample, output="refused")
+                    refused = Run(server, tmp_path, clients, peers, sample, site, output="refused")
                     assert refused.process.wait(30) == 1
                     assert "is taken" in refused.text
                 else:
                     answer = kv.Range(rpc_pb2.RangeRequest(key=b"greeting"), timeout=10, wait_for_ready=True)
                     assert [pair.value for pair in answer.kvs] == [b"hello"]
+                wait_until(lambda shop=shop: ": 1 orders" in (page(shop) or ""), 60, "the order of the first run")
                 assert run.interrupt() == 0
                 assert "stopped, data kept in" in run.text
                 assert "killing it" not in run.text
-                assert [page(sample), page(sample + 1)] == [None, None], "the sample outlived the run"
+                assert [page(sample), page(sample + 1), page(shop), page(site)] == [None] * 4, "a sample outlived the run"
             finally:
                 run.end()

@@ -6,7 +6,7 @@
 #   megam logs hello -f
 #   megam destroy hello --wait
 #
-# This file also shows what an assembly's file can say. Fields with a default may be left out.
+# This file also explains the basic fields; docs/assemblies.md has all. Fields with a default may be left out.
 
 # The assembly's name: lower-case letters, digits and hyphens. `megam launch --name` takes another.
 name: hello
@@ -63,7 +63,7 @@ components:
         print("serving", url, flush=True)
         server.serve_forever()
 
-    # The environment. Values are texts as they stand here, so that numbers need no quotes. Each process has beside these:
+    # The environment. Values are texts as they stand here, so that numbers need no quotes. Each process also has, among others:
     # MEGAM_ASSEMBLY, MEGAM_COMPONENT, MEGAM_INSTANCE, MEGAM_INDEX, MEGAM_NODE, MEGAM_NODE_ADDRESS,
     # MEGAM_FENCING_TOKEN and MEGAM_OUTPUTS; PATH; and HOME, USER and LOGNAME of the user that it runs as.
     env:
@@ -98,7 +98,7 @@ components:
     stop-grace: 5s
 
     # Not needed here:
-    #   kind: process               the only kind
+    #   kind: process               or container, with an image
     #   arguments: [more, of, them] after those of the command
     #   working-directory: /srv     default: a directory of its own
     #   user: www-data              default: the agent's own
