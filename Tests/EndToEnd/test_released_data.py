@@ -2,10 +2,12 @@
 
 import hashlib
 import subprocess
+import urllib.request
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, free_ports
+from harness import ROOT, Cluster, Processes, free_ports, wait_until
+from launch_harness import Programs, agent_flags
 from shared_data import shared_data
 
 pytestmark = pytest.mark.gulpd_only("it is gulpd's own data")
@@ -69,3 +71,36 @@ def test_released_data_is_served(cluster, programs, state):
     cluster.start()
     assert all_keys(cluster.members[2])["written now"].value == b"1"
     cluster.assert_same_hash()
+
+
+def test_the_released_assembly_runs_and_is_updated(cluster: Cluster, programs: Programs, processes: Processes) -> None:
+    def megam(*arguments: object) -> str:
+        argv = [programs.megam, "--endpoints", cluster.endpoints, *map(str, arguments)]
+        done = subprocess.run(argv, capture_output=True, text=True, timeout=120)
+        assert done.returncode == 0, done
+        return done.stdout
+
+    def greeting() -> str:
+        # The assembly was launched with this port as an input, which the update must keep.
+        with urllib.request.urlopen("http://127.0.0.1:23080/", timeout=10) as answer:
+            return answer.read().decode().split()[0]
+
+    def is_upgraded() -> bool:
+        keys = all_keys(cluster.members[0])
+        records = ["/megam/engine/status", *(f"/megam/nodes/{member.name}" for member in cluster.members)]
+        return all(b"features" in keys[record].value for record in records)
+
+    for member in cluster.members:
+        member.flags += agent_flags(programs.guard, 30)
+    cluster.start()
+    processes.start([programs.megamd, "--endpoints", cluster.endpoints], "engine")
+    try:
+        wait_until(is_upgraded, 60, "the new agents and the new engine")
+        megam("start", "hello", "--wait")
+        assert greeting() == "Hello"
+        megam("update", ROOT / "cluster/samples/hello.yaml", "--input", "greeting=Hi", "--wait")
+        assert greeting() == "Hi"
+        megam("rollback", "hello", "--to", "1", "--wait")
+        assert greeting() == "Hello"
+    finally:
+        megam("destroy", "hello", "--wait")
