@@ -29,15 +29,21 @@ def test_the_examples_run_and_every_field_is_described(server, programs, process
 
     file = processes.directory / "example.yaml"
     with running_site(server, programs, processes, label_the_node, agents=1, engines=1, lease=30) as site:
+        (processes.directory / "pages").mkdir()
+        (processes.directory / "pages/index.html").write_text("a page")
+        site.store.leader().kv.Put(rpc_pb2.PutRequest(key=b"/app/library/token", value=b"secret"), timeout=30)
         for number, example in enumerate(re.findall(r"```yaml\n(.*?)```", ASSEMBLIES, re.DOTALL)):
             name = site.name(f"example{number}")
             file.write_text(example.replace(f"user: {USER}", f"user: {os.geteuid()}"))
             site.megam("launch", file, "--name", name, "--wait")
-        wait_until(lambda: f"Welcome from {name}.web.1" in site.megam("logs", name).out, 30, "the greeting")
+        shop, library = site.name("example1"), site.name("example2")
+        wait_until(lambda: f"Welcome from {shop}.web.1" in site.megam("logs", shop).out, 30, "the greeting")
+        wait_until(lambda: re.search(r"web is at \S+:\d+,\S+:\d+", site.megam("logs", library).out), 30, "both addresses")
 
         # megam lists the known fields when it meets an unknown one.
         component = "{name: a, components: {a: {command: a, %s}}}"
-        for place in ("{%s}", component, component % "restart: {%s}", component % "requirements: {%s}"):
+        parts = ("restart: {%s}", "requirements: {%s}", "health: {%s}", "update: {%s}", "ports: {a: {%s}}", "secrets: {A: {%s}}")
+        for place in ("{%s}", component, *(component % part for part in parts)):
             file.write_text(place % "zzzzzzzz: 1")
             fields = site.megam("launch", file, expect=2).err.split("the fields here are ")[1].strip().split(", ")
             assert [field for field in fields if f"`{field}`" not in ASSEMBLIES] == []

@@ -137,5 +137,5 @@ program megam megamd 8 "places components on the nodes of a gulp cluster"
 program megam megam 1 "launches assemblies of components and looks after them" $("$programs/megam" --help | sed -n '/^SUBCOMMANDS:/,$s/^  \([a-z][a-z-]*\) .*/\1/p')
 completion megam megam --generate-completion-script=SHELL
 unit megam megamd.service
-documents megam docs/assemblies.md cluster/samples/hello.yaml
+documents megam docs/{assemblies,commands,components,containers,files,messaging,policies,tosca,updates}.md cluster/samples/hello.yaml
 pack megam
