@@ -63,7 +63,7 @@ public struct AssemblyRecord: Record {
     public var settledRevision: Int?
     /// Says how far an update has come and what it waits for; nil if none is under way.
     public var rollout: String?
-    /// The update has failed and cannot go back, so policies no longer wait for it.
+    /// The update has failed and cannot go back, or is held up by an error, so policies no longer wait for it.
     public var isRolloutStuck: Bool?
     /// Why instances are not placed, started or moved as wanted, by the instance's name; at most a few dozen.
     public var hindrances: [String: String]?

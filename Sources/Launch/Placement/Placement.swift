@@ -109,6 +109,19 @@ public struct Placement: Sendable {
         return .failure(Refusal(instance, obstacles, isPinned: only != nil))
     }
 
+    /// Whether a move would leave the instances less even than a `spread` policy has them now.
+    public func harmsSpread(
+        moving instance: InstanceID, from old: String, to new: String, in specification: AssemblySpecification
+    ) -> Bool {
+        var spreading = specification
+        spreading.policies?.removeAll { $0.place?.kind != .spread }
+        let neighbours = Neighbours(of: instance, in: spreading, nodes: nodes)
+        func crowding(_ node: String) -> [Int] {
+            indexes[node].flatMap { nodes[$0].record }.map(neighbours.crowding) ?? []
+        }
+        return crowding(old).lexicographicallyPrecedes(crowding(new))
+    }
+
     /// An instance does not stand in its own way, because its old run stops before the new one starts.
     private func takenPort(of ports: [Int], at address: String, for instance: InstanceID) -> Obstacle? {
         for port in ports {

@@ -139,6 +139,68 @@ extension SimulatedCluster {
         #expect(cluster.store.keys(Keys.volumes) + cluster.store.keys("/app/") == [])
     }
 
+    @Test func aFailedMoveDoesNotLeaveTheDataLater() throws {
+        var cluster = SimulatedCluster.calm([part("db")])
+        let (db, _, run) = try #require(cluster.runs("a").first)
+        cluster.drain("n2")
+        cluster.move(db, MoveOrder(token: run.token, node: "n2", withoutData: true))
+        cluster.expect(.failed, "n2 is drained")
+        cluster.store.delete([Keys.drain("n2")])
+        cluster.run(atMost: 3_000)
+        #expect(cluster.places == "db n1")
+    }
+
+    @Test func aMoveThatEndsElsewhereHasFailed() throws {
+        var cluster = SimulatedCluster.calm([part("web")])
+        let (web, _, run) = try #require(cluster.runs("a").first)
+        cluster.drain("n3")
+        cluster.revise("a") { $0.components[0].arguments = ["2"] }
+        cluster.move(web, MoveOrder(token: run.token, node: "n3"))
+        cluster.expect(.failed, "placed on n2 before it could move to n3")
+    }
+
+    @Test func anUpdateKeepsTheSpread() {
+        let spread = Policy(name: "p", components: ["web"], place: .init(.spread))
+        var cluster = SimulatedCluster.calm([part("web", count: 3)], policies: [spread])
+        cluster.revise("a") { $0.components[0].arguments = ["2"] }
+        cluster.expect(.done)
+        #expect(cluster.places == "web n1, web n2, web n3")
+    }
+
+    @Test func policiesDoNotWaitForAnUpdateThatWaitsForThem() {
+        var cluster = SimulatedCluster.calm(nodes: 1, [part("db"), part("web", binds: ["db"])])
+        cluster.agents[0].sick = InstanceID("a.db.0")
+        cluster.run(atMost: 500)
+        cluster.revise("a") { $0.components[1].arguments = ["2"] }
+        cluster.run(atMost: 1_000)
+        #expect(cluster.state("a")?.isRolloutStuck == true)
+        cluster.agents[0].sick = nil
+        cluster.expect(.done)
+    }
+
+    /// The update is in place on one node, and side by side on two. An unrelated component is broken meanwhile.
+    @Test(arguments: [1, 2]) func anOldRunThatEndsSlowlyFailsNoUpdate(nodes: Int) {
+        var web = part("web")
+        web.stopGraceMilliseconds = 60_000
+        var cluster = SimulatedCluster.calm(nodes: nodes, [web, part("alone")])
+        cluster.agents[0].stopDelay = 40_000
+        cluster.agents[nodes - 1].sick = InstanceID("a.alone.0")
+        cluster.revise("a") { $0.components[0].arguments = ["2"] }
+        cluster.expect(.done)
+    }
+
+    @Test func aChangedBindingDoesNotDisturbARunThatMustBeTheOnlyOne() {
+        var world = World()
+        var record: NodeRecord? = world.store.value(Keys.node("n1"))
+        record?.features = [Feature.revisions.rawValue]
+        world.store.put([(Keys.node("n1"), record?.json ?? [])])
+        world.launch("a", part("alone", count: 2), part("job", binds: ["alone"]))
+        for _ in 0..<2 { world.report(.running) }
+        world.report(.waiting, of: "a.alone.1")
+        let job = world.assignments().first { $0.value.component.name == "job" }?.value
+        #expect(job?.boundVersion == 2 && job?.notes?.restartingVersion == nil)
+    }
+
     @Test func aGroupComesTogetherAndMovesAsAWhole() {
         var cluster = SimulatedCluster.calm([part("web"), part("alone")])
         cluster.revise("a", .policy) {

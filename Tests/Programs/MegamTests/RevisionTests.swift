@@ -126,6 +126,18 @@ extension WithStore {
         }
     }
 
+    @Test func aRepeatedUpdateDoesNotWaitForOneThatIsStuck() async throws {
+        try await withStore { store in
+            try await store.check("launch FILE", web("b"), writes: 1)
+            try await store.client.delete(.prefix(Keys.requests))
+            try await store.settle()
+            var record = try #require(try await store.operations.assembly("a").record)
+            (record.rollout, record.isRolloutStuck) = ("no way back", true)
+            try await store.put(Keys.state("a"), record)
+            try await store.check("update FILE --wait", web("b"), .assemblyError, says: "is stuck: no way back")
+        }
+    }
+
     @Test func aFileSaysWhatItOverrides() async throws {
         try await withStore { store in
             try await store.check("launch FILE", web("b"), writes: 1)
@@ -198,6 +210,8 @@ extension WithStore {
             try await store.check("plan FILE", web("b", "env: {myKey: 1}"), says: "replace-beside n1 → n2 env.myKey")
             try await store.check(
                 "plan FILE", web("b", "ports: {http: 80}"), says: "in-place", "a fixed port", "ports.http: (none) → 80")
+            let spread = web("c", "count: 2") + "policies: {p: {components: [web], spread: node}}"
+            try await store.check("plan FILE", spread, says: "web.0 replace-in-place", "harm its spread")
         }
     }
 

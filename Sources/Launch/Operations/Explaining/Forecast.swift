@@ -73,10 +73,14 @@ struct Forecast {
         }
         if pin == old.node, let obstacle { return (.blocked, nil, "\(obstacle); its volumes are there") }
         let own = obstacle?.nodes[old.node].map { "\(old.node) \($0)" }
+        let mayPause = mayStay && component.update?.maxUnavailable != 0
         switch layout.placement.place(instance, component, in: goal, only: pin, excluding: [old.node]) {
+        case .success(let node)
+        where mayPause && layout.placement.harmsSpread(moving: instance, from: old.node, to: node, in: goal):
+            return (.replaceInPlace, old.node, "any other node would harm its spread, so the old run stops first")
         case .success(let node):
             return mayStay ? (.replaceBeside, node, nil) : (.move, node, own ?? "its volumes are there")
-        case .failure where mayStay && component.update?.maxUnavailable != 0:
+        case .failure where mayPause:
             return (.replaceInPlace, old.node, "no other node can take it, so the old run stops first")
         case .failure(let refusal):
             let cause = mayStay ? "max-unavailable 0 needs a second node" : own ?? "its volumes are elsewhere"
@@ -98,7 +102,8 @@ struct Forecast {
         let changing = Set(steps.filter { $0.action != .keep }.map(\.instance.component))
         return steps.map { step in
             guard step.action == .keep, layout.holdings[step.instance]?.first?.isCompleted == false,
-                let binding = goal.component(step.instance.component)?.binds?
+                let component = goal.component(step.instance.component), component.restart.when != .never,
+                let binding = component.binds?
                     .first(where: { $0.onChange == .restart && changing.contains($0.component) })
             else { return step }
             var step = step

@@ -8,7 +8,7 @@ extension AssemblyPlanning {
             let old = holding.assignment.bound
             var bound = directory.bound(for: holding.component, lastKnown: old)
             guard bound != old, holding.token == 0 || !holding.isUnreported else { continue }
-            let restarting = (holding.component.binds ?? []).filter { $0.onChange == .restart }.map(\.component)
+            let restarting = holding.component.restartingBindings
             var restarts = restarting.contains { bound?[$0] != old?[$0] }
             if restarts, holding.isServing, !mayRestart(holding, &turn) {
                 for name in restarting { bound?[name] = old?[name] }

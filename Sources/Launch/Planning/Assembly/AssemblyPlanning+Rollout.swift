@@ -44,9 +44,10 @@ extension AssemblyPlanning {
             if outcome.state == .running { outcome.settles = goal.number }
             return
         }
-        outcome.isTimed = progress.isTimed
         let all = goal.specification.instances
         let pending = all.filter { !isUpdated($0) }
+        // In the end only old runs are awaited, and their `stop-grace` is a deadline too.
+        outcome.isTimed = progress.isTimed || pending.isEmpty
         var awaited = progress.failure ?? self.awaited(among: pending)
         if case .reading(let read) = wayBack { outcome.read = read }
         if case .closed(let reason) = wayBack { (outcome.failure, awaited) = (reason, reason) }

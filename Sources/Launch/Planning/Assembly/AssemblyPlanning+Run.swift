@@ -86,10 +86,17 @@ extension AssemblyPlanning {
         guard nodes.alive.contains(holding.node) || holding.hasEnded else { return true }
         guard holding.assignment.run else { return turn.awaited != nil }
         let limit = turn.rule.healthyWithinMilliseconds
-        let isLate = draft.clocks.hasHeld(
-            .unready(
-                holding.instance, token: holding.token, introduced: holding.notes.introduced,
-                generation: holding.assignment.generation), for: limit)
+        // The new run's time begins when the old one has ended, or should have.
+        let isEarly =
+            holding.awaitsOldRun
+            && !draft.clocks.hasHeld(
+                .ending(holding.instance, token: holding.token), for: turn.component.stopGraceMilliseconds)
+        let isLate =
+            !isEarly
+            && draft.clocks.hasHeld(
+                .unready(
+                    holding.instance, token: holding.token, introduced: holding.notes.introduced,
+                    generation: holding.assignment.generation), for: limit)
         let decidesUpdate = goal.isOnTrial(holding) && !goal.isOutdated(holding) && goal.wants(holding.instance)
         if decidesUpdate { progress.isTimed = true }
         let hasFailed = holding.report?.state == .failed

@@ -34,10 +34,14 @@ extension AssemblyPlanning {
         let mayStay = obstacle == nil && pin ?? old.node == old.node
         if mayStay, !overlaps { return updateInPlace(old, &turn) }
         if pin == old.node, let obstacle { return refuseUpdate(of: old, "\(obstacle); its volumes are there", turn) }
+        let mayPause = mayStay && turn.rule.maxUnavailable > 0
         switch findNode(for: instance, component, only: pin) {
+        case .success(let node)
+        where mayPause && placement.harmsSpread(moving: instance, from: old.node, to: node, in: goal.specification):
+            updateInPlace(old, &turn)
         case .success(let node):
             relocate(old, to: node, as: component, &turn, isUpdate: true, because: "revision \(goal.number) changes it")
-        case .failure where mayStay && turn.rule.maxUnavailable > 0: updateInPlace(old, &turn)
+        case .failure where mayPause: updateInPlace(old, &turn)
         case .failure(let refusal) where mayStay:
             refuseUpdate(of: old, "max-unavailable 0 needs a second node for the new run, and \(refusal)", turn)
         case .failure(let refusal):

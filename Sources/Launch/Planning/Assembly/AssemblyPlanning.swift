@@ -78,7 +78,10 @@ struct AssemblyPlanning {
         tellHealth(&outcome)
         // Endpoints come first. If the edits need several steps, an address is then withdrawn early, never late.
         publishEndpoints()
-        draft.edits += roster.edits
+        let edits = roster.edits
+        draft.edits += edits
+        // The deadline of a run that this step starts begins in the next round.
+        if !edits.isEmpty { outcome.isTimed = true }
         if case .ready(let edit) = wayBack { draft.edits.append(edit) }
         return outcome
     }

@@ -86,7 +86,8 @@ struct Directory {
 
     /// Whether the current variables would restart a healthy run.
     mutating func needsRestart(_ holding: Holding) -> Bool {
-        holding.isServing && changedBindings(of: holding).contains { $0.onChange == .restart }
+        let restarting = holding.component.restartingBindings
+        return holding.isServing && changedBindings(of: holding).contains { restarting.contains($0.component) }
     }
 }
 

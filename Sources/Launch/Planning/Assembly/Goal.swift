@@ -17,6 +17,10 @@ struct Goal {
     /// - Parameter stored: a sound specification.
     init(_ stored: AssemblySpecification, _ wanted: Wanted, _ view: AssemblyView) {
         specification = stored.steered(by: view.currentSteering)
+        // An order to leave data behind ends with its request, or it could strike long after it was said to have failed.
+        var wanted = wanted
+        let asked = Set(view.requests.values.compactMap { $0.value?.instance?.description })
+        wanted.moves = wanted.moves?.filter { !$0.value.withoutData || asked.contains($0.key) }
         self.wanted = wanted
         launch = view.specification?.createRevision ?? 0
         remedies = view.currentSteering?.remedies ?? [:]
@@ -83,6 +87,11 @@ struct Goal {
 }
 
 extension ComponentSpecification {
+    /// The bound components whose changes restart a run. The agent leaves a run alone that must be the only one.
+    var restartingBindings: [String] {
+        restart.when == .never ? [] : (binds ?? []).filter { $0.onChange == .restart }.map(\.component)
+    }
+
     func instances(of assembly: String) -> [InstanceID] {
         (0..<max(0, count)).map { InstanceID(assembly: assembly, component: name, index: $0) }
     }

@@ -49,6 +49,9 @@ struct Holding {
     /// The run may be healthy although nothing says so, as just after its node has registered again.
     var isUnreported: Bool { assignment.run && latest == nil }
 
+    /// Whether the agent still has the run of an earlier revision.
+    var awaitsOldRun: Bool { latest?.state.isLive == true && latest?.revision ?? 1 != assignment.revision ?? 1 }
+
     /// Describes a fault of the run that waiting will not solve.
     var fault: String? {
         guard let report, !isSatisfied else { return nil }

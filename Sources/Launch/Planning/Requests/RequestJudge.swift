@@ -65,7 +65,7 @@ struct RequestJudge {
 
     private func rollout(_ outcome: Outcome, prefix: String) -> RequestQueue.Verdict {
         if let failure = outcome.failure { return .ended(.failed, prefix + failure) }
-        if let error = outcome.error, !outcome.isTimed { return .hindered(prefix + error) }
+        if let obstacle = outcome.obstacle { return .hindered(prefix + obstacle) }
         return .working(outcome.rollout.map { prefix + $0 })
     }
 
@@ -75,6 +75,9 @@ struct RequestJudge {
         if held.count == 1, let holding = held.first {
             if goal.wanted.moveOrder(for: holding) != nil {
                 if holding.hasEnded { return .ended(.failed, "\(holding) has ended, so there is nothing to move") }
+            } else if let node = goal.wanted.moves?["\(instance)"]?.node, node != holding.node {
+                return .ended(
+                    .failed, "\(instance) was placed on \(holding.node) before it could move to \(node); move it again")
             } else if holding.isUp || outcome.state == .stopped {
                 return .ended(.done, "\(instance) is on \(holding.node)")
             }

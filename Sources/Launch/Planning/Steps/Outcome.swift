@@ -22,7 +22,7 @@ struct Outcome {
     /// The revision that has settled, and the event that says so.
     var settles: Int?
     var conclusion: String?
-    /// A deadline is running that will decide the update.
+    /// The update is advancing, or a deadline is running that will decide it.
     var isTimed = false
     /// Why the update has failed without a way back.
     var failure: String?
@@ -36,6 +36,12 @@ struct Outcome {
 
     /// The reason of an error state.
     var error: String? { state == .preerror || state == .posterror ? reason : nil }
+
+    /// The error that an update waits behind, with no deadline to end the wait.
+    var obstacle: String? { isTimed ? nil : error }
+
+    /// Policies must not wait for such an update, since it may be waiting for them to heal an instance.
+    var isRolloutStuck: Bool { failure != nil || (rollout != nil && obstacle != nil) }
 
     mutating func tell(_ state: AssemblyState, _ text: String, _ instance: InstanceID? = nil, _ node: String? = nil) {
         tellings.append(Telling(state: state, text: text, instance: instance, node: node))

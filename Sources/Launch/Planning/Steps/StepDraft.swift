@@ -111,7 +111,7 @@ struct StepDraft {
         }
         if let conclusion = outcome.conclusion { outcome.tell(outcome.state, conclusion) }
         (record.state, record.reason, record.rollout) = (outcome.state, outcome.reason, outcome.rollout)
-        record.isRolloutStuck = outcome.failure == nil ? nil : true
+        record.isRolloutStuck = outcome.isRolloutStuck ? true : nil
         record.settledRevision = outcome.settles ?? record.settledRevision
         record.hindrances = hindrances.isEmpty ? nil : Dictionary(hindrances) { first, _ in first }
         return outcome.tellings

@@ -111,6 +111,9 @@ struct AssemblyWait: Sendable {
             return record.state == .running
         case .settled(let revision):
             if record.revision ?? 1 > revision { throw CommandFailure(.failed, "\(name) was changed meanwhile") }
+            if record.revision == revision, record.isRolloutStuck == true, let rollout = record.rollout {
+                throw CommandFailure(.assemblyError, "the update of \(name) is stuck: \(printable(rollout))")
+            }
             guard record.revision ?? 1 == revision, record.rollout == nil else { return record.state == .stopped }
             try refuseError(record)
             return record.state == .running || record.state == .stopped

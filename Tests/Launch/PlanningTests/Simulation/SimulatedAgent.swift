@@ -27,7 +27,8 @@ struct SimulatedAgent {
             let restarting = (new.component.binds ?? []).filter { $0.onChange == .restart }.map(\.component)
             return state != .completed
                 && (new.restart != assignment.restart
-                    || restarting.contains { new.bound?[$0] != assignment.bound?[$0] })
+                    || (new.component.restart.when != .never
+                        && restarting.contains { new.bound?[$0] != assignment.bound?[$0] }))
         }
 
         /// There is a process.
@@ -46,6 +47,8 @@ struct SimulatedAgent {
     private var record: NodeRecord
     /// An instance whose check fails here.
     var sick: InstanceID? { didSet { wakeAt = 0 } }
+    /// Each run takes this much longer to end.
+    var stopDelay: Int64 = 0
     /// Without news or faults, nothing happens before this moment.
     private var wakeAt: Int64 = 0
     private(set) var link = Link.up
@@ -207,7 +210,7 @@ struct SimulatedAgent {
                     ? .starting : wanted.component.command == "crash" ? .failed : isOver ? .completed : .running
             }
         } else if run.isLive {
-            (run.isStopping, run.until) = (true, now + Int64(dice.number(0...8) * 100))
+            (run.isStopping, run.until) = (true, now + stopDelay + Int64(dice.number(0...8) * 100))
         } else if let wanted {
             (run.assignment, run.state) = (wanted, .stopped)
         } else {
