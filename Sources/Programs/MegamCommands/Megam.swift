@@ -18,11 +18,10 @@ struct Megam: ParsableCommand {
             """,
         version: "megam \(MegamCommands.version)",
         subcommands: [
-            CheckCommand.self,
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, NodesCommand.self, VolumesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
-            DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self,
+            DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
             TopCommand.self, PolicyCommand.self, QueuesCommand.self,
         ])
 

@@ -47,7 +47,8 @@ extension TemplateSource {
     }
 
     private func refuse(_ errors: [Finding]) throws {
-        guard !errors.isEmpty else { return }
+        guard let first = errors.first else { return }
+        if errors.count == 1 { throw CommandFailure(.usage, shown(first).description) }
         var failure = CommandFailure(.usage, "the template has \(Words.count(errors.count, "error"))")
         failure.details = errors.map { shown($0).description }
         throw failure
