@@ -201,6 +201,7 @@ addWing(
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
         .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
+        .testTarget(name: "MessageQueuesTests", dependencies: ["MessageQueues", "TestSupport"]),
         .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
     ])
 
@@ -226,6 +227,7 @@ addWing(
         .target(name: "Planning", dependencies: ["ClusterState", "LaunchModel", "Placement"]),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Retry", logging]),
+        .testTarget(name: "BundlesTests", dependencies: ["Bundles", "SeededRandom"]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
         .target(
@@ -263,6 +265,7 @@ addWing(
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
                 "NodeKit", "Containers", "LifecycleRunner", "Telemetry",
             ] + nio),
+        .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["Guard", "gulp-guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),
         .testTarget(name: "AgentTests", dependencies: ["Agent", "gulp-guard", "TestSupport"] + nio),

@@ -2,6 +2,7 @@ import COpenSSL
 import GRPC
 import LaunchModel
 import MessageQueues
+import NIOCore
 import NIOPosix
 import NodeKit
 import Synchronization
@@ -40,7 +41,10 @@ final class ComponentPort: Sendable {
 
     /// Serves until the task is cancelled.
     func run() async {
-        let made = try? await RPCServer(group: MultiThreadedEventLoopGroup.singleton, methods: []) { _ in
+        var options = RPCServerOptions()
+        options.prepareTransport = { try $0.pipeline.syncOperations.addHandler(HangUp()) }
+        let group = MultiThreadedEventLoopGroup.singleton
+        let made = try? await RPCServer(group: group, methods: [], options: options) { _ in
             WebService(mostRequests: 2_048) { try await self.answer($0) }
         }
         guard let server = made else { return context.logger.error("cannot serve the components' queues") }

@@ -50,7 +50,7 @@ struct WebRequest: Sendable {
         return duration
     }
 
-    /// The time of a long poll. Its limit is below the time that the server gives a request.
+    /// The time of a long poll.
     func wait() throws -> Duration {
         let wait = try duration("wait", or: .zero)
         guard wait <= .seconds(120) else { throw WebReply(400, error: "wait must be at most 2m; ask again after it") }

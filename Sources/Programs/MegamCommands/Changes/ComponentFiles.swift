@@ -10,7 +10,9 @@ final class ComponentFiles {
     private var packed: [String: PackedBundle] = [:]
 
     /// - Parameter file: the assembly's file. For standard input, paths are relative to the working directory.
-    init(beside file: String) { folder = (file as NSString).deletingLastPathComponent }
+    init(beside file: String) {
+        folder = file.lastIndex(of: "/").map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ""
+    }
 
     var bundles: [PackedBundle] { packed.sorted { $0.key < $1.key }.map(\.value) }
 
