@@ -440,6 +440,18 @@ def test_runs_go_on_through_a_restart_of_the_engine(app: App) -> None:
     app.wait_log("still here")
 
 
+@long
+@containers_only
+def test_a_silent_engine_makes_no_container_unhealthy(app: App) -> None:
+    app.launch(SERVE, health={"command": ["true"], "interval": "5s", "timeout": "4s", "threshold": 1})
+    app.wait("running")
+    with contextlib.ExitStack() as stack:
+        for service in app.engine.services:
+            service.send_signal(signal.SIGSTOP)
+            stack.callback(service.send_signal, signal.SIGCONT)
+        holds_for(lambda: app.report().get("unhealthy"), 17, "a check that cannot run does not fail")
+
+
 @containers_only
 def test_a_container_stops_without_its_engine_and_starts_when_that_is_back(app: App) -> None:
     app.launch(SERVE, restart={"backoff": "200ms"})

@@ -89,6 +89,15 @@ public struct BundleInstallation: Sendable {
                 }
             }
         }
+
+        /// Returns the paths at or below which a bundle has something that the last installation lacked.
+        func news(in index: BundleIndex) -> Set<BundlePath> {
+            var news: Set<BundlePath> = []
+            for (path, item) in index.entries.reversed() where installed[path] != item || news.contains(path) {
+                news.formUnion([path, path.parent])
+            }
+            return news
+        }
     }
 
     private func removeUnchanged(_ past: Past, from root: OpenFile, keeping index: BundleIndex) throws {
@@ -122,12 +131,22 @@ public struct BundleInstallation: Sendable {
     private func unpack(_ index: BundleIndex, of packed: PackedBundle, into root: OpenFile, _ past: Past) throws {
         let syncsEach = index.entries.count <= Self.mostSingleSyncs
         var offset = Bundles.signature.count
+        let news = past.news(in: index)
+        var left: Set<BundlePath> = []
         for (path, item) in index.entries {
             defer { offset += item.size }
+            guard !left.contains(path.parent) else {
+                left.insert(path)
+                continue
+            }
             let (parent, name) = (try open(path.parent, in: root), path.name)
-            if let status = try parent.status(of: name) {
-                if item != .folder, past.installed[path] == item { continue }
-                if item != .folder || status.st_mode & S_IFMT != S_IFDIR { try moveAside(name, in: parent) }
+            if let status = try parent.status(of: name), item != .folder || status.st_mode & S_IFMT != S_IFDIR {
+                // This is the component's work: a changed file, or a link to a volume in place of a folder.
+                guard news.contains(path) else {
+                    left.insert(path)
+                    continue
+                }
+                try moveAside(name, in: parent)
             }
             switch item {
             case .folder:
@@ -147,7 +166,7 @@ public struct BundleInstallation: Sendable {
             }
         }
         guard syncsEach else { return try root.check(syncfs(root.descriptor), "sync", "") }
-        for folder in Set(index.entries.map(\.path.parent)) { try open(folder, in: root).sync() }
+        for folder in Set(index.entries.map(\.path.parent)).subtracting(left) { try open(folder, in: root).sync() }
     }
 
     private func open(_ folder: BundlePath, in root: OpenFile) throws -> OpenFile {

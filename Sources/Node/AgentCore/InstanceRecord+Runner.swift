@@ -3,7 +3,7 @@ import RunModel
 
 /// The agent's side of `LifecycleContract`.
 extension InstanceRecord {
-    private var hasRunner: Bool { assignment?.component.runsLifecycle == true }
+    var hasRunner: Bool { assignment?.component.runsLifecycle == true }
 
     /// Whether a runner has yet to say that its nodes have started.
     var awaitsRunner: Bool { hasRunner && outputs[LifecycleContract.stateOutput] != LifecycleContract.readyState }

@@ -131,7 +131,9 @@ extension InstanceMachine {
     /// Whether a run or its preparation may be working in a volume.
     fileprivate func mayHaveOpen(_ name: String) -> Bool {
         if let preparation = state.preparation { return preparation.volumes.contains { $0.id.name == name } }
-        return state.run != nil && record?.volumes?.contains(name) ?? true
+        // A TOSCA host runs its `delete` operations while its directory is cleared.
+        let hasRun = state.run != nil || (state == .clearing && record?.hasRunner == true)
+        return hasRun && record?.volumes?.contains(name) ?? true
     }
 
     /// Whether an assignment that is older than an order may name a volume.

@@ -143,7 +143,9 @@ extension DataDirectory {
         }
     }
 
-    package func write(_ note: ClusterNote) throws(AgentError) { try replaceFile("\(path)/cluster", note.json) }
+    package func write(_ note: ClusterNote) throws(AgentError) {
+        try replaceFile("\(path)/cluster", note.json, isDurable: true)
+    }
 
     /// The instances that have a directory, with the tokens of their assignments as far as they are noted.
     package func tokens() -> [InstanceID: Int64?] {

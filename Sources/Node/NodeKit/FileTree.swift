@@ -1,30 +1,64 @@
 import Glibc
 
-/// Visits everything below a directory, each folder before its content. It works by descriptors and follows no link,
-/// so the tree's owner cannot lead it elsewhere.
+/// A walk holds a descriptor for each level, and the agent must not run out of them.
+private let mostLevels = 2_048
+
+/// Visits everything below a directory, each folder before its content. It works by descriptors, follows no link and
+/// enters no other file system, so the tree's owner cannot lead it elsewhere.
 ///
-/// - Parameter visit: gets the entry's folder, name and status, and returns false with `errno` set to give up.
-func walkTree(_ path: String, _ visit: (CInt, [CChar], stat) -> Bool) throws(AgentError) {
-    guard let top = opendir(path) else { throw AgentError(cannot: "list", path) }
-    var streams = [top]
-    defer { for stream in streams { closedir(stream) } }
-    while let stream = streams.last {
+/// - Parameters:
+///   - action: the verb for errors.
+///   - visit: gets the entry's folder, name and status, and returns false with `errno` set to give up.
+///   - leave: the same for a folder, after its content.
+private func walkTree(
+    _ path: String, to action: String, visit: (CInt, [CChar], stat) -> Bool,
+    leave: (CInt, [CChar]) -> Bool = { _, _ in true }
+) throws(AgentError) {
+    func failure(_ name: [CChar], _ code: CInt = errno) -> AgentError {
+        let text = String(decoding: name.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return AgentError(cannot: "\(action) \(text) in", path, code)
+    }
+    var top = stat()
+    guard stat(path, &top) == 0, let first = opendir(path) else { throw AgentError(cannot: "list", path) }
+    var levels = [(stream: first, name: [CChar]())]
+    defer { for level in levels { closedir(level.stream) } }
+    while let (stream, folderName) = levels.last {
         guard let entry = readdir(stream) else {
-            closedir(streams.removeLast())
+            closedir(levels.removeLast().stream)
+            if let parent = levels.last, !leave(dirfd(parent.stream), folderName) { throw failure(folderName) }
             continue
         }
         let bytes = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
         if bytes.elementsEqual(".".utf8) || bytes.elementsEqual("..".utf8) { continue }
         let name = bytes.map { CChar(truncatingIfNeeded: $0) } + [0]
         var status = stat()
-        guard fstatat(dirfd(stream), name, &status, AT_SYMLINK_NOFOLLOW) == 0, visit(dirfd(stream), name, status) else {
-            throw AgentError(cannot: "change \(String(decoding: bytes, as: UTF8.self)) in", path)
-        }
-        guard status.st_mode & S_IFMT == S_IFDIR else { continue }
+        guard fstatat(dirfd(stream), name, &status, AT_SYMLINK_NOFOLLOW) == 0 else { throw failure(name) }
+        let isFolder = status.st_mode & S_IFMT == S_IFDIR
+        if isFolder, status.st_dev != top.st_dev { continue }
+        guard visit(dirfd(stream), name, status) else { throw failure(name) }
+        guard isFolder else { continue }
+        guard levels.count < mostLevels else { throw failure(name, ENAMETOOLONG) }
         let folder = openat(dirfd(stream), name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
-        guard folder >= 0, let inner = fdopendir(folder) else { throw AgentError(cannot: "list a folder in", path) }
-        streams.append(inner)
+        guard folder >= 0, let inner = fdopendir(folder) else { throw failure(name) }
+        levels.append((inner, name))
     }
+}
+
+/// Deletes a file or a directory with its content, if it exists.
+///
+/// `FileManager` deletes by paths. It fails on long ones, and follows a link that replaces a folder meanwhile.
+package func removeIfPresent(_ path: String) throws {
+    if unlink(path) == 0 || errno == ENOENT || errno == ENOTDIR { return }
+    guard errno == EISDIR else { throw AgentError(cannot: "delete", path) }
+    try walkTree(path, to: "delete") { folder, name, status in
+        guard status.st_mode & S_IFMT == S_IFDIR else { return unlinkat(folder, name, 0) == 0 }
+        // Some tools make their folders read-only, which stops all but root.
+        if status.st_mode & 0o700 != 0o700, geteuid() != 0 { fchmodat(folder, name, 0o700, 0) }
+        return true
+    } leave: { folder, name in
+        unlinkat(folder, name, AT_REMOVEDIR) == 0
+    }
+    guard rmdir(path) == 0 else { throw AgentError(cannot: "delete", path) }
 }
 
 extension ComponentUser {
@@ -34,7 +68,7 @@ extension ComponentUser {
         guard stat(path, &top) == 0 else { throw AgentError(cannot: "look at", path) }
         // Root needs no ownership, and may have given the directory to a user that it changes to.
         guard top.st_uid != uid, uid != 0 else { return }
-        try walkTree(path) { folder, name, status in
+        try walkTree(path, to: "hand over") { folder, name, status in
             status.st_uid != top.st_uid || fchownat(folder, name, uid, gid, AT_SYMLINK_NOFOLLOW) == 0
         }
         // The directory comes last, so that the next agent resumes after a kill.

@@ -45,7 +45,9 @@ package func replaceFile(_ path: String, _ bytes: [UInt8], mode: mode_t = 0o600,
     throws(AgentError)
 {
     let temporary = "\(path).new"
-    let file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+    // The directory may be another user's, who could have put a link or a pipe under that name.
+    unlink(temporary)
+    let file = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
     guard file >= 0 else { throw AgentError(cannot: "create", temporary) }
     fchmod(file, mode)
     var written = 0
@@ -72,18 +74,6 @@ package func syncFile(_ path: String) throws(AgentError) {
     guard file >= 0 else { throw AgentError(cannot: "open", path) }
     defer { close(file) }
     guard fsync(file) == 0 else { throw AgentError(cannot: "sync", path) }
-}
-
-/// Deletes a file or a directory with its content, if it exists.
-package func removeIfPresent(_ path: String) throws {
-    guard access(path, F_OK) == 0 else { return }
-    do { try FileManager.default.removeItem(atPath: path) } catch  where geteuid() != 0 {
-        // Some tools make their folders read-only, which stops all but root.
-        try? walkTree(path) { folder, name, status in
-            status.st_mode & S_IFMT != S_IFDIR || fchmodat(folder, name, 0o700, 0) == 0
-        }
-        try FileManager.default.removeItem(atPath: path)
-    }
 }
 
 /// Returns the disk use of the files below a directory. It follows no links and skips unreadable files.

@@ -43,9 +43,7 @@ package struct PreparedRun: Sendable {
     /// ports or endpoints changes those fields in a copy first.
     package var environment: [String: String] {
         var all = variables
-        let store = endpoints.map { "http://\($0)" }.joined(separator: ",")
-        all["MEGAM_ENDPOINTS"] = store
-        all["ETCDCTL_ENDPOINTS"] = all["ETCDCTL_ENDPOINTS"] ?? store
+        all["MEGAM_ENDPOINTS"] = endpoints.map { "http://\($0)" }.joined(separator: ",")
         all["MEGAM_OUTPUTS"] = outputs
         all["MEGAM_FILES"] = files
         all["MEGAM_BINDINGS"] = bindings

@@ -14,7 +14,7 @@ final class ComponentPort: Sendable {
     private struct Note: Record {
         var secret = randomHexName() + randomHexName()
         /// New runs get the last one. Earlier ones were in use at some start, and older runs may still name them.
-        var ports = [Int.random(in: ComponentPort.range)]
+        var ports: [Int]
     }
 
     /// Linux gives outgoing connections higher ports, so none of them takes this one while gulpd restarts.
@@ -25,16 +25,22 @@ final class ComponentPort: Sendable {
     private let host: String
     private let path: String
     private let note: Mutex<Note>
+    /// Whether a run may have a URL with one of the noted ports.
+    private let isNamed: Atomic<Bool>
 
-    init(_ context: NodeContext) {
+    /// - Parameter firstChoice: the port to try if none is saved.
+    init(_ context: NodeContext, firstChoice: Int = .random(in: ComponentPort.range)) {
         self.context = context
         host = context.configuration.listenHost
         path = "\(context.data.path)/messaging"
-        note = Mutex(Self.read(path) ?? Note())
+        let saved = Self.read(path)
+        note = Mutex(saved ?? Note(ports: [firstChoice]))
+        isNamed = Atomic(saved != nil)
     }
 
     /// Returns the base of an assembly's URLs.
     func url(of assembly: String, at host: String) -> String {
+        isNamed.store(true, ordering: .sequentiallyConsistent)
         let port = note.withLock { $0.ports.last ?? 0 }
         return "http://\(host.contains(":") ? "[\(host)]" : host):\(port)/\(key(of: assembly))/\(assembly)"
     }
@@ -83,6 +89,8 @@ final class ComponentPort: Sendable {
         }
         note.withLock { note in
             guard !open.contains(note.ports.last ?? 0), let port = open.first else { return }
+            // Trying a needless port again would take it from its program when that restarts.
+            if !isNamed.load(ordering: .sequentiallyConsistent) { (note.ports, failure) = ([], nil) }
             note.ports = note.ports.filter { $0 != port }.suffix(Self.mostPorts - 1) + [port]
         }
         return failure

@@ -127,4 +127,15 @@ private struct Changing {
             #expect(c.h.plan.volumeRecords[key.id]?.bytes == told)
         }
     }
+
+    @Test func aVolumeOutlastsTheDeleteOperationsOfItsHost() {
+        var c = Changing { ($0.volumes, $0.runsLifecycle) = ([VolumeSpecification(name: "data")], true) }
+        let key = VolumeKey(cluster: "c", .init(H.instance, name: "data"))
+        let record = VolumeRecord(since: c.h.now.wall, token: 7)
+        c.send(.volumeOpened(key, record), .storedVolumes([key.id: record]))
+        c.start(1)
+        c.send(.deletions([.assembly("hello"): 9, .volumes(assembly: "hello"): 9]), .changed([H.instance: .absent]))
+        #expect(c.send(.ended(H.run(1), c.h.end(.exited(code: 0), .stopRequested))) == [.clear(H.instance)])
+        #expect(c.send(.cleared(H.instance, true)) == [.removeVolume(key)])
+    }
 }

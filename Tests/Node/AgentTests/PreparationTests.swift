@@ -34,4 +34,19 @@ import Testing
         let kept = try data.movedAway().keys.sorted().map { try readSmallFile(data.keptDirectory($0) + "/file") }
         #expect(kept == [[1], [2]])
     }
+
+    @Test func writingAndDeletingFollowNoLinkAndReachBeyondTheLongestPath() throws {
+        let root = NSTemporaryDirectory() + "agent-tree-\(UUID().uuidString)"
+        let (tree, other, name) = (root + "/tree", root + "/other", String(repeating: "x", count: 200))
+        for path in [root, tree] { try makeDirectory(path, mode: 0o700) }
+        defer { try? removeIfPresent(root) }
+        for _ in 0..<25 {
+            try #require(mkdir(other, 0o700) == 0 && rename(tree, "\(other)/\(name)") == 0 && rename(other, tree) == 0)
+        }
+        try replaceFile(other, [1])
+        try #require(symlink(other, tree + "/file.new") == 0 && symlink(root, tree + "/up") == 0)
+        try replaceFile(tree + "/file", [2])
+        try removeIfPresent(tree)
+        #expect(try readSmallFile(other) == [1] && access(tree, F_OK) != 0)
+    }
 }

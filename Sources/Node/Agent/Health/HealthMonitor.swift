@@ -12,7 +12,8 @@ final class HealthMonitor: Sendable {
     private let tasks = Mutex<[RunKey: Task<Void, Never>]>([:])
 
     /// A runtime ends a command at its timeout itself. After this further time the monitor stops waiting for that.
-    private static let commandSlack: Duration = .seconds(5)
+    /// It is longer than the wait for a silent container engine, whose silence would otherwise count against the run.
+    private static let commandSlack: Duration = .seconds(15)
 
     init(_ context: NodeContext, emit: @escaping @Sendable (Event) -> Void) {
         self.context = context
