@@ -298,7 +298,8 @@ addWing(
         .target(
             name: "MemberProcess",
             dependencies: [
-                "Autopilot", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage", "CSystemd", logging,
+                "Autopilot", "Configuration", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage",
+                "CSystemd", logging,
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
         .executableTarget(
