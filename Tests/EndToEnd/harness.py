@@ -39,13 +39,13 @@ _given_ports = set()
 
 
 def free_ports(count):
-    """`count` loopback ports that nothing listens on, below the range the kernel gives to outgoing connections."""
+    """`count` loopback ports that nothing listens on, below those of the released sample, of agents and of outgoing connections."""
     # Tests that run side by side draw from different ports, because a stopped member's port looks free.
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
     workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
     ports = []
     while len(ports) < count:
-        port = random.SystemRandom().randrange(10_000 + worker, 32_000, workers)
+        port = random.SystemRandom().randrange(10_000 + worker, 23_000, workers)
         if port in _given_ports:
             continue
         with socket.socket() as probe:

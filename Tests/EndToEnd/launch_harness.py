@@ -364,6 +364,11 @@ class Site:
         """Ends everything; returns the runs that were alive until then."""
         self.processes.end_all()
         self.store.close()
+        # A killed agent leaves the links to its runs' sockets.
+        for link in Path("/dev/shm").glob("gulp-metrics-*"):
+            with contextlib.suppress(OSError):
+                if link.readlink().is_relative_to(self.processes.directory):
+                    link.unlink()
         return end_runs(self.tag)
 
     # The store.
