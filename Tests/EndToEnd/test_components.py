@@ -298,3 +298,9 @@ def test_a_volume_and_a_check_follow_the_components_user(server: Server, program
         update(site, name, other, {**db, "user": USER})
         (table,) = site.agents[0].data.glob("agent/volumes/*/*/data/table")
         assert table.stat().st_uid == pwd.getpwnam(USER).pw_uid
+
+
+def test_outputs_written_before_the_check_passes_reach_the_first_run(site: Site) -> None:
+    db = site.shell("db", f'sleep 0.1; echo user=shop >"$MEGAM_OUTPUTS"; touch up; {IDLE}', health={"command": "test -e up"})
+    job = site.shell("job", 'test "$DB_USER" = shop', binds=["db"], restart="never", ready_after="1h")
+    assert site.record(site.launch("early", db, job))["state"] == "running"

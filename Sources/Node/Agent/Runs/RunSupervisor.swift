@@ -47,7 +47,17 @@ final class RunSupervisor: Sendable {
         logger = context.logger
         self.emit = emit
         preparer = Preparer(setup, runtimes: runtimes, emit: emit)
-        health = HealthMonitor(context, emit: emit)
+        health = HealthMonitor(context) { [queue] event in
+            queue.async {
+                // The outputs go first. Otherwise the components that bind this one would start without them.
+                if case .health(let key, .healthy) = event,
+                    let (outputs, _) = Outputs.read(context.data.outputs(of: key), unless: nil)
+                {
+                    emit(.outputs(key, outputs))
+                }
+                emit(event)
+            }
+        }
         volumes = VolumeStore(data: data)
         farewells = Farewells(context, queue: queue)
         instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
