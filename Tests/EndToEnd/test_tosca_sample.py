@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from harness import Processes, Server, free_ports
 from hosts import Host
-from launch_harness import Programs, running_site
+from launch_harness import Programs, running_site, tidy
 from test_hosts import Cluster
 
 pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
@@ -16,7 +16,8 @@ SAMPLE = Path(__file__).parents[2] / "cluster/samples/tosca"
 
 
 def test_load_adds_a_server_and_calm_removes_it(server: Server, programs: Programs, processes: Processes) -> None:
-    with running_site(server, programs, processes, engines=1, lease=30, agents_in_members=True) as site:
+    # nginx overwrites its environment, by which the site finds what to kill. So `tidy` destroys the assembly first.
+    with running_site(server, programs, processes, engines=1, lease=30, agents_in_members=True) as site, tidy(site):
         name, (port,) = site.name("site"), free_ports(1)
         site.megam("launch", SAMPLE / "service.yaml", "--name", name, f"--input=port={port}", "--input=cooldown=5 s", "--wait")
         assert len({node for node, _ in site.assignments(name)}) == 3

@@ -83,6 +83,8 @@ import Testing
         try installation.install(pack("lib/a=1"))
         try files.moveItem(atPath: "\(root)/work/lib", toPath: "\(root)/outside")
         try files.createSymbolicLink(atPath: "\(root)/work/lib", withDestinationPath: "../outside")
+        try installation.install(pack("code=2 lib/a=1"))
+        #expect(try tree() == "code=2 lib>../outside")
         try installation.install(pack("lib/a=2"))
         #expect(try [tree(), tree("outside")] == ["lib lib.kept-1>../outside lib/a=2", "a=1"])
     }
