@@ -212,7 +212,8 @@ def test_a_change_of_a_binding_restarts_signals_or_is_ignored(site: Site) -> Non
     for file in (work(hears) / "heard", Path(variable(ignores, "MEGAM_BINDINGS"))):
         wait_until(lambda file=file: "DB_SCHEMA=2" in lines(file), 60, f"the new value in {file}")
     for part, old in [("hears", hears), ("ignores", ignores), ("job", job)]:
-        assert site.report(name, f"{name}.{part}.0")["startedAt"] == old["startedAt"]
+        report = site.report(name, f"{name}.{part}.0")
+        assert (report["since"], report["restarts"]) == (old["since"], 0)
 
 
 def test_secrets_are_awaited_read_at_each_start_and_never_shown(site: Site) -> None:
