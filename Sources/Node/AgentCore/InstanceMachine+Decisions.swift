@@ -105,10 +105,12 @@ extension InstanceMachine {
                 return moveAway(now)
             }
             let (wasUsed, ports) = (record?.isUsed, record?.ports)
+            let stays = wasUsed == true && fate == .kept && record?.kept?.until == nil
             record = nil
             updateRecord(now)
             record?.wasUsed = wasUsed
             record?.ports = ports
+            record?.staysForGood = stays ? true : nil
         }
         updateRecord(now)
         acceptChanges(now)

@@ -54,6 +54,9 @@ package struct InstanceRecord: Record {
     var cluster: String?
     /// Whether a run was started here, under this assignment or an earlier one.
     var wasUsed: Bool?
+    /// The instance has returned to a directory that only a person may delete, such as one left by a lost node. A later
+    /// update does not change that.
+    var staysForGood: Bool?
     /// Set if the directory is kept although the instance is no longer assigned to this node.
     package var kept: KeptDirectory?
 

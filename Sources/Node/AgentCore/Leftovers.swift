@@ -30,7 +30,7 @@ struct Leftovers: Sendable {
     func fate(of machine: InstanceMachine, _ now: Now) -> Fate {
         if moved[machine.directory] != nil, machine.store.wish == .absent { return .renamed }
         if isDoomed(machine) { return .doomed }
-        guard !machine.isForeign else { return .kept }
+        guard machine.mayBeRetired else { return .kept }
         // Only the store can say that the instance has not returned. While it answers, the renewals of the lease wake
         // the plan, so this moment needs no alarm.
         if let until = machine.kept?.until, until <= now.wall, machine.store.isConfirmed, machine.store.wish == .absent
@@ -96,7 +96,7 @@ struct Leftovers: Sendable {
         let left = machines.filter(isDoomed).map(\.directory) + moved.filter { isDoomed($0.key, $0.value) }.keys
         let assemblies = Set(left.map(\.instance.assembly))
         let undated = Set(
-            machines.filter { $0.hasDirectory && !$0.isForeign && $0.kept?.until == nil }.map(\.directory))
+            machines.filter { $0.hasDirectory && $0.mayBeRetired && $0.kept?.until == nil }.map(\.directory))
         return orders.filter { subject, _ in
             switch subject {
             case .assembly(let name): !assemblies.contains(name)
@@ -106,4 +106,8 @@ struct Leftovers: Sendable {
             }
         }
     }
+}
+
+extension InstanceMachine {
+    fileprivate var mayBeRetired: Bool { !isForeign && record?.staysForGood != true }
 }

@@ -108,6 +108,19 @@ private struct Changing {
         #expect(effects.contains(.clear(H.instance)) != returns)
     }
 
+    @Test func aDirectoryThatALostNodeLeftIsNotRetiredAfterItsInstanceReturned() {
+        var c = Changing()
+        c.start(1)
+        c.send(.changed([H.instance: .absent]))
+        c.end(1, .stopRequested)
+        c.assignment.run = false
+        c.send(.changed([H.instance: .assigned(token: 11, c.assignment)]))
+        let order = Deletion.Subject.retired(.init(H.instance, token: 11))
+        c.send(.changedDeletions([order: 12]), .changed([H.instance: .absent]))
+        #expect(c.h.plan.carriedOut == [order: 12])
+        #expect(c.h.plan.kept.values.map(\.until) == [nil])
+    }
+
     @Test func aVolumeOfAnotherClusterIsNeitherShownNorDeleted() {
         var h = H()
         let id = VolumeRecord.ID(H.instance, name: "data")

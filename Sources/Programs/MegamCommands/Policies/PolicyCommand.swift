@@ -14,7 +14,8 @@ struct PolicySetCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Add policies, or replace those of the same names.",
         discussion: """
-            It writes a new revision, which restarts nothing. The next update takes the policies of its file again.
+            It writes a new revision. Instances that break a new `together` or `apart` move afterwards. \
+            The next update takes the policies of its file again.
 
             \(CommandStatus.help)
             """)
