@@ -22,6 +22,16 @@ import Testing
         return store
     }
 
+    @Test func deletedKeysDoNotSlowAReadOfThePresent() throws {
+        var store = try MemoryStore(history: MemoryHistory(), cacheBytes: 64 << 20)
+        for number in 1000..<4000 { try store.run(put("k\(number)", "")) }
+        try store.run(delete("k1001", "k3999"))
+        var all = RangeQuery(key: [0], rangeEnd: [0])
+        #expect(try store.range(all, effort: 300)?.get().kvs.count == 2)
+        all.revision = store.revision - 1
+        #expect(try store.range(all).get().kvs.count == 3000)
+    }
+
     @Test func whatCostsTooMuchIsLeftToAView() throws {
         var store = try store(seed: 1)
         let all = RangeQuery(key: [0], rangeEnd: [0])

@@ -163,7 +163,8 @@ final class IndexNode: @unchecked Sendable {
 
     /// Visits the keys from `first` (nil: all) and below `last` (nil: all); false once `body` said so.
     func visit(
-        from first: [UInt8]?, before last: [UInt8]?, _ body: (_ key: [UInt8], _ entry: KeyEntry) throws -> Bool
+        from first: [UInt8]?, before last: [UInt8]?, needsDeleted: Bool,
+        _ body: (_ key: [UInt8], _ entry: KeyEntry) throws -> Bool
     ) rethrows -> Bool {
         if isLeaf {
             var position = first.map { lowerBound($0).position } ?? 0
@@ -177,9 +178,9 @@ final class IndexNode: @unchecked Sendable {
         let begin = first.map(childIndex(of:)) ?? 0
         let end = last.map(childIndex(of:)) ?? children.count - 1
         guard begin <= end else { return true }
-        for index in begin...end {
+        for index in begin...end where needsDeleted || liveBelow[index] > 0 {
             let more = try children[index].visit(
-                from: index == begin ? first : nil, before: index == end ? last : nil, body)
+                from: index == begin ? first : nil, before: index == end ? last : nil, needsDeleted: needsDeleted, body)
             if !more { return false }
         }
         return true

@@ -196,14 +196,19 @@ struct KeyIndex: Sendable {
     }
 
     /// Calls `body` with each key of the range in order, deleted ones included, until it answers false.
-    func visit(_ range: KeyRange, _ body: (_ key: [UInt8], _ entry: KeyEntry) throws -> Bool) rethrows {
+    ///
+    /// Without `needsDeleted`, subtrees that have only deleted keys are skipped. Otherwise finding the first key of a queue
+    /// would pass every key that was taken from it since the last compaction.
+    func visit(_ range: KeyRange, needsDeleted: Bool = true, _ body: (_ key: [UInt8], _ entry: KeyEntry) throws -> Bool)
+        rethrows
+    {
         switch range.end {
         case .single:
             if let entry = entry(range.key) { _ = try body(range.key, entry) }
         case .before(let last):
-            if !range.isEmpty { _ = try root.visit(from: range.key, before: last, body) }
+            if !range.isEmpty { _ = try root.visit(from: range.key, before: last, needsDeleted: needsDeleted, body) }
         case .unbounded:
-            _ = try root.visit(from: range.key, before: nil, body)
+            _ = try root.visit(from: range.key, before: nil, needsDeleted: needsDeleted, body)
         }
     }
 }

@@ -99,7 +99,7 @@ struct RangeRead: Sendable {
         var taken: Int64 = 0
         var outgoing = Outgoing(keysOnly: query.keysOnly)
         var candidates: [Candidate] = []
-        try index.visit(range) { _, entry in
+        try index.visit(range, needsDeleted: !isAtNewest) { _, entry in
             try effort.spend(1)
             var candidate: Candidate
             if isAtNewest {
