@@ -161,7 +161,7 @@ addWing(
             name: "MemberRuntime",
             dependencies: [
                 "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "Configuration", "StoreWire",
-                "MemberMetrics", "CLinux", "Snapshots", "StateTransfer", logging,
+                "MemberMetrics", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
         .target(name: "Autopilot", dependencies: ["Discovery", "EtcdClient", logging]),
         .testTarget(name: "AutopilotTests", dependencies: ["Autopilot", "SeededRandom"]),
