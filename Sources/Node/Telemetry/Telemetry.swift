@@ -58,8 +58,9 @@ package final class Telemetry: AgentPart {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 let thread = Thread { [self] in
-                    // Linux learns a name only if the running thread sets it.
-                    Thread.current.name = "feedback"
+                    // `Thread.name` is lost if it is set before `start()` has returned.
+                    try? FileHandle(forWritingAtPath: "/proc/thread-self/comm")?.write(
+                        contentsOf: Data("feedback".utf8))
                     sampleUntilStopped()
                     continuation.resume()
                 }
