@@ -155,8 +155,11 @@ def cancel(s):
     w.create("a")
     w.create("a")
     s.put("a", "1")
+    # A cancellation may overtake an event that is on its way.
+    w.events(2)
     w.cancel(0)
     s.put("a", "2")
+    w.events(3)
     w.cancel(1)
     s.put("a", "3")
     w.create("a", start_revision=s.revision - 2)
