@@ -11,7 +11,7 @@ PYTHON = .venv/bin/python
 
 # Suites without processes, servers or deadlines, which only compute: they may keep all cores busy, so they run before
 # the others and not beside them. What is not named here counts as one of the others.
-COMPUTING_SUITES = ^(Fuzz|Raft|Store|StoreWire|ByteCoding|GoValues|Replica|Simulation|Linearizability|Storage|Autopilot|Discovery|Configuration|Gulpctl|LaunchModel|AssemblyFile|Placement|Planning|TOSCA|Lifecycle|Policy|PolicyManager|Bundles)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests
+COMPUTING_SUITES = ^(Fuzz|Raft|Store|StoreWire|ByteCoding|GoValues|Replica|Simulation|Linearizability|Storage|Autopilot|Discovery|GulpdFlags|Gulpctl|LaunchModel|AssemblyFile|Placement|Planning|TOSCA|Lifecycle|Policy|PolicyManager|Bundles)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests
 
 TEST_PARTS = lint layout build unit simulate crash-points counts end-to-end conformance chaos packages
 

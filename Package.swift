@@ -15,6 +15,8 @@ let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
+let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
+let grdb = Target.Dependency.product(name: "GRDB", package: "GRDB.swift")
 let embeddedNIO: [Target.Dependency] = [.product(name: "NIOEmbedded", package: "swift-nio")]
 
 /// For the modules that every request passes: their generic code is made for the types that gulpd uses, also across modules, and no check at run time
@@ -69,6 +71,8 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
+        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
+        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
     ],
     swiftLanguageModes: [.v6]
 )
@@ -149,10 +153,10 @@ addWing(
         .target(
             name: "DiscoveryClient",
             dependencies: [
-                "Configuration", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry", "ServiceRecords",
+                "GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry", "ServiceRecords",
                 "TLS", "Transport", "WebClient", logging,
             ] + nio),
-        .target(name: "Configuration", dependencies: ["GoValues", "Discovery", "TextFile", yams]),
+        .target(name: "GulpdFlags", dependencies: ["GoValues", "Discovery", "TextFile", yams]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
         .target(
@@ -160,7 +164,7 @@ addWing(
         .target(
             name: "MemberRuntime",
             dependencies: [
-                "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "Configuration", "StoreWire",
+                "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "GulpdFlags", "StoreWire",
                 "MemberMetrics", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
         .target(name: "Autopilot", dependencies: ["Discovery", "EtcdClient", logging]),
@@ -174,7 +178,7 @@ addWing(
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime"] + nio),
         .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),
         .testTarget(name: "DiscoveryTests", dependencies: ["Discovery"]),
-        .testTarget(name: "ConfigurationTests", dependencies: ["Configuration"]),
+        .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags"]),
     ])
 
 addWing(
@@ -187,7 +191,7 @@ addWing(
                 "Backups", logging,
             ] + nio, swiftSettings: hot),
         .target(
-            name: "DiscoveryService", dependencies: ["Configuration", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
+            name: "DiscoveryService", dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .target(name: "Proxy", dependencies: ["Server", "EtcdClient", "EtcdAPI", "GRPC", "Retry", logging] + nio),
         .testTarget(name: "ProxyTests", dependencies: ["Proxy", "SeededRandom"] + nio),
@@ -271,6 +275,15 @@ addWing(
         .testTarget(name: "AgentTests", dependencies: ["Agent", "gulp-guard", "TestSupport"] + nio),
     ])
 
+// No Swift test depends on Hummingbird or GRDB, so `make test` builds them only once. The end-to-end tests cover them.
+addWing(
+    "Platform",
+    [
+        .target(name: "RESTServer", dependencies: [hummingbird]),
+
+        .target(name: "SQL", dependencies: [grdb]),
+    ])
+
 addWing(
     "Proof",
     [
@@ -298,7 +311,7 @@ addWing(
         .target(
             name: "MemberProcess",
             dependencies: [
-                "Autopilot", "Configuration", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage",
+                "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage",
                 "CSystemd", logging,
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
@@ -329,7 +342,7 @@ addWing(
                 "Storage",
             ] + nio),
         .target(
-            name: "GulpctlSnapshots", dependencies: ["Configuration", "Discovery", "GulpctlInvocation", "Snapshots"]),
+            name: "GulpctlSnapshots", dependencies: ["GulpdFlags", "Discovery", "GulpctlInvocation", "Snapshots"]),
         .target(
             name: "GulpctlCommands",
             dependencies: [

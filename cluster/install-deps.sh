@@ -15,6 +15,8 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 level=${1:-run}
 packages=(git ca-certificates pkg-config libarchive-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
+# The gateway and the analytics need these.
+packages+=(libargon2-dev libpq-dev libsqlite3-dev)
 # The samples start an nginx and a PostgreSQL of their own.
 packages+=(nginx postgresql-15 python3-psycopg2)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
@@ -22,6 +24,8 @@ packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl nghttp2-client protobuf-compiler python3-venv zsh fish iproute2)
 # A container engine with its bridge, a registry, and the content of an image.
 test_packages+=(podman runc containernetworking-plugins iptables docker-registry busybox-static)
+# A browser, the checks of the page's modules, and Ganglia.
+test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescript ganglia-monitor gmetad)
 deb_packages=(dpkg-dev)
 case $level in
 run) ;;
@@ -86,7 +90,7 @@ install_packages() {
         as_root systemctl --quiet disable nginx
     fi
     # These packages start a service on all addresses. The tests start their own on loopback.
-    for package in etcd-discovery docker-registry; do
+    for package in etcd-discovery docker-registry ganglia-monitor gmetad; do
         if [[ " ${missing[*]} " = *" $package "* ]] && [ -d /run/systemd/system ]; then
             as_root systemctl --quiet disable --now $package || true
         fi
@@ -110,7 +114,7 @@ install_venv() {
 # the list that it was made from; it is written last.
 install_debian() {
     local root=.build-packages/bookworm
-    local list=adduser,iproute2,python3,libarchive13,libjemalloc2,libnghttp2-14,librocksdb7.8,libssl3,libsystemd0
+    local list=adduser,iproute2,python3,libarchive13,libargon2-1,libjemalloc2,libnghttp2-14,libpq5,librocksdb7.8,libsqlite3-0,libssl3,libsystemd0
     [ "$(cat $root.list 2>/dev/null)" != $list ] || return 0
     echo "making a bare Debian in $root"
     mkdir -p .build-packages

@@ -1,8 +1,8 @@
-import Configuration
 import Discovery
 import DiscoveryProtocol
 import EtcdClient
 import GRPC
+import GulpdFlags
 import NIOCore
 import Synchronization
 

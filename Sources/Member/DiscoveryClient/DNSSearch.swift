@@ -1,5 +1,5 @@
-import Configuration
 import Discovery
+import GulpdFlags
 import Logging
 import ServiceRecords
 

@@ -1,3 +1,4 @@
+import Discovery
 /// Finds the cluster of a gulpd that has no data. ``ClusterSearch`` is the entry point.
 ///
 /// ```
@@ -9,8 +10,7 @@
 ///
 /// The search writes no file. Each round reads the whole token and decides anew, so a restart or a lost answer needs no case of its own.
 /// docs/decisions/015-discovery.md says where this differs from etcd.
-import Configuration
-import Discovery
+import GulpdFlags
 
 /// The part that a gulpd plays in the cluster that it has found.
 public enum SearchOutcome: Sendable, Equatable {

@@ -1,5 +1,5 @@
-import Configuration
 import DiscoveryProtocol
+import GulpdFlags
 import TLS
 
 /// A token at a discovery service. Each call is one attempt, and throws ``ServiceAway`` if another may succeed.

@@ -1,6 +1,6 @@
-import Configuration
 import Discovery
 import DiscoveryProtocol
+import GulpdFlags
 import Logging
 import MemberRuntime
 import NIOPosix

@@ -1,7 +1,7 @@
-import Configuration
 import Discovery
 import EtcdAPI
 import GRPC
+import GulpdFlags
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix

@@ -1,5 +1,5 @@
-import Configuration
 import DiscoveryProtocol
+import GulpdFlags
 import NIOCore
 import WebClient
 

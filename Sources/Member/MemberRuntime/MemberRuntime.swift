@@ -19,6 +19,6 @@
 /// - `Threads`: ``Pipeline`` joins the three stages; a ``Workplace`` decides which thread runs a stage's turn.
 /// - `Drivers`: ``ConsensusDriver``, ``LogDriver`` and ``ApplyDriver`` perform the effects of one stage each.
 
-@_exported import Configuration
+@_exported import GulpdFlags
 @_exported import MemberMetrics
 @_exported import StoreWire

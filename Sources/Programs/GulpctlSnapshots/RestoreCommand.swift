@@ -1,8 +1,8 @@
-import Configuration
 import Discovery
 import GulpctlFlags
 import GulpctlInvocation
 import GulpctlOutput
+import GulpdFlags
 import Replica
 import Snapshots
 

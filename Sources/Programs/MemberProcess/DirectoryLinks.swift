@@ -1,5 +1,5 @@
-import Configuration
 import Glibc
+import GulpdFlags
 import Storage
 
 /// Lets the store keep its files in directories whose paths are not UTF-8.

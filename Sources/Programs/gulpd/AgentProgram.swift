@@ -1,7 +1,7 @@
 import Agent
-import Configuration
 import EtcdClient
 import Foundation
+import GulpdFlags
 import LaunchModel
 import Logging
 import MemberProcess

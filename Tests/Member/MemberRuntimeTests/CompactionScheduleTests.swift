@@ -1,4 +1,4 @@
-import Configuration
+import GulpdFlags
 import Store
 import Testing
 

@@ -1,4 +1,4 @@
-import Configuration
+import GulpdFlags
 
 /// Decides when the cluster compacts by itself and to which revision, by etcd's two rules. Only the leader compacts,
 /// but every member keeps the schedule so that a new leader can continue it.

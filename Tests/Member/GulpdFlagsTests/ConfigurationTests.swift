@@ -1,7 +1,7 @@
 import Discovery
 import Testing
 
-@testable import Configuration
+@testable import GulpdFlags
 
 /// Resolves as the program does; `files` are what can be read.
 private func resolve(

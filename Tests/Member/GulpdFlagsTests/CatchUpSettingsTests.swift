@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Configuration
+@testable import GulpdFlags
 
 @Suite struct CatchUpSettingsTests {
     private func rate(_ text: String) throws -> Int? {

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-@testable import Configuration
+@testable import GulpdFlags
 
 /// Holds the refusals to those of a real etcd, whose program `REFERENCE_ETCD` names. Without it nothing is compared.
 @Suite(.enabled(if: ProcessInfo.processInfo.environment["REFERENCE_ETCD"] != nil)) struct ReferenceTests {

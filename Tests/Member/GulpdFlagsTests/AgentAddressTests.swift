@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Configuration
+@testable import GulpdFlags
 
 @Suite struct AgentAddressTests {
     /// Where the agent of a gulpd with these flags listens and is announced.

@@ -1,0 +1,2 @@
+/// # RESTServer: serves a table of routes with Hummingbird
+enum RESTServer {}

@@ -1,0 +1,2 @@
+/// # SQL: one way to ask SQLite and PostgreSQL
+enum SQL {}
