@@ -100,6 +100,7 @@ addWing(
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "GoValues"),
         .target(name: "Retry"),
+        .target(name: "Prometheus"),
         .target(name: "SeededRandom"),
         .target(name: "FreePorts"),
         .target(name: "TextFile"),
