@@ -86,6 +86,8 @@ public enum Keys {
     public static func revisions(_ name: String) -> String { "\(assembly(name))revisions/" }
     /// ``AssemblySpecification``: one revision, whole.
     public static func revision(_ name: String, _ number: Int) -> String { "\(revisions(name))\(number)" }
+    /// ``Ownership``.
+    public static func organisation(_ name: String) -> String { "\(assembly(name))organisation" }
     /// ``Steering``.
     public static func steering(_ name: String) -> String { "\(assembly(name))steering" }
     /// ``Wanted``.

@@ -19,8 +19,12 @@ public struct Request: Record {
     /// The assembly's name, or the node's for a drain.
     public var subject: String
     public var time: Timestamp
-    /// `user@host`, unverified.
+    /// `user@host`, or the email of a login.
     public var by: String?
+    /// A gateway has checked the login of ``by``.
+    public var verified: Bool?
+    /// The assembly's ``Ownership``, which the request outlasts.
+    public var organisation: String?
     /// The assembly's revision that the request wrote.
     public var revision: Int?
     /// The ``Wanted/generation`` that the request wrote.
@@ -65,8 +69,10 @@ public struct MoveOrder: Record {
 /// A person's order to move instances off a node and to place no new ones there.
 public struct Drain: Record {
     public var since: Timestamp
-    /// `user@host`, unverified.
+    /// `user@host`, or the email of a login.
     public var by: String?
+    /// A gateway has checked the login of ``by``.
+    public var verified: Bool?
 
     public init(since: Timestamp, by: String? = nil) {
         self.since = since

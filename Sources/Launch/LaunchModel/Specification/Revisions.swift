@@ -11,8 +11,10 @@ public struct RevisionNote: Record {
     public var number: Int
     public var cause: Cause
     public var time: Timestamp
-    /// `user@host`, unverified, or the engine's name.
+    /// `user@host`, the email of a login, or the engine's name.
     public var by: String?
+    /// A gateway has checked the login of ``by``.
+    public var verified: Bool?
     /// The revision whose content this one restores. Such a revision runs no completed job again.
     public var restores: Int?
     /// Why the engine went back.

@@ -15,7 +15,8 @@ extension AssemblyPlanning {
                 case .failure: "the update has failed, and it goes back to \(restored): \(note.reason?.shortened ?? "")"
                 }
             var edit = Edit(nil)
-            edit.tell("revision \(note.number): \(cause)" + (note.cause == .failure ? "" : asked(by: note.by)), nil)
+            let person = note.cause == .failure ? "" : asked(by: note.by, verified: note.verified)
+            edit.tell("revision \(note.number): \(cause)\(person)", nil)
             edit.amendments = [.revision(note.number)]
             draft.edits.append(edit)
         }
@@ -81,7 +82,9 @@ private enum Trouble: String, CaseIterable {
 }
 
 /// Names the person behind a change, for the end of a sentence.
-func asked(by person: String?) -> String { person.map { " (asked by \($0.shortened), unverified)" } ?? "" }
+func asked(by person: String?, verified: Bool?) -> String {
+    person.map { " (asked by \($0.shortened)\(verified == true ? "" : ", unverified"))" } ?? ""
+}
 
 extension StepDraft {
     /// This many events about health are written within the window. After that one event sums up each window, until a

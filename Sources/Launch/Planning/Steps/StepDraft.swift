@@ -126,18 +126,19 @@ struct StepDraft {
         }
         if old == nil, state != .destroying, state != .destroyed {
             let launch = view.history.notes.first ?? view.specification?.value?.revision
-            events.append(AssemblyEvent(time: now, state: .initializing, text: acceptance + asked(by: launch?.by)))
+            let person = asked(by: launch?.by, verified: launch?.verified)
+            events.append(AssemblyEvent(time: now, state: .initializing, text: acceptance + person))
         }
         // The notes of revisions name the senders of the other requests.
         let requests = edits.compactMap(\.takesUp).filter {
             $0.by != nil && [.start, .stop, .destroy, .move].contains($0.action)
         }
         for request in requests {
+            let person = asked(by: request.by, verified: request.verified)
             if requests.count == 1, request.action != .move, request.state != .superseded, !told.isEmpty {
-                told[0].text += asked(by: request.by)
+                told[0].text += person
             } else {
-                let text =
-                    "request to \(request.action) \(request.instance?.description ?? "it")\(asked(by: request.by))"
+                let text = "request to \(request.action) \(request.instance?.description ?? "it")\(person)"
                 events.append(AssemblyEvent(time: now, state: state, text: text, instance: request.instance))
             }
         }
