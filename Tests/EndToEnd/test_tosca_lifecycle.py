@@ -62,14 +62,13 @@ class Template:
         subject = self.write() if command in ("launch", "update") else self.name
         return self.site.megam(command, subject, *arguments, "--wait", expect=expect)
 
+    def new_calls(self) -> list[str]:
+        return (self.folder / "calls").read_text().split()[self.taken :]
+
     def expect(self, calls: str) -> None:
         """Waits until exactly these scripts have begun since the last call."""
-
-        def new() -> list[str]:
-            return (self.folder / "calls").read_text().split()[self.taken :]
-
-        wait_for(lambda: "" if len(new()) >= len(calls.split()) else f"only {new()}", 60, calls)
-        assert new() == calls.split()
+        wait_for(lambda: "" if len(self.new_calls()) >= len(calls.split()) else f"only {self.new_calls()}", 60, calls)
+        assert self.new_calls() == calls.split()
         self.taken += len(calls.split())
 
     def report(self, host: str) -> dict:
@@ -164,6 +163,49 @@ def test_failures_are_named_and_an_update_runs_only_what_has_changed(site: Site)
     t.node("app", "a", configure=t.script("hang", "sleep 300", timeout=1))
     assert "timeout of 1 s" in t.do("update", expect=3).err
     t.expect("a0:stop a0:hang a0:configure a0:start")
+
+
+def test_a_target_hears_of_a_source_that_leaves(site: Site) -> None:
+    t = Template(site, "leave")
+    configure = {name: t.script(name) for name in ("add_source", "remove_target", "remove_source")}
+    t.node("app", "a", {"dependency": {"node": "db", "relationship": {"type": "DependsOn", "interfaces": {"Configure": configure}}}})
+    t.node("db", "b")
+    t.do("launch")
+    t.expect("b0:create b0:configure b0:start a0:create a0:configure a0:start b0:add_source>a.0")
+    t.do("scale", "a=2")
+    t.expect("a1:create a1:configure a1:start b0:add_source>a.1")
+    t.do("scale", "a=1")
+    wait_for(lambda: len(t.new_calls()) < 4, 60, "the scripts of both ends")
+    # The two hosts go on side by side.
+    first, *rest = t.new_calls()
+    assert (first, sorted(rest)) == ("a1:remove_target>b.0", ["a1:delete", "a1:stop", "b0:remove_source>a.1"])
+    t.do("destroy")
+
+
+def test_artifacts_arrive_and_an_update_policy_is_followed(site: Site) -> None:
+    t = Template(site, "bring")
+    (t.folder / "pages/deep").mkdir(parents=True)
+    (t.folder / "pages/deep/a b.html").write_text("page ")
+    (t.folder / "motd.txt").write_text("motd ")
+    inputs = {"PAGES": {"get_artifact": ["SELF", "pages"]}, "MOTD": {"get_artifact": ["SELF", "motd", "etc/motd"]}}
+    create = t.script("create", 'cat "$PAGES/deep/a b.html" "www/deep/a b.html" "$MOTD" etc/motd >"$HERE/seen"', **inputs)
+    artifacts = {"motd": "motd.txt", "pages": {"type": "File", "file": "pages", "deploy_path": "www"}}
+    t.node("app", "a", create=create)
+    t.topology["node_templates"]["app"]["artifacts"] = artifacts
+    t.do("launch")
+    t.expect("a0:create a0:configure a0:start")
+    assert (t.folder / "seen").read_text() == "page page motd motd "
+
+    (t.folder / "pages/deep/a b.html").write_text("new ")
+    t.do("update")
+    t.expect("a0:stop a0:create a0:configure a0:start")
+    assert (t.folder / "seen").read_text() == "new new motd motd "
+
+    t.topology["policies"] = [{"quick": {"type": "Update", "targets": ["app"], "properties": {"healthy_within": "2 s"}}}]
+    t.topology["node_templates"]["app"]["interfaces"]["Standard"]["operations"]["start"] = t.script("start", "sleep 8")
+    said = t.do("update", expect=3).text
+    assert "not healthy after 2s" in said and "exit code 0" not in said
+    t.do("destroy")
 
 
 def test_a_refused_template_writes_nothing(site: Site) -> None:

@@ -101,7 +101,10 @@ extension AssemblyPlanning {
         if decidesUpdate { progress.isTimed = true }
         let hasFailed = holding.report?.state == .failed
         guard !holding.isUp, isLate || hasFailed else { return holding.fault != nil }
-        let detail = holding.report.flatMap { $0.unhealthy ?? $0.reason ?? $0.lastEnd?.text }
+        // Without a failure, the last end is that of the run that was replaced.
+        let detail = holding.report.flatMap {
+            $0.unhealthy ?? $0.reason ?? ($0.failures ?? 0 > 0 ? $0.lastEnd?.text : nil)
+        }
         let late = "is not healthy after \(spoken(milliseconds: limit))" + (detail.map { ": \($0.shortened)" } ?? "")
         let text = "\(holding) \(hasFailed ? holding.fault ?? late : late)"
         progress.hasOverdue = true
