@@ -111,6 +111,16 @@ def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_
     holds_for(lambda: "it woke" * (sleeps() > before + 1), 2.5, "the sampler sleeps without runs")
 
 
+def test_a_flood_of_reports_is_read_to_its_end(site: Site) -> None:
+    flood = """
+import os, socket, time
+out = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+for number in range(301): out.sendto(b"jobs %d" % number, os.environ["MEGAM_METRICS"])
+time.sleep(300)"""
+    name = site.launch("flood", python("c", flood))
+    wait_until(lambda: latest(site, f"{name}.c.0").get("jobs") == 300, 60, "the last report")
+
+
 @pytest.mark.needs_root("it runs a component as another user")
 def test_another_user_can_report(server: Server, programs: Programs, processes: Processes) -> None:
     processes.directory.chmod(0o755)

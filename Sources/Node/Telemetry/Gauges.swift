@@ -4,6 +4,7 @@ import LaunchModel
 /// The latest values that a run has reported, in the order of their first report.
 struct Gauges: Sendable {
     typealias Entry = (name: String, value: Double, time: Int64)
+    private typealias Bytes = Slice<UnsafeBufferPointer<UInt8>>
 
     static let mostNames = 32
     static let mostLines = 64
@@ -13,24 +14,59 @@ struct Gauges: Sendable {
     private(set) var entries: [Entry] = []
 
     /// Reads the lines `NAME VALUE` of one datagram. Returns false if it has dropped a line.
+    /// It allocates only for a new name, because thousands of datagrams may come each second.
     mutating func read(_ datagram: ArraySlice<UInt8>, at now: Int64) -> Bool {
-        let lines = datagram.split(separator: UInt8(ascii: "\n"), maxSplits: Self.mostLines)
-        return lines.prefix(Self.mostLines).count { read(line: $0, at: now) } == lines.count
+        datagram.withUnsafeBufferPointer { bytes in
+            var (rest, lines, isSound) = (bytes[...], 0, true)
+            while let line = Self.cutPart(from: &rest, at: { $0 == UInt8(ascii: "\n") }) {
+                lines += 1
+                guard lines <= Self.mostLines else { return false }
+                if !read(line: line, at: now) { isSound = false }
+            }
+            return isSound
+        }
     }
 
-    private mutating func read(line: ArraySlice<UInt8>, at now: Int64) -> Bool {
-        let words = line.split { $0 <= UInt8(ascii: " ") }
-        guard words.count == 2, Metric.isName(words[0]), let value = Double(String(decoding: words[1], as: UTF8.self)),
-            Sample.soundValues ~= value
-        else { return words.isEmpty }
-        let name = String(decoding: words[0], as: UTF8.self)
-        if let index = entries.firstIndex(where: { $0.name == name }) {
+    private mutating func read(line: Bytes, at now: Int64) -> Bool {
+        var rest = line
+        func nextWord() -> Bytes? { Self.cutPart(from: &rest) { $0 <= UInt8(ascii: " ") } }
+        guard let word = nextWord() else { return true }
+        guard let value = nextWord().flatMap(Self.number), Sample.soundValues ~= value, nextWord() == nil else {
+            return false
+        }
+        if let index = entries.firstIndex(where: { $0.name.utf8.elementsEqual(word) }) {
             (entries[index].value, entries[index].time) = (value, now)
         } else {
-            guard entries.count < Self.mostNames, Metric(rawValue: name) == nil else { return false }
+            let name = String(decoding: word, as: UTF8.self)
+            guard entries.count < Self.mostNames, Metric.isName(word), Metric(rawValue: name) == nil else {
+                return false
+            }
             entries.append((name, value, now))
         }
         return true
+    }
+
+    /// Removes and returns the first bytes between separators.
+    private static func cutPart(from rest: inout Bytes, at isSeparator: (UInt8) -> Bool) -> Bytes? {
+        let part = rest.drop(while: isSeparator).prefix { !isSeparator($0) }
+        rest = rest[part.endIndex...]
+        return part.isEmpty ? nil : part
+    }
+
+    /// With up to 15 digits, both they and their power of ten are exact, so one division rounds as `Double.init` does.
+    private static func number(_ word: Bytes) -> Double? {
+        var (digits, divisor, hasPoint) = (0.0, 1.0, false)
+        for byte in word {
+            if byte &- UInt8(ascii: "0") < 10, digits < 1e14, divisor < 1e22 {
+                digits = digits * 10 + Double(byte &- UInt8(ascii: "0"))
+                if hasPoint { divisor *= 10 }
+            } else if byte == UInt8(ascii: "."), !hasPoint, word.count > 1 {
+                hasPoint = true
+            } else {
+                return Double(String(decoding: word, as: UTF8.self))
+            }
+        }
+        return digits / divisor
     }
 
     mutating func expire(at now: Int64) { entries.removeAll { now - $0.time > Self.lifeMilliseconds } }

@@ -64,24 +64,31 @@ final class MetricSockets: Sendable {
 
     /// Reads some datagrams from each socket that has any.
     func receive(at now: Int64) {
-        var events = [epoll_event](repeating: epoll_event(), count: 1_024)
+        let events = [epoll_event](unsafeUninitializedCapacity: 1_024) { events, count in
+            count = events.baseAddress.map { max(0, Int(epoll_wait(poller, $0, 1_024, 0))) } ?? 0
+        }
         var buffer = [UInt8](repeating: 0, count: MetricSocket.mostDatagramBytes)
-        let count = epoll_wait(poller, &events, CInt(events.count), 0)
-        for event in events.prefix(max(0, Int(count))) {
-            guard let socket = state.withLock({ $0.byDescriptor[event.data.fd] }),
-                socket.receive(into: &buffer, at: now)
-            else { continue }
+        for socket in state.withLock({ state in events.compactMap { state.byDescriptor[$0.data.fd] } }) {
+            let (isEmpty, beganToDrop) = socket.receive(into: &buffer, at: now)
+            if !isEmpty { _ = watch(socket, by: EPOLL_CTL_MOD) }
+            guard beganToDrop else { continue }
             logger.warning(
                 "dropping metrics of a run: send lines NAME NUMBER, with up to \(Gauges.mostNames) names that are not built in",
                 metadata: ["directory": "\(socket.directory)"])
         }
     }
 
+    /// Asks for one event now if datagrams wait, and one for each arrival. Without EPOLLET the kernel would look at
+    /// each emptied socket once more.
+    private func watch(_ socket: MetricSocket, by operation: CInt) -> Bool {
+        var event = epoll_event(events: EPOLLIN.rawValue | EPOLLET.rawValue, data: epoll_data_t(fd: socket.descriptor))
+        return epoll_ctl(poller, operation, socket.descriptor, &event) == 0
+    }
+
     private func open(_ key: RunKey, _ state: inout State) throws(AgentError) -> MetricSocket {
         if let earlier = state.byInstance[key.instance] { close(earlier.key, &state) }
         let socket = try MetricSocket(in: "\(data.folder(of: key.instance))/metrics")
-        var event = epoll_event(events: EPOLLIN.rawValue, data: epoll_data_t(fd: socket.descriptor))
-        guard epoll_ctl(poller, EPOLL_CTL_ADD, socket.descriptor, &event) == 0 else {
+        guard watch(socket, by: EPOLL_CTL_ADD) else {
             throw AgentError(cannot: "watch the socket in", socket.directory)
         }
         state.byInstance[key.instance] = (key, socket)

@@ -33,6 +33,7 @@ struct ProcessTree {
     private var counted = SIMD3<Double>.zero
     private var traffic: SIMD2<Double>?
     private var hasWorked = true
+    private var secondsSinceSurvey = 0.0
     private var surveyedAt: Int64?
     /// The last time at which the clocks had not moved since the survey.
     private var restedAt: Int64 = 0
@@ -43,6 +44,11 @@ struct ProcessTree {
     var isKnown: Bool { !members.isEmpty }
 
     func needsSurvey(at now: Int64) -> Bool { hasWorked || now - (surveyedAt ?? now) >= Self.idleSurveyMilliseconds }
+
+    /// Whether a survey is likely to find much. A tree that only wakes briefly cannot have touched much memory or disk.
+    var isBusy: Bool {
+        !isKnown || secondsSinceSurvey >= 0.02 || findings.unclockedCores > 0 || findings.disk ?? .zero != .zero
+    }
 
     /// Returns the processor time that the known processes have used since the last call.
     mutating func readClocks(at now: Int64) -> Double {
@@ -55,6 +61,7 @@ struct ProcessTree {
             used += seconds - before
             members[index].seconds = seconds
         }
+        secondsSinceSurvey += used
         if !hasWorked { restedAt = now }
         return used
     }
@@ -80,7 +87,7 @@ struct ProcessTree {
             network: traffic.map { pointwiseMax($0 - (earlierTraffic ?? $0), .zero) * perSecond })
         // A rate holds until the next survey, so one more must bring it back to zero.
         hasWorked = !isKnown || rates != .zero || findings.network ?? .zero != .zero
-        surveyedAt = now
+        (surveyedAt, secondsSinceSurvey) = (now, 0)
     }
 
     /// Finds the present members, and returns how much their counters have grown.

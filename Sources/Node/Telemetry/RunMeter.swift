@@ -39,26 +39,26 @@ final class RunMeter {
         }
         isTouched = !reported.isEmpty
 
-        let figures: [(Metric, Double?)] = [
-            (.cpu, cores), (.memory, findings.memory), (.restarts, Double(run.restarts)),
-            (.healthy, run.isReady ? 1 : run.isUnhealthy ? 0 : nil),
-            (.diskRead, findings.disk?.x.rounded()), (.diskWrite, findings.disk?.y.rounded()),
-            (.networkIn, findings.network?.x.rounded()), (.networkOut, findings.network?.y.rounded()),
-        ]
-        var (names, values): ([String], [Double]) = ([], [])
-        names.reserveCapacity(figures.count + reported.count)
-        values.reserveCapacity(figures.count + reported.count)
-        for case (let metric, let value?) in figures {
-            names.append(metric.rawValue)
+        let last = sampled?.sample
+        // The names seldom change. Until they do, all samples of the run share one array of them.
+        var names = last?.names ?? []
+        var values: [Double] = []
+        values.reserveCapacity(names.count)
+        func add(named name: String, _ value: Double) {
+            if values.count == names.count || names[values.count] != name { names[values.count...] = [name] }
             values.append(value)
         }
-        for gauge in reported {
-            names.append(gauge.name)
-            values.append(gauge.value)
-        }
-        let last = sampled?.sample
-        // The history keeps one copy of equal names.
-        if let last, last.names == names { names = last.names }
+        func add(_ metric: Metric, _ value: Double?) { if let value { add(named: metric.rawValue, value) } }
+        add(.cpu, cores)
+        add(.memory, findings.memory)
+        add(.restarts, Double(run.restarts))
+        add(.healthy, run.isReady ? 1 : run.isUnhealthy ? 0 : nil)
+        add(.diskRead, findings.disk?.x.rounded())
+        add(.diskWrite, findings.disk?.y.rounded())
+        add(.networkIn, findings.network?.x.rounded())
+        add(.networkOut, findings.network?.y.rounded())
+        for gauge in reported { add(named: gauge.name, gauge.value) }
+        if names.count > values.count { names.removeSubrange(values.count...) }
         let sample = Sample(token: run.key.token, startedAt: run.startedAt.milliseconds, names: names, values: values)
         sampled = (cores, findings, sample)
         return sample == last ? nil : sample

@@ -5,18 +5,16 @@ import NodeKit
 
 /// Samples the node and all its runs. Runs take turns at surveys, so the cost stays bounded however many are busy.
 struct Sampler {
-    /// A run of one thread takes seven files. The whole budget costs a few milliseconds.
-    private static let filesPerTick = 500
-
     private let context: NodeContext
     private let sockets: MetricSockets
     private let files = ProcFiles()
     private var node: NodeMeter
     private var runs: [LiveRun] = []
     private var meters: [RunMeter] = []
-    private var turn = 0
-    /// Negative after a large tree has overdrawn the budget.
-    private var filesLeft = 0
+    /// A run of one thread takes seven files. Busy runs have a round of their own, so that they never wait for
+    /// thousands of others.
+    private var busyRound = SurveyRound(filesPerTick: 350)
+    private var quietRound = SurveyRound(filesPerTick: 150)
     /// The time of the last tick; nil while the node has no runs.
     private(set) var sampledAt: Int64?
 
@@ -31,7 +29,11 @@ struct Sampler {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
         let seconds = Double(max(1, now - change.start)) / 1_000
         for meter in meters { meter.readClocks(at: now, seconds: seconds) }
-        survey(at: now)
+        let busy = meters.map(\.tree.isBusy)
+        busyRound.advance(through: meters, files, at: now) { busy[$0] }
+        quietRound.advance(through: meters, files, at: now) { [meters] in
+            !busy[$0] && meters[$0].tree.needsSurvey(at: now)
+        }
         change.samples = [(Sample.node, node.sample(files, seconds: seconds))]
         defer { sampledAt = meters.isEmpty ? nil : now }
         guard sampledAt != nil else { return nil }
@@ -39,16 +41,6 @@ struct Sampler {
             if let sample = meter.sample(at: now) { change.samples.append((meter.instance, sample)) }
         }
         return change
-    }
-
-    private mutating func survey(at now: Int64) {
-        let limit = files.filesRead + min(0, filesLeft) + Self.filesPerTick
-        for _ in meters.indices {
-            guard files.filesRead < limit else { break }
-            turn = (turn + 1) % meters.count
-            if meters[turn].tree.needsSurvey(at: now) { meters[turn].tree.survey(files, at: now) }
-        }
-        filesLeft = limit - files.filesRead
     }
 
     /// Gives each live run a meter, and returns the instances whose runs have ended.

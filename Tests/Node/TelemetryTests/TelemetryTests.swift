@@ -53,6 +53,17 @@ import Testing
         #expect(feed.subscribe(streams[0].continuation))
     }
 
+    @Test func reportedNumbersAreReadExactly() {
+        var random = SplitMix64(seed: 2)
+        let letters = Array("0000123456789123456789..-e")
+        for _ in 0..<5_000 {
+            let word = String((0...random.next(below: 20)).map { _ in letters[random.next(below: letters.count)] })
+            var gauges = Gauges()
+            _ = gauges.read(ArraySlice("x \(word)".utf8), at: 0)
+            #expect(gauges.entries.first?.value == Double(word).flatMap { Sample.soundValues ~= $0 ? $0 : nil })
+        }
+    }
+
     @Test func reportedLinesAreCheckedLimitedAndForgotten() {
         var gauges = Gauges()
         let text = Array("jobs 1\r\n\ncpu 9\nx nan\nx 1e19\n9x 1\nx 1 2\n jobs\t-2.5\nlast 3".utf8)
