@@ -205,6 +205,7 @@ addWing(
         .target(name: "EtcdClient", dependencies: ["Retry", "GRPC", "EtcdAPI"] + nio),
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
+        .target(name: "GatewayClient", dependencies: ["Retry", "TLS", "WebClient"] + nio),
         .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
         .testTarget(name: "MessageQueuesTests", dependencies: ["MessageQueues", "TestSupport"]),
         .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
@@ -237,6 +238,12 @@ addWing(
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
         .target(
             name: "PolicyManager", dependencies: ["Engine", "FeedbackClient", "Planning", "Policy", "Retry", logging]),
+        .target(
+            name: "Inspection",
+            dependencies: [
+                "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
+                "MessageQueues", "Operations", "Policy", "Retry",
+            ] + nio),
         .testTarget(name: "PolicyTests", dependencies: ["AssemblyFile", "Policy"]),
         .testTarget(name: "PolicyManagerTests", dependencies: ["AssemblyFile", "PolicyManager", "SeededRandom"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
@@ -324,7 +331,7 @@ addWing(
             name: "MegamCommands",
             dependencies: [
                 "Archives", "TOSCA", "TOSCAMapping",
-                "FeedbackClient", "Policy",
+                "Feedback", "GatewayClient", "Inspection", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
                 yams,

@@ -1,8 +1,8 @@
 import EtcdClient
 
 /// How much a queue holds, and how far its groups have come.
-public struct QueueStatus: Sendable, Encodable {
-    public struct Group: Hashable, Sendable, Encodable {
+public struct QueueStatus: Sendable, Codable {
+    public struct Group: Hashable, Sendable, Codable {
         public var name: String
         /// Messages that were never claimed.
         public var waiting: Int64

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AssemblyFile
 import EtcdClient
 import Foundation
 import Operations
@@ -61,6 +62,9 @@ public enum MegamCommands {
             let failure = CommandFailure(error)
             console.complain(failure.text)
             return failure.status
+        } catch let error as AssemblyFileError {
+            console.complain(error.description)
+            return .usage
         } catch let error as EtcdError {
             let failure = CommandFailure(error)
             console.complain(failure.text)

@@ -2,6 +2,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TLS
 
 extension WebClient {
     /// A server that speaks HTTP without TLS.
@@ -27,10 +28,43 @@ extension WebClient {
         _ head: HTTPRequestHead, body: [UInt8] = [], to peer: Peer, patience: TimeAmount, bodyMayIdle: Bool = false,
         receive: (Piece) throws -> Void
     ) async throws {
+        try await stream(head, body, patience, bodyMayIdle, connect: { try await connect(to: peer) }, receive: receive)
+    }
+
+    /// Streams the answer of a URL in the same way, with TLS for `https`. It uses no proxy and follows no redirect.
+    ///
+    /// - Parameter onConnection: called before the first byte is sent. An earlier failure has not reached the server.
+    /// - Throws: also `TLSError`.
+    public func stream(
+        _ method: HTTPMethod, _ url: WebURL, headers: HTTPHeaders, body: [UInt8], patience: TimeAmount,
+        onConnection: () -> Void, receive: (Piece) async throws -> Void
+    ) async throws {
+        var head = HTTPRequestHead(version: .http1_1, method: method, uri: url.target, headers: headers)
+        head.headers.add(name: "Host", value: url.authority)
+        if method != .GET { head.headers.add(name: "Content-Length", value: "\(body.count)") }
+        let tls = url.isSecure ? try tls() : nil
+        let rejection = NIOLockedValueBox<TLSError?>(nil)
+        func connectToURL() async throws -> Connection {
+            let connection = try await connect(to: .tcp(host: url.host, port: url.port)) { channel in
+                try tls?.secure(channel, host: url.host) { error in rejection.withLockedValue { $0 = error } }
+            }
+            onConnection()
+            return connection
+        }
+        do { try await stream(head, body, patience, false, connect: connectToURL, receive: receive) } catch {
+            // A write that meets the closed connection knows less than the handshake.
+            throw rejection.withLockedValue { $0 } ?? error
+        }
+    }
+
+    private func stream(
+        _ head: HTTPRequestHead, _ body: [UInt8], _ patience: TimeAmount, _ bodyMayIdle: Bool,
+        connect: () async throws -> Connection, receive: (Piece) async throws -> Void
+    ) async throws {
         let hasTimedOut = NIOLockedValueBox(false)
         var result = Result<Void, any Error>.failure(Failure.unreachable("the connection was closed"))
         do {
-            let connection = try await connect(to: peer)
+            let connection = try await connect()
             func startTimer() -> Scheduled<Void> {
                 connection.channel.eventLoop.scheduleTask(in: patience) {
                     hasTimedOut.withLockedValue { $0 = true }
@@ -45,8 +79,8 @@ extension WebClient {
                     timer.cancel()
                     do {
                         switch part {
-                        case .head(let head): try receive(.head(status: Int(head.status.code), head.headers))
-                        case .body(let bytes): try receive(.body(bytes))
+                        case .head(let head): try await receive(.head(status: Int(head.status.code), head.headers))
+                        case .body(let bytes): try await receive(.body(bytes))
                         case .end:
                             result = .success(())
                             return
@@ -67,7 +101,9 @@ extension WebClient {
 
     private typealias Connection = NIOAsyncChannel<HTTPClientResponsePart, HTTPClientRequestPart>
 
-    private func connect(to peer: Peer) async throws -> Connection {
+    private func connect(to peer: Peer, secure: @escaping @Sendable (any Channel) throws -> Void = { _ in })
+        async throws -> Connection
+    {
         let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(connectTimeout)
         let channel =
             switch peer {
@@ -76,6 +112,7 @@ extension WebClient {
             }
         return try await channel.flatMapThrowing { channel in
             guard channel.isActive else { throw Failure.unreachable("the connection was closed") }
+            try secure(channel)
             try channel.pipeline.syncOperations.addHTTPClientHandlers()
             return try Connection(wrappingChannelSynchronously: channel)
         }.get()

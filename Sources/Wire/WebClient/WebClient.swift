@@ -27,7 +27,7 @@ public struct WebClient: Sendable {
 
     private let proxy: WebURL?
     let connectTimeout: TimeAmount
-    private let tls: @Sendable () throws -> TLSClient
+    let tls: @Sendable () throws -> TLSClient
 
     /// - Parameter tls: called for each connection that needs TLS.
     public init(

@@ -11,7 +11,7 @@ public struct Stored<Value: Record>: Sendable {
 }
 
 /// Where an instance is, or was.
-public struct Slot: Hashable, Comparable, Sendable {
+public struct Slot: Codable, Hashable, Comparable, Sendable {
     public var instance: InstanceID
     public var node: String
 

@@ -1,4 +1,5 @@
 import EtcdClient
+import Inspection
 import LaunchModel
 import Operations
 

@@ -1,4 +1,5 @@
-import AgentAPI
+import Foundation
+import Inspection
 import LaunchModel
 import Operations
 
@@ -12,27 +13,25 @@ struct LogPrinter: Sendable {
     /// The instance whose lines need no prefix. Others may join it by an update.
     private let sole: InstanceID?
 
-    /// - Parameters:
-    ///   - instances: all whose lines are to be printed.
-    ///   - slots: where they are now.
-    init(_ session: Session, instances: [InstanceID], slots: [Slot]) {
+    init(_ session: Session, _ sources: LogSources) {
         self.session = session
-        let places = Dictionary(grouping: slots, by: \.instance)
-        let ambiguous = Set(places.filter { $0.value.count > 1 }.keys)
+        let (instances, placed) = (sources.instances, sources.slots.map(\.instance))
+        let ambiguous = Set(Dictionary(grouping: placed, by: \.self).filter { $0.value.count > 1 }.keys)
         self.ambiguous = ambiguous
-        let names = slots.map { Self.name(of: $0, ambiguous) } + instances.map { "\($0.component).\($0.index)" }
-        prefixWidth = instances.count > 1 || slots.count > 1 ? names.map(\.count).max() : nil
-        sole = prefixWidth == nil ? slots.first?.instance ?? instances.first : nil
+        let names = sources.slots.map { Self.name(of: $0, ambiguous) } + instances.map { "\($0.component).\($0.index)" }
+        prefixWidth = instances.count > 1 || placed.count > 1 ? names.map(\.count).max() : nil
+        sole = prefixWidth == nil ? placed.first ?? instances.first : nil
     }
 
-    func print(_ lines: [Megam_LogLine], of slot: Slot) throws {
+    func print(_ batch: LogBatch) throws {
+        if batch.lines.isEmpty { return }
         guard session.format == .table else {
-            for line in lines { try session.printNext(Document(line, slot)) { "" } }
+            for entry in batch.entries { try session.printNext(entry) { "" } }
             return
         }
-        let prefix = self.prefix(of: slot)
+        let prefix = self.prefix(of: Slot(instance: batch.instance, node: batch.node))
         var bytes: [UInt8] = []
-        for line in lines {
+        for line in batch.lines {
             bytes += prefix
             // Mark the lines that come from the agent and not from the component.
             if line.stream == .agent { bytes += "-- ".utf8 }
@@ -40,25 +39,6 @@ struct LogPrinter: Sendable {
             bytes.append(UInt8(ascii: "\n"))
         }
         try session.console.write(bytes)
-    }
-
-    /// A line, for programs.
-    struct Document: Encodable {
-        var instance: InstanceID
-        var node: String
-        var time: Timestamp
-        /// `stdout`, `stderr`, or `agent`: about the component.
-        var stream: String
-        /// The line, with invalid UTF-8 replaced.
-        var text: String
-
-        init(_ line: Megam_LogLine, _ slot: Slot) {
-            instance = slot.instance
-            node = slot.node
-            time = Timestamp(milliseconds: line.timeUnixNano / 1_000_000)
-            stream = line.stream == .stdout ? "stdout" : line.stream == .stderr ? "stderr" : "agent"
-            text = String(decoding: line.text, as: UTF8.self)
-        }
     }
 
     private func prefix(of slot: Slot) -> [UInt8] {

@@ -1,7 +1,6 @@
 import ArgumentParser
-import EtcdClient
-import LaunchModel
-import Operations
+import Inspection
+import Synchronization
 
 struct LogsCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -34,52 +33,18 @@ struct LogsCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        let parts = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
-        let assembly = parts[0]
-        let (current, inventory) = try await session.store.read(
-            assembly, with: [Keys.nodes, Keys.agents, Keys.reports, Keys.kept].map { .prefix($0) })
-        let wants: @Sendable (InstanceID) -> Bool = { [$0.assembly, $0.component, "\($0.index)"].starts(with: parts) }
-        var slots = inventory.slots(of: assembly).filter { wants($0.instance) }
-        let placed = Set(slots.map(\.instance))
-        // The last lines of an instance are on its present node.
-        let former = inventory.retiredSlots(of: current).filter {
-            wants($0.instance) && (tail == nil || !placed.contains($0.instance))
-        }
-        slots = Set(slots + former).sorted()
-        let instances = current.steered.instances.filter(wants)
-        if instances.isEmpty, slots.isEmpty { try refuse(parts, current.steered) }
-        for instance in instances where !placed.contains(instance) {
-            session.console.complain("\(instance) is on no node")
-        }
-
-        let agents = AgentLogs(connectTimeout: min(session.timeout, .seconds(5)))
-        let printer = LogPrinter(session, instances: instances, slots: slots)
-        let result: Result<Void, any Error>
-        do {
-            let merge = LogMerge(session: session, agents: agents, printer: printer, tail: tail ?? 0)
-            let ends = try await merge.run(slots, addresses: inventory.nodes.mapValues(\.value.agentAddress))
-            if follow {
-                try await LogFollow(
-                    session: session, agents: agents, printer: printer, assembly: assembly,
-                    launch: current.launch, wants: wants
-                ).run(from: inventory, ends)
-            } else if ends.values.contains(where: { if case .unknown = $0 { true } else { false } }) {
+        let printer = Mutex<LogPrinter?>(nil)
+        try await LogReader(session.store, subject: name, tail: tail).read(
+            follow: follow, connectTimeout: min(session.timeout, .seconds(5))
+        ) { [name, follow] news in
+            switch news {
+            case .sources(let sources): printer.withLock { $0 = $0 ?? LogPrinter(session, sources) }
+            case .lines(let batch): try printer.withLock { try $0?.print(batch) }
+            case .notice(let text): session.console.complain(text)
+            case .caughtUp(let isWhole):
+                if isWhole || follow { return }
                 throw CommandFailure(.failed, "these are not all lines of \(name): not every agent could be asked")
             }
-            result = .success(())
-        } catch { result = .failure(error) }
-        await agents.close()
-        try result.get()
-    }
-
-    /// Throws why `ASSEMBLY[.COMPONENT[.INDEX]]` names no instance.
-    private func refuse(_ parts: [String], _ specification: AssemblySpecification) throws {
-        guard parts.count <= 3 else {
-            throw CommandFailure(.usage, "\"\(name)\" is not ASSEMBLY, ASSEMBLY.COMPONENT or ASSEMBLY.COMPONENT.INDEX")
         }
-        guard parts.count > 1 else { return }
-        let last = max(1, try specification.requireComponent(parts[1]).count) - 1
-        guard parts.count > 2 else { return }
-        throw CommandFailure(.failed, "\(parts[0]).\(parts[1]) has the instances 0 to \(last), not \(parts[2])")
     }
 }

@@ -1,4 +1,6 @@
 import ArgumentParser
+import Foundation
+import Inspection
 import LaunchModel
 import MessageQueues
 import Operations
@@ -34,13 +36,6 @@ struct QueuesCommand: StoreCommand {
 
     @OptionGroup var global: GlobalOptions
 
-    private struct Listed: Encodable {
-        var assembly: String
-        var queue: QueueStatus
-        /// By group.
-        var givenUp: [String: [GivenUpMessage]] = [:]
-    }
-
     func validate() throws {
         let changes = [retry != nil, discard != nil, delete].count { $0 }
         guard changes <= 1 else { throw ValidationError("give only one of --retry, --discard and --delete") }
@@ -54,95 +49,39 @@ struct QueuesCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        do {
-            guard let assembly, let name = queue else { return try await show(all(in: session), in: session) }
-            let queue = try MessageQueues(session.client, assembly: assembly).queue(name)
-            if delete {
-                if let group { try await queue.group(group).delete() } else { try await queue.delete() }
-                let subject = (group.map { "the group \($0) of " } ?? "") + "the queue \(name)"
-                try session.print(["deleted": group ?? name]) { "deleted \(subject)\n" }
-            } else if let which = retry ?? discard {
-                let count = try await release(Int64(which), in: queue)
-                let verb = retry == nil ? "discarded" : "retried"
-                try session.print([verb: count]) { "\(verb) \(count) message\(count == 1 ? "" : "s")\n" }
-            } else {
-                try await show([Listed(assembly: assembly, queue: status(of: queue))], in: session)
-            }
-        } catch let error as QueueError {
-            throw CommandFailure(error.kind == .invalid ? .usage : .failed, error.description)
+        if let assembly, let queue, delete {
+            try await session.store.deleteQueue(of: assembly, named: queue, group: group)
+            let subject = (group.map { "the group \($0) of " } ?? "") + "the queue \(queue)"
+            try session.print(["deleted": group ?? queue]) { "deleted \(subject)\n" }
+        } else if let assembly, let queue, let which = retry ?? discard {
+            let count = try await session.store.releaseGivenUp(
+                of: assembly, queue: queue, group: group, position: Int64(which), retry: retry != nil)
+            let verb = retry == nil ? "discarded" : "retried"
+            try session.print([verb: count]) { "\(verb) \(Words.count(count, "message"))\n" }
+        } else {
+            let found = try await session.store.queues(of: assembly, named: queue, group: group)
+            try session.print(found) { found.isEmpty ? "no queues\n" : Self.table(found).text() }
         }
     }
 
-    private func show(_ found: [Listed], in session: Session) async throws {
-        var found = found
+    private static func table(_ found: [ListedQueue]) -> Table {
         var table = Table("ASSEMBLY", "QUEUE", "STORED", "SIZE", "GROUP", "WAITING", "OPEN", "GIVEN-UP")
-        for (index, listed) in found.enumerated() {
+        for listed in found {
             let (name, status) = (listed.assembly, listed.queue)
-            let (stored, size) = ("\(status.next - status.first)", Words.bytes(status.bytes))
+            let (stored, size) = ("\(status.next &- status.first)", Words.bytes(status.bytes))
             if status.groups.isEmpty { table.add(name, status.name, stored, size, "-", stored, "0", "0") }
             for group in status.groups {
-                let workers = try MessageQueues(session.client, assembly: name).queue(status.name).group(group.name)
-                let messages = group.givenUp == 0 ? [] : try await workers.givenUp(limit: queue == nil ? 3 : 100)
-                found[index].givenUp[group.name] = messages
                 table.add(
                     name, status.name, stored, size, group.name, "\(group.waiting)", "\(group.open)",
-                    "\(group.givenUp)", notes: messages.map(Self.line))
+                    "\(group.givenUp)", notes: (listed.givenUp[group.name] ?? []).map(line))
             }
         }
-        try session.print(found) { found.isEmpty ? "no queues\n" : table.text() }
+        return table
     }
 
-    private static func line(_ given: GivenUpMessage) -> String {
-        let body = Words.shortened(String(decoding: given.message.body.prefix(200), as: UTF8.self), to: 40)
-        return "\(given.message.position) \"\(body)\": given up at attempt \(given.attempts): \(given.reason)"
-    }
-
-    private func all(in session: Session) async throws -> [Listed] {
-        let names = try await session.client.folders(below: "/app/").filter { assembly ?? $0 == $0 }
-        // Queues outlast their assembly unless it was destroyed with its volumes.
-        if let assembly, names.isEmpty, try await session.client.get(.key(Keys.specification(assembly))).first == nil {
-            throw try await session.store.notFound(assembly)
-        }
-        var found: [Listed] = []
-        for name in names {
-            found += try await MessageQueues(session.client, assembly: name).statuses().map {
-                Listed(assembly: name, queue: $0)
-            }
-        }
-        return found
-    }
-
-    /// Returns the status of the named queue, with only the named group.
-    private func status(of queue: MessageQueue) async throws -> QueueStatus {
-        var status = try await queue.status()
-        guard status.next > 1 || !status.groups.isEmpty else {
-            throw CommandFailure(.failed, "there is no queue \(queue.name); megam queues lists them")
-        }
-        guard let group else { return status }
-        status.groups.removeAll { $0.name != group }
-        guard !status.groups.isEmpty else {
-            throw CommandFailure(.failed, "the queue \(queue.name) has no group \(group)")
-        }
-        return status
-    }
-
-    /// Retries or discards one position, or all for nil, and returns their number.
-    private func release(_ position: Int64?, in queue: MessageQueue) async throws -> Int {
-        let names = try await status(of: queue).groups.filter { $0.givenUp > 0 }.map(\.name)
-        guard names.count <= 1 else {
-            throw CommandFailure(.usage, "choose with --group among \(names.joined(separator: ", "))")
-        }
-        let workers = try queue.group(names.first ?? group ?? ConsumerGroup.defaultName)
-        let release = retry == nil ? workers.discard : workers.retry
-        if let position {
-            try await release(position)
-            return 1
-        }
-        var (count, next) = (0, Int64(0))
-        while let message = try await workers.givenUp(from: next, limit: 1).first?.message {
-            try await release(message.position)
-            (count, next) = (count + 1, message.position + 1)
-        }
-        return count
+    private static func line(_ given: ListedQueue.GivenUp) -> String {
+        let bytes = given.bodyBase64.flatMap { Data(base64Encoded: $0) } ?? Data((given.body ?? "").utf8)
+        let body = Words.shortened(String(decoding: bytes.prefix(200), as: UTF8.self), to: 40)
+        return "\(given.position) \"\(body)\": given up at attempt \(given.attempts): \(given.reason)"
     }
 }

@@ -1,5 +1,5 @@
 import ArgumentParser
-import AssemblyFile
+import Inspection
 import LaunchModel
 import Operations
 import Policy
@@ -31,7 +31,7 @@ struct PolicySetCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let bytes = try TemplateSource.contents(of: file)
-        let outcome = try await session.store.revise(name, cause: .policy) { _ = try $0.setPolicies(bytes, file: file) }
+        let outcome = try await session.store.setPolicies(of: name, bytes, file: Words.file(file))
         try await session.finish(outcome, waiting)
     }
 }
@@ -51,11 +51,7 @@ struct PolicyRemoveCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let outcome = try await session.store.revise(name, cause: .policy) { specification in
-            let removed = try policies.map(specification.policy)
-            specification.policies?.removeAll(where: removed.contains)
-            if specification.policies?.isEmpty == true { specification.policies = nil }
-        }
+        let outcome = try await session.store.removePolicies(of: name, policies)
         try await session.finish(outcome, waiting)
     }
 }
@@ -69,25 +65,14 @@ struct PolicyListCommand: StoreCommand {
 
     @OptionGroup var global: GlobalOptions
 
-    private struct Entry: Encodable {
-        var policy: Policy
-        /// The present count of a scaled component.
-        var count: Int?
-        var hindrance: String?
-        var lastDecision: Steering.Decision?
-    }
-
     func run(in session: Session) async throws {
-        let assembly = try await session.store.assembly(name)
-        let specification = assembly.steered
-        var entries: [Entry] = []
+        let entries = try await session.store.assembly(name).policyStatuses
+        let specification = try await session.store.assembly(name).specification
         var table = Table("POLICY", "COMPONENTS", "RULE")
-        for policy in specification.policies ?? [] {
-            let scaled = policy.scale == nil ? nil : policy.components.first.flatMap(specification.component)
-            let entry = Entry(
-                policy: policy, count: scaled?.count, hindrance: assembly.steering?.hindrances[policy.name],
-                lastDecision: assembly.steering?.decisions.last { $0.policy == policy.name })
-            entries.append(entry)
+        for entry in entries {
+            let policy = entry.policy
+            var scaled = policy.components.first.flatMap(specification.component)
+            if let count = entry.count { scaled?.count = count }
             let last = entry.hindrance ?? entry.lastDecision.map { "\(Words.age(since: $0.time)) ago: \($0.text)" }
             table.add(
                 policy.name, policy.components.joined(separator: ","), words(policy, scaled),
@@ -110,22 +95,5 @@ struct PolicyListCommand: StoreCommand {
         let details = [schedule.timeZone, schedule.days?.joined(separator: ",")].compactMap { $0.map { " \($0)" } }
         return "from \(schedule.from) until \(schedule.until)\(details.joined()): at least \(schedule.minimum)"
             + (schedule.maximum.map { ", at most \($0)" } ?? "")
-    }
-}
-
-extension AssemblySpecification {
-    /// Puts the policies of a file in, and returns their names.
-    mutating func setPolicies(_ bytes: [UInt8], file: String) throws -> [String] {
-        do {
-            return try AssemblyFile.readPolicies(bytes, file: file == "-" ? "standard input" : file, into: &self)
-        } catch {
-            throw CommandFailure(.usage, error.description)
-        }
-    }
-
-    func policy(named wanted: String) throws -> Policy {
-        if let policy = policies?.first(where: { $0.name == wanted }) { return policy }
-        let known = policies?.map(\.name).joined(separator: ", ") ?? "none"
-        throw CommandFailure(.failed, "\(name) has no policy \"\(wanted)\"; it has \(known)")
     }
 }

@@ -1,8 +1,7 @@
 import ArgumentParser
-import Feedback
+import Inspection
 import LaunchModel
 import Operations
-import Policy
 
 struct PolicyTestCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -31,42 +30,19 @@ struct PolicyTestCommand: StoreCommand {
 
     @OptionGroup var global: GlobalOptions
 
-    private struct Document: Encodable {
-        var from: Timestamp
-        var until: Timestamp
-        var decisions: [Steering.Decision]
-    }
+    private static let mostFileBytes = 256 << 20
 
     func validate() throws {
         if since != nil, from != nil { throw ValidationError("give --since or --from, not both") }
     }
 
     func run(in session: Session) async throws {
-        var specification = try await session.store.assembly(name).specification
-        var names = specification.policies?.map(\.name) ?? []
-        if let file { names = try specification.setPolicies(TemplateSource.contents(of: file), file: file) }
-        if let complaint = specification.complaint() {
-            throw CommandFailure(.failed, "\(name) is not sound: \(complaint)")
-        }
-        let policies = try (policy.map { [$0] } ?? names).map(specification.policy).filter { $0.place == nil }
-        guard !policies.isEmpty else {
-            throw CommandFailure(.failed, "only scale and heal policies can be replayed; give a file with one")
-        }
-        let recording = try await recording(for: policies, session)
-        let frames = recording.frames.values.joined().filter { $0.samples.keys.contains { $0.hasPrefix("\(name).") } }
-        guard let start = frames.map(\.start).min(), let end = frames.map(\.time).max() else {
-            try recording.requireWhole()
-            throw CommandFailure(.failed, "no feedback of \(name) is recorded; let it run for a while")
-        }
-        for case let metric? in policies.map(\.scale?.metric)
-        where !frames.contains(where: { $0.samples.values.contains { $0[metric] != nil } }) {
-            session.console.complain("the recording has no metric \(metric); `megam top \(name)` shows the metrics")
-        }
-        let document = Document(
-            from: Timestamp(milliseconds: max(start, end - Replay.longestMilliseconds)),
-            until: Timestamp(milliseconds: end),
-            decisions: policies.flatMap { Replay.decisions(of: $0, in: specification, recording: recording.frames) }
-                .sorted { $0.time < $1.time })
+        let trial = try await PolicyTrial(
+            session.store.assembly(name).specification, proposed: file.map { try TemplateSource.contents(of: $0) },
+            file: Words.file(file ?? ""), only: policy)
+        let recording = try await recording(for: trial, session)
+        let document = try trial.replay(recording)
+        for warning in trial.warnings(about: recording) { session.console.complain(warning) }
         try session.print(document) {
             let span = "from \(Words.time(document.from)) until \(Words.time(document.until))"
             var table = Table("TIME", "POLICY", "DECISION")
@@ -77,11 +53,26 @@ struct PolicyTestCommand: StoreCommand {
         try recording.requireWhole()
     }
 
-    private func recording(for policies: [Policy], _ session: Session) async throws -> Recording {
-        if let from { return try Recording(file: from) }
-        return try await Recording(
-            in: session, lastMilliseconds: since?.milliseconds ?? 86_400_000,
-            subjects: Set(policies.flatMap(\.components).map { "\(name).\($0)" }),
-            metrics: Set(policies.compactMap(\.scale?.metric) + [Metric.healthy.rawValue]))
+    private func recording(for trial: PolicyTrial, _ session: Session) async throws -> Recording {
+        if let from { return try Self.recording(in: from) }
+        return try await session.store.recording(
+            subjects: trial.subjects, metrics: trial.metrics, lastMilliseconds: since?.milliseconds ?? 86_400_000)
+    }
+
+    /// Reads the output of `megam top -o json`.
+    private static func recording(in file: String) throws -> Recording {
+        let bytes = try TemplateSource.contents(of: file, limit: mostFileBytes)
+        guard bytes.count <= mostFileBytes else {
+            throw CommandFailure(.usage, "\(file) is larger than 256 MiB; save a shorter time, or one component")
+        }
+        var recording = Recording()
+        let texts = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        for (number, text) in zip(1..., texts) where text.contains(where: { $0 > UInt8(ascii: " ") }) {
+            do { try recording.append(Recording.Line(json: Array(text))) } catch {
+                throw CommandFailure(
+                    .usage, "\(file):\(number): \(error); save feedback by `megam top --since 12h -o json`")
+            }
+        }
+        return recording
     }
 }

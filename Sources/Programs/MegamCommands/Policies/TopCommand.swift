@@ -1,5 +1,6 @@
 import ArgumentParser
 import Feedback
+import Inspection
 import LaunchModel
 import Operations
 import Policy
@@ -28,17 +29,18 @@ struct TopCommand: StoreCommand {
 
     private typealias Shown = (node: String, frame: Frame)
 
-    /// Older figures are not shown as the present ones.
-    private static let freshMilliseconds: Int64 = 5_000
-
     func run(in session: Session) async throws {
-        if let name { try await check(name, session) }
+        var isFirst = true
         var shownUntil: [String: Int64] = [:]
-        var past = since?.milliseconds ?? Self.freshMilliseconds
+        var past = since?.milliseconds ?? Recording.freshMilliseconds
         let showsAll = since != nil || (watch && session.format != .table)
         while true {
             let asked = ContinuousClock.now
-            let recording = try await Recording(in: session, lastMilliseconds: past, subjects: name.map { [$0] } ?? [])
+            let recording =
+                isFirst
+                ? try await session.store.recording(of: name, lastMilliseconds: past)
+                : try await session.store.recording(subjects: name.map { [$0] } ?? [], lastMilliseconds: past)
+            isFirst = false
             var shown: [Shown] = []
             for (node, frames) in recording.frames {
                 // Each call compares the clocks anew, so a frame's time may differ a little from that of the last call.
@@ -50,19 +52,7 @@ struct TopCommand: StoreCommand {
             guard watch else { return try recording.requireWhole() }
             for gap in recording.gaps { session.console.complain(gap) }
             try await Task.sleep(for: .seconds(2))
-            past = Self.freshMilliseconds + (showsAll ? asked.duration(to: .now).milliseconds : 0)
-        }
-    }
-
-    private func check(_ name: String, _ session: Session) async throws {
-        let parts = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count < 3 || InstanceID(name) != nil else {
-            throw CommandFailure(.usage, "\"\(name)\" is not ASSEMBLY, ASSEMBLY.COMPONENT or ASSEMBLY.COMPONENT.INDEX")
-        }
-        let components = try await session.store.assembly(parts[0]).specification.components.map(\.name)
-        guard parts.count == 1 || components.contains(parts[1]) else {
-            throw CommandFailure(
-                .failed, "\(parts[0]) has no component \"\(parts[1])\"; it has \(components.joined(separator: ", "))")
+            past = Recording.freshMilliseconds + (showsAll ? asked.duration(to: .now).milliseconds : 0)
         }
     }
 

@@ -110,6 +110,9 @@ enum Words {
     /// `1 instance`, `2 instances`
     static func count(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
+    /// The name of a file in errors.
+    static func file(_ path: String) -> String { path == "-" ? "standard input" : path }
+
     /// `90s`, `500ms`
     static func duration(_ duration: Duration) -> String {
         let milliseconds = Int64(duration / .milliseconds(1))

@@ -1,8 +1,5 @@
 import ArgumentParser
-import EtcdClient
-import Foundation
-import NIOCore
-import NIOPosix
+import Inspection
 import Operations
 
 struct WhyCommand: StoreCommand {
@@ -21,11 +18,7 @@ struct WhyCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let explanation = try await session.store.why(name) { host, port in
-            // The loopback address of a cluster on another machine would lead to this one.
-            EtcdEndpoint(host: host, port: port).isLoopback && !session.isStoreLocal
-                ? nil : await Self.probe(host, port)
-        }
+        let explanation = try await session.store.why(name, probesLoopback: session.isStoreLocal)
         try session.print(explanation) {
             explanation.findings.isEmpty
                 ? "\(name) runs as wanted, at revision \(explanation.revision)\n"
@@ -39,21 +32,5 @@ struct WhyCommand: StoreCommand {
         lines += (finding.lastLines ?? []).map { "    | \($0)" }
         lines.append("    next: \(finding.next)")
         return lines.map { printable($0) + "\n" }.joined()
-    }
-
-    private static func probe(_ host: String, _ port: Int) async -> String? {
-        do {
-            let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-                .connectTimeout(.seconds(3)).connect(host: host, port: port).get()
-            try? await channel.close()
-            return nil
-        } catch ChannelError.connectTimeout {
-            return "does not answer this host within 3s"
-        } catch {
-            let cause = (error as? NIOConnectionError)?.connectionErrors.first?.error ?? error
-            guard let code = (cause as? IOError)?.errnoCode else { return "has a name that this host cannot resolve" }
-            return code == ECONNREFUSED
-                ? "refuses connections" : "is out of this host's reach: \(String(cString: strerror(code)))"
-        }
     }
 }

@@ -7,7 +7,7 @@ import NIOCore
 import NIOPosix
 
 /// Asks agents for logs, over one connection to each.
-actor AgentLogs {
+public actor AgentLogs {
     private struct Connection {
         var id: Int
         var task: Task<RPCClient, any Error>
@@ -17,7 +17,7 @@ actor AgentLogs {
     private var connections: [EtcdEndpoint: Connection] = [:]
     private var nextID = 0
 
-    init(connectTimeout: Duration) { self.connectTimeout = connectTimeout }
+    public init(connectTimeout: Duration) { self.connectTimeout = connectTimeout }
 
     /// Asks one agent for an instance's lines.
     ///
@@ -25,7 +25,7 @@ actor AgentLogs {
     ///   - address: `HOST:PORT`.
     ///   - cursor: of an earlier response, to go on after it; empty: from the beginning, or the last `tail` lines.
     /// - Throws: `RPCError` if the agent cannot be reached.
-    func ask(
+    public func ask(
         _ address: String, _ instance: InstanceID, tail: Int64 = 0, cursor: Data = Data(), follow: Bool
     ) async throws -> LogStream {
         let endpoint: EtcdEndpoint
@@ -44,7 +44,7 @@ actor AgentLogs {
     }
 
     /// Ends all connections.
-    func close() async {
+    public func close() async {
         for connection in connections.values {
             connection.task.cancel()
             if let client = try? await connection.task.value { await client.close() }
@@ -89,13 +89,13 @@ actor AgentLogs {
 }
 
 /// An agent's responses to one request.
-struct LogStream: Sendable {
+public struct LogStream: Sendable {
     fileprivate let stream: RPCClientStream
 
     /// The next lines; nil: the agent has told all.
     ///
     /// - Throws: `RPCError`.
-    func next() async throws -> Megam_LogsResponse? {
+    public func next() async throws -> Megam_LogsResponse? {
         // Iterators of a call's messages share its one queue.
         var messages = stream.messages.makeAsyncIterator()
         guard let message = try await messages.next() else { return nil }

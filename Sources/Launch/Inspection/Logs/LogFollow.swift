@@ -12,19 +12,20 @@ import Synchronization
 /// Each place of an instance has a follower, which asks the place's agent again, from where it was, for as long as the
 /// instance is assigned there. The store tells which places there are.
 struct LogFollow: Sendable {
-    let session: Session
+    let store: LaunchStore
     let agents: AgentLogs
-    let printer: LogPrinter
     let assembly: String
     /// The revision that created the specification.
     let launch: Int64
     /// Whose lines are wanted.
     let wants: @Sendable (InstanceID) -> Bool
+    let progress: LogProgress
+    let receive: LogReader.Receiver
 
     private enum Signal: Sendable {
         case assigned(Slot)
         /// With where its lines end.
-        case ended(Slot, Data)
+        case ended(Slot, LogPosition)
         case gone
         /// The agents have had their time to send the last lines.
         case over
@@ -43,7 +44,7 @@ struct LogFollow: Sendable {
 
     /// - Parameters:
     ///   - inventory: of the agents' keys.
-    ///   - ends: where the lines printed so far end.
+    ///   - ends: where the lines told so far end.
     func run(from inventory: Inventory, _ ends: [Slot: LogMerge.End]) async throws {
         let assigned = Assigned(Set(inventory.assignments.keys.filter { wants($0.instance) }))
         let (signals, channel) = AsyncStream.makeStream(of: Signal.self)
@@ -77,11 +78,11 @@ struct LogFollow: Sendable {
                 switch signal {
                 case .assigned(let slot):
                     if followers.contains(slot) || isGone { break }
-                    session.console.complain("\(slot.instance) is on \(slot.node) now")
+                    try await receive(.notice("\(slot.instance) is on \(slot.node) now"))
                     follow(slot)
-                case .ended(let slot, let cursor):
+                case .ended(let slot, let position):
                     followers.remove(slot)
-                    ends[slot] = .at(cursor)
+                    ends[slot] = LogMerge.End(position: position)
                     // It came back while its follower ended.
                     if assigned.contains(slot), !isGone { follow(slot) }
                 case .gone:
@@ -100,7 +101,7 @@ struct LogFollow: Sendable {
 
     /// Returns when the assembly is gone.
     private func watchAssembly(after revision: Int64) async throws {
-        try await session.store.changes(of: .key(Keys.specification(assembly)), after: revision) { change in
+        try await store.changes(of: .key(Keys.specification(assembly)), after: revision) { change in
             switch change {
             case .events(let events): events.contains { $0.kind == .delete }
             case .everything(let kvs, _): kvs.first?.createRevision != launch
@@ -111,7 +112,7 @@ struct LogFollow: Sendable {
     private func watchAssignments(
         after revision: Int64, _ assigned: Assigned, tell: @Sendable (Slot) -> Void
     ) async throws {
-        try await session.store.changes(of: .prefix(Keys.agents), after: revision) { change in
+        try await store.changes(of: .prefix(Keys.agents), after: revision) { change in
             switch change {
             case .events(let events):
                 for event in events {
@@ -133,49 +134,47 @@ struct LogFollow: Sendable {
         return Slot(instance: instance, node: node)
     }
 
-    /// Prints one place's lines until nothing is assigned there and its agent has no more, or is out of reach.
+    /// Tells one place's lines until nothing is assigned there and its agent has no more, or is out of reach.
     ///
-    /// - Returns: the cursor of the last lines.
+    /// - Returns: the end of the last lines.
     private func follow(
         _ slot: Slot, after end: LogMerge.End?, isAssigned: @Sendable () -> Bool
-    ) async throws -> Data {
-        var cursor = Data()
+    ) async throws -> LogPosition {
+        var position = end?.position ?? progress[slot] ?? LogPosition()
         /// It has been said that the agent cannot be asked.
-        var isOut = false
-        switch end {
-        case .at(let place): cursor = place
-        case .unknown(let place): (cursor, isOut) = (place, true)
-        case nil: break
-        }
+        var isOut = end?.isAgentAway ?? false
         var backOff = BackOff(first: .milliseconds(200), longest: .seconds(5))
         var address: String?
         while true {
             do {
                 // The agent may come back at another address. While the store is away, the old one is as good as any.
-                let read = try? await session.client.get(.key(Keys.node(slot.node)), timeout: .seconds(2))
+                let read = try? await store.client.get(.key(Keys.node(slot.node)), timeout: .seconds(2))
                 if let record = read?.first {
                     address = (try? NodeRecord(json: record.value))?.agentAddress
                 }
                 guard let address else { throw RPCError(.unavailable, "the node has no record") }
-                let stream = try await agents.ask(address, slot.instance, cursor: cursor, follow: true)
+                let stream = try await agents.ask(address, slot.instance, cursor: position.cursor, follow: true)
                 while let response = try await stream.next() {
-                    if isOut { session.console.complain("the agent of \(slot.node) answers again") }
+                    if isOut { try await receive(.notice("the agent of \(slot.node) answers again")) }
                     isOut = false
-                    try printer.print(response.lines, of: slot)
-                    cursor = response.cursor
                     backOff.reset()
+                    let lines = position.newLines(in: response)
+                    if lines.isEmpty { continue }
+                    position = LogPosition(cursor: response.cursor)
+                    try await receive(.lines(LogBatch(slot, lines, position)))
                 }
             } catch let error as RPCError {
                 try Task.checkCancellation()
                 // NOT_FOUND: it has not been started yet.
                 if error.code != .notFound, isAssigned(), !isOut {
-                    session.console.complain(
-                        "the agent of \(slot.node) cannot be asked for \(slot.instance): \(error.message); waiting for it"
-                    )
+                    try await receive(
+                        .notice(
+                            "the agent of \(slot.node) cannot be asked for \(slot.instance): \(error.message); waiting for it"
+                        ))
                     isOut = true
                 }
             }
-            guard isAssigned() else { return cursor }
+            guard isAssigned() else { return position }
             try await Task.sleep(for: backOff.next())
         }
     }

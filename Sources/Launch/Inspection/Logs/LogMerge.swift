@@ -6,21 +6,19 @@ import Operations
 
 /// Merges an assembly's log lines from several agents by time.
 struct LogMerge {
-    let session: Session
     let agents: AgentLogs
-    let printer: LogPrinter
-    /// The last lines of each place; 0: all.
+    /// The last lines of each place that has no position yet; 0: all.
     let tail: Int64
+    let progress: LogProgress
+    let receive: LogReader.Receiver
 
-    /// The state of a source after all of its lines have been printed.
-    enum End {
-        /// Where to go on; empty: at the beginning.
-        case at(Data)
-        /// Its agent could not be asked.
-        case unknown(after: Data)
+    /// The state of a source after all of its lines have been told.
+    struct End {
+        var position: LogPosition
+        var isAgentAway = false
     }
 
-    /// Prints what there is, and complains of agents that cannot be asked. Holds one response of each in memory.
+    /// Tells what there is, and names the agents that cannot be asked. Holds one response of each in memory.
     ///
     /// - Parameter addresses: of the nodes' agents.
     func run(_ slots: [Slot], addresses: [String: String]) async throws -> [Slot: End] {
@@ -46,7 +44,7 @@ struct LogMerge {
         var ends: [Slot: End] = [:]
         var sources: [Source] = []
         for (slot, opened) in await open(slots, addresses) {
-            var source = Source(slot: slot)
+            var source = Source(slot: slot, position: progress[slot] ?? LogPosition())
             switch opened {
             case .success(let stream): source.stream = stream
             case .failure(let error): source.failure = error
@@ -59,19 +57,22 @@ struct LogMerge {
             guard let first = ready.min(by: { sources[$0].sortKey < sources[$1].sortKey }) else { break }
             // Its lines up to where another's come first.
             let limit = ready.filter { $0 != first }.compactMap { sources[$0].nextTime }.min() ?? .max
-            try printer.print(sources[first].popLines(upTo: limit), of: sources[first].slot)
+            try await receive(.lines(sources[first].popLines(upTo: limit)))
             await sources[first].fill()
         }
+        // A cancelled stream looks like one that has ended.
+        try Task.checkCancellation()
         for source in sources {
+            let slot = source.slot
+            ends[slot] = End(position: source.position)
             switch source.failure {
             case let error? where error.code == .notFound:
-                session.console.complain("\(source.slot.instance) has no log on \(source.slot.node)")
-                ends[source.slot] = .at(source.cursor)
+                if !progress.isCaughtUp { try await receive(.notice("\(slot.instance) has no log on \(slot.node)")) }
             case let error?:
-                session.console.complain(
-                    "the agent of \(source.slot.node) cannot be asked for \(source.slot.instance): \(error.message)")
-                ends[source.slot] = .unknown(after: source.cursor)
-            case nil: ends[source.slot] = .at(source.cursor)
+                try await receive(
+                    .notice("the agent of \(slot.node) cannot be asked for \(slot.instance): \(error.message)"))
+                ends[slot]?.isAgentAway = true
+            case nil: try await receive(.lines(LogBatch(slot, [], source.position)))
             }
         }
         return ends
@@ -83,12 +84,15 @@ struct LogMerge {
     ) async -> [(Slot, Result<LogStream, RPCError>)] {
         await withTaskGroup(of: (Slot, Result<LogStream, RPCError>).self) { group in
             for slot in slots {
-                group.addTask { [agents, tail] in
+                group.addTask { [agents, tail, position = progress[slot]] in
                     guard let address = addresses[slot.node] else {
                         return (slot, .failure(RPCError(.unavailable, "the node has no record")))
                     }
                     do {
-                        return (slot, .success(try await agents.ask(address, slot.instance, tail: tail, follow: false)))
+                        let stream = try await agents.ask(
+                            address, slot.instance, tail: position == nil ? tail : 0,
+                            cursor: position?.cursor ?? Data(), follow: false)
+                        return (slot, .success(stream))
                     } catch { return (slot, .failure(error as? RPCError ?? RPCError(.unknown, "\(error)"))) }
                 }
             }
@@ -100,22 +104,27 @@ struct LogMerge {
 
     private struct Source {
         let slot: Slot
+        /// The end of the lines taken.
+        var position: LogPosition
         var stream: LogStream?
-        var lines: ArraySlice<Megam_LogLine> = []
-        /// Of the lines taken and those that wait.
+        var lines: ArraySlice<LogLine> = []
+        /// The end of the lines that wait.
         var cursor = Data()
         var failure: RPCError?
 
-        init(slot: Slot) { self.slot = slot }
-
-        var nextTime: Int64? { lines.first?.timeUnixNano }
+        var nextTime: Int64? { lines.first?.nanoseconds }
         var sortKey: (Int64, Slot) { (nextTime ?? .max, slot) }
 
-        mutating func popLines(upTo time: Int64) -> [Megam_LogLine] {
+        mutating func popLines(upTo time: Int64) -> LogBatch {
             // Return at least one line, because other sources may have the same time.
-            let taken = lines.prefix(1) + lines.dropFirst().prefix { $0.timeUnixNano <= time }
+            let taken = lines.prefix(1) + lines.dropFirst().prefix { $0.nanoseconds <= time }
             lines = lines.dropFirst(taken.count)
-            return Array(taken)
+            if lines.isEmpty {
+                position = LogPosition(cursor: cursor)
+            } else {
+                for line in taken { position.advance(over: line) }
+            }
+            return LogBatch(slot, Array(taken), position)
         }
 
         /// Waits until there are lines, or will be none.
@@ -126,7 +135,7 @@ struct LogMerge {
                         stream = nil
                         return
                     }
-                    lines = response.lines[...]
+                    lines = position.newLines(in: response)[...]
                     cursor = response.cursor
                 } catch {
                     failure = error as? RPCError ?? RPCError(.unknown, "\(error)")

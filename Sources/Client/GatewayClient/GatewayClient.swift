@@ -1,0 +1,198 @@
+import Foundation
+import NIOCore
+import NIOHTTP1
+import Retry
+import TLS
+import WebClient
+
+/// # GatewayClient: calls to the REST API of a megam-gateway
+///
+/// It knows the API's conventions (JSON, pages, problems, server-sent events) and none of its routes. A path is given as
+/// its segments below `/v2`. Calls throw ``GatewayError`` or `CancellationError`.
+///
+/// A call is tried again until its timeout, so that a restart of the gateway goes unnoticed. A change is sent again only
+/// if it has certainly not arrived. Redirects are not followed, because the credentials must go nowhere else.
+public struct GatewayClient: Sendable {
+    public enum Method: String, Sendable {
+        case get = "GET"
+        case post = "POST"
+        case put = "PUT"
+        case patch = "PATCH"
+        case delete = "DELETE"
+    }
+
+    /// Parameters by name; nil values are left out.
+    public typealias Query = [String: String?]
+
+    /// A route that waits for news may be asked to wait this long. Streams send heartbeats as often.
+    public static let longestWaitSeconds = 15
+    /// The limit of an answer that is read whole.
+    private static let mostAnswerBytes = 512 << 20
+
+    public let address: GatewayAddress
+    /// A session's token or a key.
+    public var token: String?
+    private let timeout: Duration
+    private let web: WebClient
+
+    /// - Parameters:
+    ///   - authorities: a PEM file with the certificates to trust; nil for those of the system.
+    ///   - timeout: how long the gateway may be away. One that has taken a call gets 20 seconds more to answer.
+    public init(_ address: GatewayAddress, token: String?, authorities: String? = nil, timeout: Duration) {
+        self.address = address
+        self.token = token
+        self.timeout = min(timeout, .seconds(86_400))
+        web = WebClient(connectTimeout: TimeAmount(self.timeout)) { try TLSClient(authorities: authorities) }
+    }
+
+    /// Reads a document.
+    public func get<Answer: Decodable>(_ path: [String], query: Query = [:]) async throws -> Answer {
+        try await send(.get, path, query: query)
+    }
+
+    /// Reads all pages of a list.
+    public func list<Item: Decodable>(_ path: [String], query: Query = [:]) async throws -> [Item] {
+        var query = query.merging(["limit": "1000"]) { given, _ in given }
+        var items: [Item] = []
+        while true {
+            let page: Page<Item> = try await get(path, query: query)
+            items += page.items
+            guard let next = page.next, next != query["cursor"] else { return items }
+            query["cursor"] = next
+        }
+    }
+
+    /// A part of a list.
+    public struct Page<Item: Decodable>: Decodable {
+        public var items: [Item]
+        public var next: String?
+    }
+
+    /// Sends a document, and reads the answer.
+    ///
+    /// - Parameter mayRepeat: whether it does no harm if the call arrives twice.
+    public func send<Answer: Decodable>(
+        _ method: Method, _ path: [String], query: Query = [:], body: (any Encodable)? = nil, mayRepeat: Bool = false
+    ) async throws -> Answer {
+        try decode(await answer(to: Request(method, path, query, body, mayRepeat: mayRepeat)))
+    }
+
+    /// Sends a document, and ignores the body of the answer.
+    public func perform(_ method: Method, _ path: [String], query: Query = [:], body: (any Encodable)? = nil)
+        async throws
+    {
+        _ = try await answer(to: Request(method, path, query, body, mayRepeat: false))
+    }
+
+    /// Passes on an answer of any length as it arrives. It throws if the answer breaks off.
+    public func download(_ path: [String], query: Query = [:], receive: ([UInt8]) throws -> Void) async throws {
+        try await stream(Request(.get, path, query, nil, mayRepeat: true), receive: receive)
+    }
+
+    /// Passes on the name and the data of each server-sent event, until the gateway ends the stream.
+    ///
+    /// - Parameter body: makes the call a POST, which must change nothing.
+    public func events(
+        _ path: [String], query: Query = [:], body: (any Encodable)? = nil,
+        receive: (_ name: String, _ data: [UInt8]) async throws -> Void
+    ) async throws {
+        var parser = EventParser()
+        try await stream(Request(body == nil ? .get : .post, path, query, body, mayRepeat: true)) { bytes in
+            for event in try parser.events(endingIn: bytes) where event.name != "heartbeat" {
+                if event.name == "problem" { throw GatewayError(status: 500, body: event.data, from: address) }
+                try await receive(event.name, event.data)
+            }
+        }
+    }
+
+    /// Reads JSON that the gateway has sent.
+    public func decode<Value: Decodable>(_ json: [UInt8]) throws -> Value {
+        do { return try JSONDecoder().decode(Value.self, from: Data(json)) } catch {
+            throw GatewayError("the answer of \(address) cannot be read; is it a megam-gateway, and of this release?")
+        }
+    }
+
+    private struct Request {
+        let method: Method
+        let path: [String]
+        let query: Query
+        let body: [UInt8]
+        let mayRepeat: Bool
+
+        init(_ method: Method, _ path: [String], _ query: Query, _ body: (any Encodable)?, mayRepeat: Bool) throws {
+            (self.method, self.path, self.query, self.mayRepeat) = (method, path, query, mayRepeat || method == .get)
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = .withoutEscapingSlashes
+            self.body = try body.map { Array(try encoder.encode($0)) } ?? []
+        }
+    }
+
+    private func answer(to request: Request) async throws -> [UInt8] {
+        try await retrying {
+            var answer: [UInt8] = []
+            try await sendOnce(request) { bytes in
+                answer += bytes
+                if answer.count > Self.mostAnswerBytes {
+                    throw GatewayError("the answer is over 512 MiB; ask for less")
+                }
+            }
+            return answer
+        }
+    }
+
+    private func stream(_ request: Request, receive: ([UInt8]) async throws -> Void) async throws {
+        var hasBegun = false
+        try await retrying(unless: hasBegun) {
+            try await sendOnce(request) { bytes in
+                hasBegun = true
+                try await receive(bytes)
+            }
+        }
+    }
+
+    private func retrying<Value>(unless isTooLate: @autoclosure () -> Bool = false, _ attempt: () async throws -> Value)
+        async throws -> Value
+    {
+        let deadline = ContinuousClock.now + timeout
+        var pauses = BackOff(first: .milliseconds(50), longest: .seconds(1))
+        while true {
+            do { return try await attempt() } catch let error as GatewayError {
+                let pause = pauses.next()
+                guard error.isOutage, !error.mayHaveBeenDone, !isTooLate(), .now + pause < deadline else { throw error }
+                try await Task.sleep(for: pause)
+            }
+        }
+    }
+
+    private func sendOnce(_ request: Request, receive: ([UInt8]) async throws -> Void) async throws {
+        var headers: HTTPHeaders = ["User-Agent": "megam"]
+        if let token { headers.add(name: "Authorization", value: "Bearer \(token)") }
+        if !request.body.isEmpty { headers.add(name: "Content-Type", value: "application/json") }
+        var (isConnected, status, problem) = (false, 0, [UInt8]())
+        var location: String?
+        var failure: GatewayError
+        do {
+            try await web.stream(
+                HTTPMethod(rawValue: request.method.rawValue), address.url(request.path, request.query),
+                headers: headers, body: request.body, patience: TimeAmount(timeout + .seconds(20)),
+                onConnection: { isConnected = true },
+                receive: { piece in
+                    switch piece {
+                    case .head(let code, let headers): (status, location) = (code, headers.first(name: "location"))
+                    case .body(let bytes) where status / 100 == 2: try await receive(Array(buffer: bytes))
+                    case .body(let bytes): if problem.count < 1 << 20 { problem += Array(buffer: bytes) }
+                    }
+                })
+            if status / 100 == 2 { return }
+            failure = GatewayError(status: status, body: problem, location: location, from: address)
+        } catch let error as WebClient.Failure {
+            failure = GatewayError(error, from: address)
+        } catch let error as TLSError {
+            throw GatewayError(
+                "\(address): \(error); check the URL, and name a private authority by megam login --cacert or MEGAM_CACERT"
+            )
+        }
+        if failure.isOutage, isConnected, !request.mayRepeat { failure.noteDoubt() }
+        throw failure
+    }
+}

@@ -1,0 +1,60 @@
+import Foundation
+import WebClient
+
+/// Why a call to a gateway has failed.
+public struct GatewayError: Error, Sendable, CustomStringConvertible {
+    /// The status of the gateway's own answer; nil if it gave none.
+    public private(set) var status: Int?
+    /// The part that a 503 misses: `store`, `database`, `analytics` or `agent`.
+    public private(set) var part: String?
+    /// Says what happened and what to do, in one line.
+    public private(set) var description: String
+    /// Whether the gateway, its store or its database is away, so that a later call may succeed.
+    public private(set) var isOutage = false
+    private(set) var mayHaveBeenDone = false
+
+    init(_ description: String, status: Int? = nil) {
+        self.description = description
+        self.status = status
+    }
+
+    init(_ failure: WebClient.Failure, from address: GatewayAddress) {
+        switch failure {
+        case .unreachable(let reason): self.init(away: address, reason)
+        case .timedOut: self.init(away: address, "it does not answer in time")
+        case .unacceptable(let reason): self.init("\(address) is no megam-gateway: \(reason)")
+        }
+    }
+
+    /// Reads a problem (RFC 9457). Any other body comes from a balancer, or from a server that is no gateway.
+    init(status: Int, body: [UInt8], location: String? = nil, from address: GatewayAddress) {
+        struct Problem: Decodable {
+            var status: Int
+            var detail: String
+            var part: String?
+        }
+        if let problem = try? JSONDecoder().decode(Problem.self, from: Data(body)) {
+            self.init(problem.detail, status: problem.status)
+            part = problem.part
+            isOutage = problem.status == 503 && [nil, "store", "database"].contains(part)
+        } else if (502...504).contains(status) {
+            self.init(away: address, "HTTP \(status)")
+        } else if let location {
+            self.init("\(address) redirects to \(location); log in with the gateway's own URL")
+        } else {
+            self.init("\(address) answers HTTP \(status), and not as a megam-gateway; check the URL and any proxy")
+        }
+    }
+
+    private init(away address: GatewayAddress, _ reason: String) {
+        self.init("the gateway \(address) cannot be reached: \(reason)")
+        isOutage = true
+    }
+
+    /// Notes that the call was a change, and may have arrived.
+    mutating func noteDoubt() {
+        mayHaveBeenDone = true
+        // The gateway's own answer says so where it applies.
+        if status == nil { description += "; it may have been done all the same, look before you repeat it" }
+    }
+}

@@ -1,0 +1,69 @@
+import EtcdClient
+import Feedback
+import FeedbackClient
+import LaunchModel
+import Operations
+
+extension LaunchStore {
+    /// Reads the recent feedback of `ASSEMBLY[.COMPONENT[.INDEX]]`, or for nil that of all instances and nodes.
+    public func recording(of subject: String?, lastMilliseconds: Int64) async throws -> Recording {
+        if let subject { try await requireSubject(subject) }
+        return try await recording(subjects: subject.map { [$0] } ?? [], lastMilliseconds: lastMilliseconds)
+    }
+
+    /// Asks the agents of all live nodes, because any of them may have run an instance in the past. Empty sets mean all.
+    public func recording(subjects: Set<String>, metrics: Set<String> = [], lastMilliseconds: Int64) async throws
+        -> Recording
+    {
+        let nodes = try await inventory([.prefix(Keys.nodes)]).nodes
+        var alive: Set<String> = []
+        var options = GetOptions()
+        options.keysOnly = true
+        for kv in try await client.get(.prefix(Keys.agents), options: options).kvs {
+            if case .alive(let node) = ParsedKey(key: kv.key) { alive.insert(node) }
+        }
+        return await withTaskGroup(of: AgentAnswer.self) { group in
+            var recording = Recording()
+            for (index, (node, record)) in nodes.filter({ alive.contains($0.key) }).enumerated() {
+                if index >= 64 { await group.next()?.add(to: &recording) }
+                let agent = FeedbackClient(address: record.value.agentAddress, subjects: subjects, metrics: metrics)
+                group.addTask { await AgentAnswer(of: node, agent, lastMilliseconds: lastMilliseconds) }
+            }
+            for await answer in group { answer.add(to: &recording) }
+            recording.gaps.sort()
+            return recording
+        }
+    }
+
+    private func requireSubject(_ subject: String) async throws {
+        let parts = subject.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
+        guard parts.count < 3 || InstanceID(subject) != nil else { throw OperationError(noSubject: subject) }
+        let components = try await assembly(parts[0]).specification.components.map(\.name)
+        guard parts.count == 1 || components.contains(parts[1]) else {
+            throw OperationError(
+                .notFound, "\(parts[0]) has no component \"\(parts[1])\"; it has \(components.joined(separator: ", "))")
+        }
+    }
+}
+
+private struct AgentAnswer {
+    private let node: String
+    private var frames: [Frame] = []
+    private var gap: String?
+
+    init(of node: String, _ agent: FeedbackClient, lastMilliseconds: Int64) async {
+        self.node = node
+        do {
+            try await agent.read(lastMilliseconds: lastMilliseconds, follow: false) { frame in
+                // An empty frame matters only as the end of the runs before it.
+                if frame.samples.isEmpty, frames.last?.samples.isEmpty != false { return }
+                frames.append(frame)
+            }
+        } catch { gap = "the agent of \(node) gives no feedback: \(error)" }
+    }
+
+    func add(to recording: inout Recording) {
+        recording.frames[node] = frames
+        if let gap { recording.gaps.append(gap) }
+    }
+}
