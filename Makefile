@@ -1,7 +1,7 @@
 # make run, make test: see README.md.
 
 SWIFT ?= swift
-RUN_PRODUCTS = gulpd gulp-guard megamd megam gulpctl
+RUN_PRODUCTS = gulpd gulp-guard megamd megam gulpctl megam-gateway megam-analytics
 RELEASE_PRODUCTS = $(RUN_PRODUCTS) simulate judge-history bench gulpd-unsynced index-memory
 SEEDS ?= 500
 FRESH_SEEDS ?= 100

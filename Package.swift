@@ -15,7 +15,7 @@ let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let yams = Target.Dependency.product(name: "Yams", package: "Yams")
 let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
 let argumentParser = Target.Dependency.product(name: "ArgumentParser", package: "swift-argument-parser")
-let hummingbird = Target.Dependency.product(name: "Hummingbird", package: "hummingbird")
+let hummingbird = Target.Dependency.product(name: "HummingbirdCore", package: "hummingbird")
 let grdb = Target.Dependency.product(name: "GRDB", package: "GRDB.swift")
 let embeddedNIO: [Target.Dependency] = [.product(name: "NIOEmbedded", package: "swift-nio")]
 
@@ -49,6 +49,7 @@ let package = Package(
         .executable(name: "gulpctl", targets: ["gulpctl"]),
         .executable(name: "gulp-guard", targets: ["gulp-guard"]),
         .executable(name: "megamd", targets: ["megamd"]),
+        .executable(name: "megam-gateway", targets: ["megam-gateway"]),
         .executable(name: "megam", targets: ["megam"]),
         .executable(name: "simulate", targets: ["simulate"]),
         .executable(name: "judge-history", targets: ["judge-history"]),
@@ -287,7 +288,8 @@ addWing(
 addWing(
     "Platform",
     [
-        .target(name: "RESTServer", dependencies: [hummingbird]),
+        .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel"]),
+        .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
 
         .target(name: "SQL", dependencies: [grdb]),
     ])
@@ -326,6 +328,12 @@ addWing(
         .executableTarget(
             name: "megamd", dependencies: ["GoValues", "Engine", "PolicyManager", "StandardLog", argumentParser],
             linkerSettings: staticSwift),
+        .executableTarget(
+            name: "megam-gateway",
+            dependencies: [
+                "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
+                argumentParser, logging,
+            ], linkerSettings: staticSwift),
         .executableTarget(name: "megam", dependencies: ["MegamCommands"], linkerSettings: staticSwift),
         .target(
             name: "MegamCommands",

@@ -60,7 +60,7 @@ def free_ports(count):
 
 def clean_environment(**extra):
     """This process's environment without anything a server or etcdctl would take as a flag."""
-    taken = ("ETCD_", "ETCDCTL_", "GULPD_", "GULPCTL_")
+    taken = ("ETCD_", "ETCDCTL_", "GULPD_", "GULPCTL_", "MEGAM_GATEWAY_")
     kept = {name: value for name, value in os.environ.items() if not name.startswith(taken)}
     kept.pop("NOTIFY_SOCKET", None)
     kept.update(extra)

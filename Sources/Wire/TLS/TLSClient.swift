@@ -19,8 +19,6 @@ public final class TLSClient: @unchecked Sendable {
         self.context = context
         SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
         SSL_CTX_set_verify(context, verifies ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nil)
-        // OpenSSL would otherwise ask for a pass phrase on the terminal.
-        SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in 0 }
         if let authorities {
             guard SSL_CTX_load_verify_locations(context, authorities, nil) == 1 else {
                 throw TLSError("cannot read the authorities in \(authorities)")
@@ -28,13 +26,7 @@ public final class TLSClient: @unchecked Sendable {
         } else {
             SSL_CTX_set_default_verify_paths(context)
         }
-        guard let identity else { return }
-        guard SSL_CTX_use_certificate_chain_file(context, identity.certificate) == 1 else {
-            throw TLSError("cannot read the certificate in \(identity.certificate)")
-        }
-        guard SSL_CTX_use_PrivateKey_file(context, identity.key, X509_FILETYPE_PEM) == 1,
-            SSL_CTX_check_private_key(context) == 1
-        else { throw TLSError("cannot use the key in \(identity.key)") }
+        if let identity { try loadIdentity(identity, into: context) }
     }
 
     deinit { SSL_CTX_free(context) }
@@ -49,7 +41,8 @@ public final class TLSClient: @unchecked Sendable {
         onFailure: @escaping (TLSError) -> Void = { _ in }
     ) throws {
         guard let session = SSL_new(context) else { throw TLSError("cannot set up TLS") }
-        let handler = TLSClientHandler(owning: session, onFailure: onFailure)
+        SSL_set_connect_state(session)
+        let handler = TLSHandler(owning: session, onFailure: onFailure)
         if X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host) != 1 {
             // An empty name would switch the check off.
             guard !host.isEmpty, SSL_set1_host(session, host) == 1 else { throw TLSError("cannot verify \"\(host)\"") }

@@ -1,8 +1,8 @@
 import COpenSSL
 import NIOCore
 
-/// Passes a channel's bytes through an OpenSSL session that works on memory. Writes wait until the server is verified.
-final class TLSClientHandler: ChannelDuplexHandler {
+/// Passes a channel's bytes through an OpenSSL session that works on memory. Writes wait for the end of the handshake.
+final class TLSHandler: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
     typealias OutboundIn = ByteBuffer
@@ -18,7 +18,6 @@ final class TLSClientHandler: ChannelDuplexHandler {
         self.session = session
         self.onFailure = onFailure
         SSL_set_bio(session, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()))
-        SSL_set_connect_state(session)
     }
 
     deinit { SSL_free(session) }
@@ -45,6 +44,10 @@ final class TLSClientHandler: ChannelDuplexHandler {
     }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
+        guard !hasEnded else {
+            promise?.fail(ChannelError.ioOnClosedChannel)
+            return
+        }
         unsent.append((unwrapOutboundIn(data), promise))
     }
 
@@ -105,7 +108,7 @@ final class TLSClientHandler: ChannelDuplexHandler {
                 verdict == X509_V_OK || SSL_get_verify_mode(session) == SSL_VERIFY_NONE
                 ? TLSError("TLS failed")
                 : TLSError("the server's certificate is not trusted", reason: X509_verify_cert_error_string(verdict))
-            // The alert tells the server why.
+            // The alert tells the other side why.
             flush(context: context)
             onFailure(error)
             context.fireErrorCaught(error)

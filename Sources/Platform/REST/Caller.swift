@@ -1,0 +1,66 @@
+/// A person's rights in an organisation. Each role includes the ones before it.
+public enum Role: String, Codable, Sendable, CaseIterable, Comparable {
+    case viewer, `operator`, owner
+
+    public static func < (a: Self, b: Self) -> Bool { a != b && (a == .viewer || b == .owner) }
+}
+
+/// The verified person behind a call.
+public struct Caller: Hashable, Sendable {
+    /// The way in which a caller proved who they are.
+    public enum Credential: String, Codable, Sendable, CaseIterable { case none, cookie, bearer, signature }
+
+    public var email: String
+    public var isAdmin: Bool
+    /// The roles by the name of the organisation.
+    public var roles: [String: Role]
+    public var credential: Credential
+    /// The authenticator's own name for the session or key.
+    public var credentialID: String
+
+    public init(
+        email: String, isAdmin: Bool, roles: [String: Role], credential: Credential, credentialID: String = ""
+    ) {
+        self.email = email
+        self.isAdmin = isAdmin
+        self.roles = roles
+        self.credential = credential
+        self.credentialID = credentialID
+    }
+
+    /// The caller of a route that is open to anyone. It has no rights.
+    public static let nobody = Caller(email: "", isAdmin: false, roles: [:], credential: .none)
+
+    /// Tells whether the caller is an admin or has at least this role in the organisation.
+    public func may(_ role: Role, in organisation: String) -> Bool {
+        isAdmin || roles[organisation].map { $0 >= role } == true
+    }
+
+    /// Throws a 403 unless the caller ``may(_:in:)``.
+    public func require(_ role: Role, in organisation: String) throws {
+        guard may(role, in: organisation) else {
+            throw Problem.forbidden(
+                "this needs the role \(role.rawValue) in the organisation \(organisation); ask one of its owners")
+        }
+    }
+
+    func require(_ access: Route.Access) throws {
+        switch access {
+        case .admin where !isAdmin: throw Problem.forbidden("only an admin may do this")
+        case .role(let role) where !isAdmin && !roles.values.contains { $0 >= role }:
+            throw Problem.forbidden("this needs the role \(role.rawValue); ask an owner of your organisation")
+        default: break
+        }
+    }
+}
+
+/// Finds the caller from the credentials of a call.
+public protocol Authenticator: Sendable {
+    /// - Parameter body: reads the body. Call it only to check a signature, so that strangers cannot fill the memory.
+    /// - Throws: a ``Problem`` with the status 401, 429 or 503.
+    func authenticate(_ head: CallHead, body: @Sendable () async throws -> [UInt8]) async throws -> Caller
+
+    /// Returns the caller of an open stream as they are now, or nil if the credential is revoked. The stream goes on if
+    /// this throws.
+    func refresh(_ caller: Caller) async throws -> Caller?
+}

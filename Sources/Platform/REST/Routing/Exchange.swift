@@ -1,0 +1,116 @@
+import LaunchModel
+
+/// Takes one call through the checks of its route, the audit and the handler.
+struct Exchange {
+    private let table: RouteTable
+    private let route: Route
+    private let head: CallHead
+    private let captures: [PathPattern.Capture]
+    private let body: LazyBody
+    private let report: @Sendable (any Error) -> Void
+    private var audit: AuditedCall
+
+    init(
+        _ table: RouteTable, _ route: Route, _ head: CallHead, captures: [PathPattern.Capture],
+        readBody: @escaping RouteTable.ReadBody, report: @escaping @Sendable (any Error) -> Void
+    ) {
+        self.table = table
+        self.route = route
+        self.head = head
+        self.captures = captures
+        self.report = report
+        body = LazyBody { try await readBody(route.maxBodyBytes) }
+        let names = captures.compactMap { try? Arguments.decode($0.value, field: $0.name) }
+        audit = AuditedCall(
+            who: "", credential: .none, peer: head.peer, method: head.method, route: route.path, path: head.path,
+            summary: route.summary, subject: names.isEmpty ? nil : names.joined(separator: "/"))
+    }
+
+    mutating func run() async -> Reply {
+        let auditor = route.isAudited && !head.onlyReads ? table.auditor : nil
+        var entry: Int64?
+        let reply: Reply
+        do {
+            let call = try await admit()
+            if route.access != .anyone { entry = try await auditor?.begin(audit) }
+            reply = await handle(call)
+        } catch {
+            reply = Reply(Problem(error, report: report))
+        }
+        audit.status = reply.status
+        if !audit.who.isEmpty { await auditor?.finish(audit, entry: entry) }
+        return reply
+    }
+
+    private mutating func admit() async throws -> Call {
+        var caller = Caller.nobody
+        if route.access != .anyone {
+            guard let authenticator = table.authenticator else { throw Problem.unauthorized("nobody can log in here") }
+            caller = try await authenticator.authenticate(head) { [body] in try await body.bytes() }
+            (audit.who, audit.credential) = (caller.email, caller.credential)
+            try caller.require(route.access)
+        }
+        let arguments = try Arguments(captures: captures, query: head.query, route: route)
+        if !head.onlyReads, let tags = head.headers["if-match"], tags != "*" {
+            guard route.isConditional else { throw Problem.invalid("If-Match", "is not supported by this route") }
+            guard !tags.contains(",") else { throw Problem.invalid("If-Match", "must be one ETag") }
+        }
+        let bytes = head.onlyReads ? [] : try await body.bytes()
+        try check(bytes)
+        return Call(head: head, body: bytes, caller: caller, arguments: arguments, audit: audit)
+    }
+
+    private func check(_ bytes: [UInt8]) throws {
+        guard !route.accepts.isEmpty else {
+            // Options that were put into the body by mistake must not be dropped in silence.
+            if bytes.isEmpty || (try? JSONBody.decode(JSONTree.self, from: bytes)) == .object([:]) { return }
+            throw Problem.invalid("body", "this route takes no body")
+        }
+        guard bytes.isEmpty || route.accepts.contains(where: { $0 == "*/*" || $0 == head.mediaType }) else {
+            throw Problem(415, "send the header Content-Type: \(route.accepts.joined(separator: " or "))")
+        }
+        guard head.headers["content-encoding", default: "identity"] == "identity" else {
+            throw Problem(415, "send the body without a Content-Encoding")
+        }
+        guard let schema = route.bodySchema else { return }
+        let mistakes = table.schemas.mistakes(in: try JSONBody.decode(JSONTree.self, from: bytes), schema)
+        guard mistakes.isEmpty else { throw Problem.invalid(mistakes) }
+    }
+
+    private mutating func handle(_ call: Call) async -> Reply {
+        var reply: Reply
+        do { reply = try await route.handler(call) } catch { reply = Reply(Problem(error, report: report)) }
+        let notes = call.notes.withLock { $0 }
+        audit = notes.audit
+        reply.headers.merge(notes.headers) { _, noted in noted }
+        reply.addEntityTag(version: notes.version, for: head)
+        if case .events(let feed) = reply.body { reply.body = .events(supervise(feed, for: call.caller)) }
+        return reply
+    }
+
+    /// A feed was made for the caller's rights at its start. When they change it ends, and the client connects again.
+    private func supervise(_ feed: EventFeed, for caller: Caller) -> EventFeed {
+        let authenticator = route.access == .anyone ? nil : table.authenticator
+        return feed.supervised(checkEvery: table.streamCheckInterval, report: report) {
+            guard let authenticator else { return true }
+            let current: Caller?
+            do { current = try await authenticator.refresh(caller) } catch { return true }
+            guard let current else { throw Problem.unauthorized("the session or key has ended; log in again") }
+            return current == caller
+        }
+    }
+}
+
+/// Reads a body once, for the authenticator or else for the handler.
+private actor LazyBody {
+    private let read: @Sendable () async throws -> [UInt8]
+    private var reading: Task<[UInt8], any Error>?
+
+    init(_ read: @escaping @Sendable () async throws -> [UInt8]) { self.read = read }
+
+    func bytes() async throws -> [UInt8] {
+        let task = reading ?? Task { [read] in try await read() }
+        reading = task
+        return try await task.value
+    }
+}

@@ -1,0 +1,115 @@
+/// An operation of the API: its declaration and its handler.
+public struct Route: Sendable {
+    /// The table answers HEAD and OPTIONS by itself.
+    public enum Method: String, Sendable {
+        case get = "GET"
+        case post = "POST"
+        case put = "PUT"
+        case patch = "PATCH"
+        case delete = "DELETE"
+    }
+
+    /// The callers that reach the handler.
+    public enum Access: Hashable, Sendable {
+        case anyone, person, admin
+        /// The role in any organisation. The handler must check it for the organisation concerned.
+        case role(Role)
+    }
+
+    public let method: Method
+    public let path: String
+    public let summary: String
+    public let access: Access
+    let pattern: PathPattern
+    let parameters: [any AnyParameter]
+    let accepts: [String]
+    let produces: [String]
+    let answerSchema: JSONSchema?
+    let statuses: [Int]
+    let handler: @Sendable (Call) async throws -> Reply
+    var bodySchema: JSONSchema?
+    var details: String?
+    var maxBodyBytes = 1 << 20
+    var isHidden = false
+    var isAudited = true
+    var isConditional = false
+    var ignoresUnknownParameters = false
+
+    static let jsonType = "application/json"
+    static let eventsType = "text/event-stream"
+
+    /// Declares a route that takes bytes of the media types `accepts` and makes its own reply.
+    /// - Parameter schema: describes the answer if it is JSON.
+    public static func raw(
+        _ method: Method, _ path: String, _ summary: String, access: Access = .person,
+        parameters: [any AnyParameter] = [], accepts: [String] = [], produces: [String], schema: JSONSchema? = nil,
+        statuses: [Int] = [200], handler: @escaping @Sendable (Call) async throws -> Reply
+    ) -> Route {
+        Route(
+            method: method, path: path, summary: summary, access: access, pattern: PathPattern(path),
+            parameters: parameters, accepts: accepts, produces: produces, answerSchema: schema, statuses: statuses,
+            handler: handler)
+    }
+
+    /// Declares a route that takes no body and answers with JSON.
+    public static func json<Answer: Codable & SendableMetatype>(
+        _ method: Method, _ path: String, _ summary: String, access: Access = .person,
+        parameters: [any AnyParameter] = [], status: Int = 200,
+        handler: @escaping @Sendable (Call) async throws -> Answer
+    ) -> Route {
+        raw(
+            method, path, summary, access: access, parameters: parameters, produces: [jsonType],
+            schema: .of(Answer.self), statuses: [Answer.self == NoContent.self ? 204 : status]
+        ) { try .json(await handler($0), status: status) }
+    }
+
+    /// Declares a route that takes JSON and answers with JSON. An empty body counts as `{}`.
+    public static func json<Body: Decodable & SendableMetatype, Answer: Codable & SendableMetatype>(
+        _ method: Method, _ path: String, _ summary: String, access: Access = .person,
+        parameters: [any AnyParameter] = [], body: Body.Type, status: Int = 200,
+        handler: @escaping @Sendable (Call, Body) async throws -> Answer
+    ) -> Route {
+        raw(
+            method, path, summary, access: access, parameters: parameters, accepts: [jsonType], produces: [jsonType],
+            schema: .of(Answer.self), statuses: [Answer.self == NoContent.self ? 204 : status]
+        ) { try .json(await handler($0, JSONBody.decode(Body.self, from: $0.body)), status: status) }
+        .with(\.bodySchema, .of(Body.self))
+    }
+
+    /// Declares a GET that answers with server-sent events. The handler throws its problems before it returns the feed.
+    public static func events<Event: Codable & SendableMetatype>(
+        _ path: String, _ summary: String, access: Access = .person, parameters: [any AnyParameter] = [],
+        of event: Event.Type, handler: @escaping @Sendable (Call) async throws -> EventFeed
+    ) -> Route {
+        raw(.get, path, summary, access: access, parameters: parameters, produces: [eventsType], schema: .of(event)) {
+            // Without this header nginx holds the events back.
+            var reply = Reply(contentType: eventsType, headers: ["x-accel-buffering": "no"])
+            reply.body = .events(try await handler($0))
+            return reply
+        }
+    }
+
+    /// Replaces the limit of 1 MiB.
+    public func limitingBody(to bytes: Int) -> Route { with(\.maxBodyBytes, bytes) }
+
+    /// Leaves the route out of OpenAPI, and ignores unknown parameters.
+    public func hidden() -> Route { with(\.isHidden, true).ignoringUnknownParameters() }
+
+    /// Marks a POST that changes nothing.
+    public func unaudited() -> Route { with(\.isAudited, false) }
+
+    /// Adds a longer text for OpenAPI.
+    public func described(_ text: String) -> Route { with(\.details, text) }
+
+    /// Declares that the handler honours `If-Match`. Other changes refuse that header.
+    public func conditional() -> Route { with(\.isConditional, true) }
+
+    /// Accepts a query with parameters that the route does not declare.
+    public func ignoringUnknownParameters() -> Route { with(\.ignoresUnknownParameters, true) }
+
+    private func with<Value>(_ field: WritableKeyPath<Route, Value>, _ value: Value) -> Route {
+        var route = self
+        route[keyPath: field] = value
+        return route
+    }
+}

@@ -1,0 +1,52 @@
+import Foundation
+
+/// Decodes untrusted JSON within limits.
+public enum JSONBody {
+    static let maxDepth = 24
+    /// A decoded value takes far more memory than its text, so the limit on bytes does not suffice.
+    static let maxValues = 200_000
+
+    /// Decodes the bytes; none count as `{}`.
+    /// - Throws: a ``Problem`` that names the field.
+    public static func decode<Value: Decodable>(_ type: Value.Type, from bytes: [UInt8]) throws -> Value {
+        try checkLimits(bytes)
+        do {
+            return try JSONDecoder().decode(type, from: bytes.isEmpty ? Data("{}".utf8) : Data(bytes))
+        } catch DecodingError.keyNotFound(let key, let context) {
+            throw Problem.invalid(field(context.codingPath + [key]), "is missing")
+        } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {
+            throw Problem.invalid(field(context.codingPath), "has a value that cannot be used here")
+        } catch DecodingError.dataCorrupted(let context) {
+            let syntax = context.underlyingError.flatMap { ($0 as NSError).userInfo[NSDebugDescriptionErrorKey] }
+            let message = syntax.map { "is not valid JSON: \($0)" } ?? context.debugDescription
+            throw Problem.invalid(field(context.codingPath), String(message.prefix(300)))
+        } catch  where !(error is Problem || error is any ProblemConvertible) {
+            throw Problem.invalid("body", "\(error)")
+        }
+    }
+
+    private static func field(_ path: [any CodingKey]) -> String {
+        let text = path.map { key in key.intValue.map { "[\($0)]" } ?? "." + key.stringValue }.joined()
+        return text.isEmpty ? "body" : String(text.drop { $0 == "." })
+    }
+
+    private static func checkLimits(_ bytes: [UInt8]) throws {
+        var (depth, values, isInString, isEscaped) = (0, 0, false, false)
+        for byte in bytes {
+            switch byte {
+            // Foundation would also read UTF-16, in which this loop cannot count.
+            case 0: throw Problem.invalid("body", "must be JSON in UTF-8")
+            case _ where isEscaped: isEscaped = false
+            case UInt8(ascii: "\""): isInString.toggle()
+            case _ where isInString: isEscaped = byte == UInt8(ascii: "\\")
+            case UInt8(ascii: "["), UInt8(ascii: "{"): (depth, values) = (depth + 1, values + 1)
+            case UInt8(ascii: "]"), UInt8(ascii: "}"): depth -= 1
+            case UInt8(ascii: ","): values += 1
+            default: break
+            }
+            guard depth <= maxDepth, values <= maxValues else {
+                throw Problem.invalid("body", "may have at most \(maxDepth) levels and \(maxValues) values")
+            }
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import LaunchModel
+
+/// The schemas of all types that some routes use. It checks values against them.
+struct SchemaCatalogue: Sendable {
+    private(set) var schemas: [TypeReference: JSONSchema] = [:]
+    private(set) var examples: [TypeReference: [JSONTree]] = [:]
+
+    /// Traces the types that a schema refers to.
+    mutating func add(_ schema: JSONSchema) throws {
+        for child in schema.children { try add(child) }
+        guard case .reference(let reference) = schema, schemas[reference] == nil else { return }
+        let traced = try SchemaTracer.trace(reference.type).schema
+        schemas[reference] = traced
+        try add(traced)
+        examples[reference] = try (reference.type as? any Exemplified.Type)?.examples.map { text in
+            let example = try JSONTree(json: Array(text.utf8))
+            let mistakes = mistakes(in: example, schema)
+            guard mistakes.isEmpty else {
+                throw DeclarationError(description: "an example of \(reference.name): \(Problem.invalid(mistakes))")
+            }
+            return example
+        }
+    }
+
+    /// Lists where a value breaks a schema. Unknown fields are mistakes, and an optional field may be null.
+    func mistakes(in value: JSONTree, _ schema: JSONSchema, at path: String = "") -> [Problem.Detail] {
+        func mistake(_ message: String) -> [Problem.Detail] {
+            [.init(field: path.isEmpty ? "body" : path, message: message)]
+        }
+        func field(_ key: String) -> String {
+            (path.isEmpty ? "" : path + ".") + String(key.unicodeScalars.prefix(100))
+        }
+
+        switch (schema, value) {
+        case (.reference(let reference), _): return mistakes(in: value, schemas[reference] ?? .any, at: path)
+        case (_, .text(let text)) where text.utf8.contains(0): return mistake("must not contain the character NUL")
+        case (_, .object(let values)) where values.keys.contains { $0.utf8.contains(0) }:
+            return mistake("must not have a key with the character NUL")
+        case (.any, .array): return mistakes(in: value, .array(.any), at: path)
+        case (.any, .object): return mistakes(in: value, .map(.any), at: path)
+        case (.any, _), (.null, .null), (.boolean, .truth), (.number, .number), (.number, .whole): return []
+        case (.integer(let range), .whole(let number)) where range?.contains(Int(number)) != false: return []
+        case (.string(_, let most), .text(let text)) where most.map({ text.unicodeScalars.count <= $0 }) != false:
+            return []
+        case (.choice(let words), .text(let text)) where words.contains(text): return []
+        case (.anyOf(let options), _) where options.contains { mistakes(in: value, $0).isEmpty }: return []
+        case (.array(let element), .array(let values)):
+            return values.enumerated().flatMap { mistakes(in: $1, element, at: "\(path)[\($0)]") }
+        case (.map(let element), .object(let values)):
+            return values.sorted { $0.key < $1.key }.flatMap { mistakes(in: $1, element, at: field($0)) }
+        case (.object(let fields, let required), .object(let values)):
+            return Set(required).union(values.keys).sorted().flatMap { key -> [Problem.Detail] in
+                guard let schema = fields[key] else {
+                    return [.unknown(field(key), "field", known: Array(fields.keys))]
+                }
+                guard let value = values[key] else { return [.init(field: field(key), message: "is missing")] }
+                return value == .null && !required.contains(key) ? [] : mistakes(in: value, schema, at: field(key))
+            }
+        default: return mistake("must be \(schema.expectation)")
+        }
+    }
+}

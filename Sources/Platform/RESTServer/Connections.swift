@@ -1,0 +1,37 @@
+internal import HummingbirdCore
+import Logging
+internal import NIOCore
+internal import TLS
+
+/// Sets up accepted connections, and cancels the task of each when it closes.
+struct Connections: ServerChildChannel {
+    private let http: HTTP1Channel
+    private let tls: TLSServer?
+
+    init(_ responder: Responder) throws {
+        tls = try responder.configuration.identity.map(TLSServer.init)
+        http = HTTP1Channel(
+            responder: { request, _, channel in try await responder.respond(to: request, on: channel) },
+            configuration: .init(
+                idleTimeout: TimeAmount(responder.configuration.idleTimeout),
+                httpDecoderConfiguration: .init(
+                    maxHeaderFieldSize: 32 << 10, maxHeaderListSize: 64 << 10, maxHeaderFieldCount: 200)))
+    }
+
+    func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
+        // With half closure, a quiet stream would not notice that its client has left.
+        channel.setOption(.allowRemoteHalfClosure, value: false)
+            .flatMapThrowing { try tls?.secure(channel) }
+            .flatMap { _ in http.setup(channel: channel, logger: logger) }
+    }
+
+    func handle(value: HTTP1Channel.Value, logger: Logger) async {
+        let task = Task { await http.handle(value: value, logger: logger) }
+        value.channel.closeFuture.whenComplete { _ in task.cancel() }
+        await withTaskCancellationHandler {
+            await task.value
+        } onCancel: {
+            value.channel.close(promise: nil)
+        }
+    }
+}

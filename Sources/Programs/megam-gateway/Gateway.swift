@@ -1,0 +1,23 @@
+import EtcdClient
+import LaunchModel
+import Logging
+import REST
+
+/// Puts the gateway together. Nothing here waits for the store or the database, so it starts while they are away.
+func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
+    var parts = Parts()
+    let client = try EtcdClient(endpoints: settings.endpoints)
+
+    // People and their credentials.
+
+    // Assemblies and nodes.
+    parts.probes[.store] = { PartHealth((try? await client.get(.key(Keys.cluster))) == nil ? .away : .ok) }
+
+    // CAMP.
+
+    // The search in the analytics.
+
+    // The page.
+
+    return parts
+}

@@ -1,0 +1,105 @@
+import ArgumentParser
+import EtcdClient
+import Foundation
+import GoValues
+import Logging
+import REST
+import RESTServer
+
+/// The checked values of the flags, of their variables in the environment, or the defaults.
+struct Settings: Sendable {
+    static let defaultListen = "127.0.0.1:9000"
+    static let defaultEndpoints = "127.0.0.1:2379"
+    static let defaultDatabase = "megam-gateway.db"
+
+    var server: RESTServer.Configuration
+    let endpoints: [EtcdEndpoint]
+    let database: String
+    let pageDirectory: String?
+    let logLevel: Logger.Level
+    private let allowsPlainHTTP: Bool
+
+    init(_ flags: Flags) throws {
+        let listen = Given("listen", flags.listen)
+        server = .init(listen: try listen.value(or: Self.defaultListen, "HOST:PORT", ListenAddress.init))
+        let url = "a URL without a path, as https://megam.example.org"
+        server.publicURL = try Given("public-url", flags.publicURL).value(url, Self.origin)
+        server.allowedOrigins = try Given("allow-origin", flags.allowOrigin).list(url, Self.origin)
+        server.trustedProxies = try Given("trusted-proxy", flags.trustedProxy).list("IP or IP/BITS", Network.init)
+        let timeout = try Given("idle-timeout", flags.idleTimeout).value("a duration from 1s to 24h") { text in
+            (try? GoDuration.parse(text)).flatMap { (Duration.seconds(1) ... .seconds(86_400)).contains($0) ? $0 : nil }
+        }
+        if let timeout { server.idleTimeout = timeout }
+        switch (Given("cert-file", flags.certFile).text, Given("key-file", flags.keyFile).text) {
+        case (let certificate?, let key?): server.identity = (certificate, key)
+        case (nil, nil): break
+        default: throw ValidationError("give both --cert-file and --key-file, or neither")
+        }
+        endpoints = try Given("endpoints", flags.endpoints).list(or: Self.defaultEndpoints, "HOST:PORT") {
+            try? EtcdEndpoint($0)
+        }
+        database = Given("database", flags.database).text ?? Self.defaultDatabase
+        pageDirectory = Given("page-dir", flags.pageDir).text
+        let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]
+        logLevel = try Given("log-level", flags.logLevel).value(or: "info", "debug, info, warn or error") { levels[$0] }
+        allowsPlainHTTP = try Given("insecure-http", flags.insecureHTTP ? "true" : nil)
+            .value(or: "false", "true or false") { Bool($0) }
+    }
+
+    /// The URL for links that are made without a request.
+    var url: String {
+        var address = server.listen
+        if ["0.0.0.0", "::"].contains(address.host) { address.host = ProcessInfo.processInfo.hostName }
+        return server.publicURL ?? "\(server.scheme)://\(address)"
+    }
+
+    func requireProtectedPasswords() throws {
+        if server.listen.isLoopback || url.hasPrefix("https:") || allowsPlainHTTP { return }
+        throw ValidationError(
+            """
+            on \(server.listen) passwords would cross the network in plain HTTP; give --cert-file and --key-file, or \
+            --public-url https://… if a balancer does TLS, or --insecure-http
+            """)
+    }
+
+    /// Writes a URL as a browser does in the header `Origin`.
+    private static func origin(_ text: String) -> String? {
+        guard var url = URLComponents(string: text.lowercased()), url.host?.isEmpty == false, !text.contains("*"),
+            let usualPort = ["http": 80, "https": 443][url.scheme ?? ""], ["", "/"].contains(url.path),
+            url.user == nil, url.query == nil, url.fragment == nil
+        else { return nil }
+        url.path = ""
+        if url.port == usualPort { url.port = nil }
+        return url.string
+    }
+}
+
+/// The text of a flag, or else of its variable. An error names the one that it came from.
+private struct Given {
+    let text: String?
+    private let source: String
+
+    init(_ flag: String, _ typed: String?) {
+        let variable = "MEGAM_GATEWAY_" + String(flag.uppercased().map { $0 == "-" ? "_" : $0 })
+        text = typed ?? ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 }
+        source = typed == nil ? variable : "--" + flag
+    }
+
+    init(_ flag: String, _ typed: [String]) { self.init(flag, typed.isEmpty ? nil : typed.joined(separator: ",")) }
+
+    func value<T>(_ form: String, _ parse: (String) -> T?) throws -> T? { try text.map { try read($0, form, parse) } }
+
+    func value<T>(or fallback: String, _ form: String, _ parse: (String) -> T?) throws -> T {
+        try read(text ?? fallback, form, parse)
+    }
+
+    func list<T>(or fallback: String? = nil, _ form: String, _ parse: (String) -> T?) throws -> [T] {
+        let items = (text ?? fallback)?.components(separatedBy: ",") ?? []
+        return try items.map { try read($0.trimmingCharacters(in: .whitespaces), form, parse) }
+    }
+
+    private func read<T>(_ text: String, _ form: String, _ parse: (String) -> T?) throws -> T {
+        guard let value = parse(text) else { throw ValidationError("\(source) \"\(text)\": write \(form)") }
+        return value
+    }
+}
