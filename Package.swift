@@ -217,6 +217,13 @@ addWing(
     [
         .target(name: "Bundles", dependencies: ["ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
+        .target(name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC"] + nio),
+        .target(
+            name: "AssemblySources",
+            dependencies: [
+                "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Operations", "TOSCA", "TOSCAMapping",
+                "TOSCAModel", "TextFile", yams,
+            ]),
         .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
@@ -254,7 +261,6 @@ addWing(
 addWing(
     "Node",
     [
-        .target(name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC"] + nio),
         .target(name: "NodeFiles", dependencies: ["BundleTransfer", "NodeKit"]),
         .target(
             name: "NodeMessaging", dependencies: ["COpenSSL", "EventStream", "GoValues", "MessageQueues", "NodeKit"]),
@@ -338,7 +344,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "Archives", "TOSCA", "TOSCAMapping",
+                "AssemblySources", "Bundles",
                 "Feedback", "GatewayClient", "Inspection", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,

@@ -17,7 +17,7 @@ MAY_IMPORT = {
     "Member": {"Core", "Wire", "Client"},
     "API": {"Member", "Core", "Wire", "Client"},
     "Client": {"Wire"},
-    "Launch": {"Client"},
+    "Launch": {"Client", "Wire"},
     "Node": {"Launch", "Client", "Wire"},
     "Platform": {"Launch", "Client", "Wire"},
     "Proof": {"Core", "Client"},

@@ -19,6 +19,11 @@ final class ArchiveReader {
         ("ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐"
             + "└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}").unicodeScalars)
 
+    static let filters: [(signature: [UInt8], code: CInt)] = [
+        (Archive.gzipSignature, ARCHIVE_FILTER_GZIP), ([0xfd, 0x37, 0x7a, 0x58], ARCHIVE_FILTER_XZ),
+        ([0x28, 0xb5, 0x2f, 0xfd], ARCHIVE_FILTER_ZSTD), (Array("BZh".utf8), ARCHIVE_FILTER_BZIP2),
+    ]
+
     init(_ file: OpenFile, limits: BundleLimits) throws {
         self.file = file
         contents = try OpenFile.scratch()
@@ -29,7 +34,8 @@ final class ArchiveReader {
     deinit { archive_read_free(archive) }
 
     /// - Parameter unwraps: whether to take off a folder around everything. An archive of `.` has none.
-    func read(unwraps: Bool) throws -> BundleDraft {
+    /// - Parameter takesLayers: whether the archive may be compressed several times.
+    func read(unwraps: Bool, takesLayers: Bool = true) throws -> BundleDraft {
         // libarchive converts names to the thread's locale, and loses those that the C locale cannot spell.
         let locale = gulp_new_utf8_locale()
         let previous = uselocale(locale)
@@ -37,7 +43,7 @@ final class ArchiveReader {
             uselocale(previous)
             if let locale { freelocale(locale) }
         }
-        try open()
+        try open(takesLayers: takesLayers)
         var hasRoot = false
         while let entry = try nextEntry() {
             let path = try BundlePath(text(archive_entry_pathname(entry)))
@@ -53,11 +59,17 @@ final class ArchiveReader {
         return draft
     }
 
-    private func open() throws {
-        archive_read_support_filter_gzip(archive)
-        archive_read_support_filter_xz(archive)
-        archive_read_support_filter_bzip2(archive)
-        archive_read_support_filter_zstd(archive)
+    private func open(takesLayers: Bool) throws {
+        if takesLayers {
+            archive_read_support_filter_gzip(archive)
+            archive_read_support_filter_xz(archive)
+            archive_read_support_filter_bzip2(archive)
+            archive_read_support_filter_zstd(archive)
+        } else if let start = try? file.read(0..<4),
+            let filter = Self.filters.first(where: { start.starts(with: $0.signature) })
+        {
+            guard archive_read_append_filter(archive, filter.code) == ARCHIVE_OK else { throw unreadable() }
+        }
         archive_read_support_format_tar(archive)
         // The streaming reader would accept a zip file that was cut short, and does not see executable bits.
         archive_read_support_format_zip_seekable(archive)

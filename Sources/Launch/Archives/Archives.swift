@@ -4,14 +4,11 @@ import Glibc
 /// # Archives: tar and zip files as people make them
 ///
 /// libarchive decodes the formats, and `BundleDraft` checks the paths and limits. Nothing is extracted under its own name.
-/// Only megam links this module: agents receive bundles, so no parser of foreign formats runs as root on a node.
+/// Only megam and the gateway link this module: agents receive bundles, so no parser of foreign formats runs as root on a node.
 public enum Archive {
     /// Whether a file that begins with these bytes is a zip file, a tar file or compressed. 262 bytes are enough.
     public static func isArchive(_ firstBytes: [UInt8]) -> Bool {
-        let signatures: [[UInt8]] = [
-            [0x50, 0x4b, 3, 4], [0x50, 0x4b, 5, 6], gzipSignature, [0xfd, 0x37, 0x7a, 0x58], [0x28, 0xb5, 0x2f, 0xfd],
-            Array("BZh".utf8),
-        ]
+        let signatures: [[UInt8]] = [[0x50, 0x4b, 3, 4], [0x50, 0x4b, 5, 6]] + ArchiveReader.filters.map(\.signature)
         return signatures.contains { firstBytes.starts(with: $0) }
             || (firstBytes.dropFirst(257).starts(with: "ustar".utf8) && firstBytes.prefix(257).contains(0))
     }
@@ -25,9 +22,19 @@ public enum Archive {
         return try ArchiveReader(file, limits: limits).read(unwraps: false).entries()
     }
 
+    /// Like ``entries(of:limits:)``, for a server. It undoes only one compression: layers within layers can take any
+    /// time before they yield the first byte that the limits count.
+    package static func entries(ofUpload bytes: [UInt8], unwraps: Bool) throws -> [BundleEntry] {
+        let file = try OpenFile.scratch()
+        try file.append(bytes)
+        return try ArchiveReader(file, limits: .inMemory).read(unwraps: unwraps, takesLayers: false).entries()
+    }
+
     static let gzipSignature: [UInt8] = [0x1f, 0x8b]
     /// The name decides whether a file is unpacked, because a jar or a wheel is a zip file that must arrive whole.
-    static let suffixes = [".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tar.zst"]
+    package static let suffixes = [
+        ".zip", ".tar", ".tar.gz", ".tgz", ".tar.xz", ".txz", ".tar.bz2", ".tbz2", ".tar.zst",
+    ]
 }
 
 extension PackedBundle {

@@ -2,9 +2,9 @@ import TextFile
 import Yams
 
 /// YAML into nodes that know their lines, within bounds.
-enum YAMLDocument {
+package enum YAMLDocument {
     /// The document's root, which is a mapping or some other value.
-    static func compose(_ bytes: [UInt8], file: String) throws(AssemblyFileError) -> Node {
+    package static func compose(_ bytes: [UInt8], file: String) throws(AssemblyFileError) -> Node {
         func complaint(_ line: Int?, _ column: Int?, _ text: String) -> AssemblyFileError {
             AssemblyFileError(file: file, line: line, column: column, field: "YAML", text: text)
         }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AssemblyFile
+import AssemblySources
 import EtcdClient
 import Foundation
 import Operations
@@ -56,6 +57,10 @@ public enum MegamCommands {
             // The reader has closed the output, which is not an error.
             return .done
         } catch let failure as CommandFailure {
+            for line in failure.details + [failure.text] { console.complain(line) }
+            return failure.status
+        } catch let error as SourceError {
+            let failure = CommandFailure(error)
             for line in failure.details + [failure.text] { console.complain(line) }
             return failure.status
         } catch let error as OperationError {

@@ -1,18 +1,18 @@
 import ArgumentParser
-import AssemblyFile
-import Foundation
+import AssemblySources
+import BundleTransfer
+import Bundles
 import LaunchModel
 import Operations
 
-/// An assembly that was read from its file and is not stored yet.
-struct LoadedAssembly {
-    var specification: AssemblySpecification
-    var warnings: [String] = []
-    /// Steps that must succeed before the specification is stored. A command that stores nothing does not run them.
-    var beforeStoring: [(Session) async throws -> Void] = []
-
+extension LoadedAssembly {
+    /// Sends the bundles to the agents, which must succeed before the specification is stored.
     func prepare(in session: Session) async throws {
-        for step in beforeStoring { try await step(session) }
+        do {
+            for warning in try await BundleUpload(session.client).send(bundles) {
+                session.console.complain("warning: \(warning)")
+            }
+        } catch let error as BundleError { throw CommandFailure(.failed, error.description) }
     }
 }
 
@@ -33,7 +33,7 @@ struct AssemblySource: ParsableArguments {
     func validate() throws { _ = try givenInputs() }
 
     /// Reads the file as a new assembly.
-    func load() throws -> LoadedAssembly { try load(TemplateSource.contents(of: file), inputs: givenInputs()) }
+    func load() throws -> LoadedAssembly { try SourceFile(path: file).load(name: name, inputs: givenInputs()) }
 
     /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
     ///
@@ -41,46 +41,19 @@ struct AssemblySource: ParsableArguments {
     func load(
         in session: Session, resetting reset: [String]
     ) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
-        let bytes = try TemplateSource.contents(of: file)
-        let outline = try outline(bytes)
+        let source = try SourceFile(path: file)
+        let outline = try source.outline()
         var earlier: AssemblySpecification?
         if let name = name ?? outline.name {
             earlier = try await session.store.inventory([.key(Keys.specification(name))]).specifications[name]?.value
         }
         let inputs = try CarriedInputs(given: givenInputs(), reset: reset, outline: outline, earlier: earlier)
-        var loaded = try load(bytes, inputs: inputs.values)
+        var loaded = try source.load(name: name, inputs: inputs.values)
         loaded.warnings += inputs.warnings
         return (loaded, earlier)
     }
 
-    private func load(_ bytes: [UInt8], inputs: [String: String]) throws -> LoadedAssembly {
-        var loaded = try read(bytes, inputs: inputs)
-        loaded.specification.givenInputs = inputs.keys.sorted()
-        return loaded
-    }
-
     var shownName: String { file == "-" ? "standard input" : file }
-
-    private func outline(_ bytes: [UInt8]) throws -> AssemblyOutline {
-        if let template = try TemplateSource(path: file, bytes: bytes) { return template.outline }
-        do { return try AssemblyFile.outline(bytes, file: shownName) } catch {
-            throw CommandFailure(.usage, error.description)
-        }
-    }
-
-    private func read(_ bytes: [UInt8], inputs: [String: String]) throws -> LoadedAssembly {
-        if let template = try TemplateSource(path: file, bytes: bytes) {
-            return try template.load(name: name, inputs: inputs)
-        }
-        do {
-            let files = ComponentFiles(beside: file)
-            var loaded = LoadedAssembly(
-                specification: try AssemblyFile.read(
-                    bytes, file: shownName, name: name, inputs: inputs, packFiles: files.pack))
-            loaded.bring(files.bundles)
-            return loaded
-        } catch { throw CommandFailure(.usage, error.description) }
-    }
 
     func givenInputs() throws -> [String: String] {
         var given: [String: String] = [:]

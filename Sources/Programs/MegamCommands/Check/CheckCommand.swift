@@ -1,8 +1,5 @@
 import ArgumentParser
-import AssemblyFile
-import LaunchModel
-import TOSCA
-import TOSCAModel
+import AssemblySources
 
 /// It has no session, whose client would call the store.
 struct CheckCommand: ParsableCommand {
@@ -22,18 +19,11 @@ struct CheckCommand: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(on console: any Console) throws {
-        var result = CheckResult(file: source.shownName)
+        let result: CheckResult
         do {
-            let bytes = try TemplateSource.contents(of: source.file)
-            if let template = try TemplateSource(path: source.file, bytes: bytes) {
-                try check(template, into: &result)
-            } else {
-                try checkAssembly(bytes, into: &result)
-            }
-        } catch let failure as CommandFailure {
-            result.errors = [CheckResult.Remark(file: result.file, failure.text)]
-        } catch let error as AssemblyFileError {
-            result.errors = [CheckResult.Remark(error)]
+            result = try SourceFile(path: source.file).check(name: source.name, inputs: source.givenInputs())
+        } catch let error as SourceError {
+            result = CheckResult(file: source.shownName, errors: error.errors)
         }
         if global.output == .table {
             for warning in result.warnings { console.complain("warning: \(warning.message)") }
@@ -48,40 +38,18 @@ struct CheckCommand: ParsableCommand {
             throw CommandFailure(.usage, "\(result.file) has \(Words.count(result.errors.count, "error"))")
         }
     }
+}
 
-    private func check(_ template: TemplateSource, into result: inout CheckResult) throws {
-        let given = try source.givenInputs()
-        let reading = template.read(inputs: given, requiresInputs: false)
-        result.form = "tosca"
-        result.describe(reading.topology, given: given)
-        result.errors = reading.errors.map { CheckResult.Remark(template.shown($0)) }
-        result.warnings = reading.warnings.map { CheckResult.Remark(template.shown($0)) }
-        guard reading.errors.isEmpty else { return }
-        // A template may be valid TOSCA although gulp cannot run it.
-        let mapping = template.map(reading.topology, name: source.name)
-        let refusals = mapping.errors.map { Finding(at: $0.position, "a launch is refused: \($0.text)") }
-        result.warnings += (mapping.warnings + refusals).map { CheckResult.Remark(template.shown($0)) }
-    }
-
-    private func checkAssembly(_ bytes: [UInt8], into result: inout CheckResult) throws {
-        let (given, file) = (try source.givenInputs(), result.file)
-        result.form = "assembly"
-        result.inputs = try AssemblyFile.outline(bytes, file: file).inputs.sorted { $0.key < $1.key }.map {
-            name, usual in
-            CheckResult.Input(name: name, required: usual == nil, missing: usual == nil && given[name] == nil)
-        }
-        let files = ComponentFiles(beside: source.file)
-        let (outcome, blamed) = StandIns.search(for: result.inputs.filter(\.missing).map(\.name)) { standIns in
-            StandIns.Outcome { () throws(AssemblyFileError) in
-                try AssemblyFile.read(
-                    bytes, file: file, name: source.name, inputs: standIns.merging(given) { $1 }, packFiles: files.pack)
-            }
-        }
-        if case .failure(var error) = outcome, let blamed {
-            error.text = "the check ends here, as it needs the input \(blamed); give --input \(blamed)=VALUE"
-            result.warnings.append(CheckResult.Remark(error))
-        } else {
-            result.describe(try outcome.get())
-        }
+extension CheckResult {
+    /// For people, about a file without errors.
+    var summary: String {
+        let counts = [
+            Words.count(nodes.count, form == "tosca" ? "node" : "component"),
+            Words.count(relationships.count, "relationship"),
+            Words.count(inputs.count, "input"), Words.count(warnings.count, "warning"),
+        ]
+        let missing = inputs.filter(\.missing).map { "--input \(printable($0.name))=VALUE" }
+        return "\(printable(file)) is valid: \(counts.joined(separator: ", "))\n"
+            + (missing.isEmpty ? "" : "a launch needs \(missing.joined(separator: " "))\n")
     }
 }

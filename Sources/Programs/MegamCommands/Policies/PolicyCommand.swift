@@ -1,4 +1,5 @@
 import ArgumentParser
+import AssemblySources
 import Inspection
 import LaunchModel
 import Operations
@@ -30,7 +31,7 @@ struct PolicySetCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let bytes = try TemplateSource.contents(of: file)
+        let bytes = try SourceFile.contents(of: file)
         let outcome = try await session.store.setPolicies(of: name, bytes, file: Words.file(file))
         try await session.finish(outcome, waiting)
     }

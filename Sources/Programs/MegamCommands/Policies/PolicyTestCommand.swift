@@ -1,4 +1,5 @@
 import ArgumentParser
+import AssemblySources
 import Inspection
 import LaunchModel
 import Operations
@@ -38,7 +39,7 @@ struct PolicyTestCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let trial = try await PolicyTrial(
-            session.store.assembly(name).specification, proposed: file.map { try TemplateSource.contents(of: $0) },
+            session.store.assembly(name).specification, proposed: file.map { try SourceFile.contents(of: $0) },
             file: Words.file(file ?? ""), only: policy)
         let recording = try await recording(for: trial, session)
         let document = try trial.replay(recording)
@@ -61,7 +62,7 @@ struct PolicyTestCommand: StoreCommand {
 
     /// Reads the output of `megam top -o json`.
     private static func recording(in file: String) throws -> Recording {
-        let bytes = try TemplateSource.contents(of: file, limit: mostFileBytes)
+        let bytes = try SourceFile.contents(of: file, limit: mostFileBytes)
         guard bytes.count <= mostFileBytes else {
             throw CommandFailure(.usage, "\(file) is larger than 256 MiB; save a shorter time, or one component")
         }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import AssemblySources
 import LaunchModel
 import Operations
 

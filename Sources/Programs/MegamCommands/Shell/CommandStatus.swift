@@ -1,3 +1,4 @@
+import AssemblySources
 import EtcdClient
 import Operations
 
@@ -44,6 +45,11 @@ struct CommandFailure: Error {
         case .notFound, .refused, .tooLarge: self.init(.failed, error.description)
         case .unreachable: self.init(.storeUnreachable, "\(error); is gulpd running, and --endpoints right?")
         }
+    }
+
+    init(_ error: SourceError) {
+        self.init(.usage, error.description)
+        if error.errors.count > 1 { details = error.errors.map(\.message) }
     }
 
     init(_ error: EtcdError, isChange: Bool = false) { self.init(OperationError(error, isChange: isChange)) }

@@ -8,8 +8,11 @@ enum StandIns {
     typealias Outcome = Result<AssemblySpecification, AssemblyFileError>
 
     /// - Returns: with a failure, the input whose stand-in causes it; nil if the file itself is wrong.
-    static func search(for missing: [String], reading read: ([String: String]) -> Outcome) -> (Outcome, blamed: String?)
-    {
+    ///   After `trials` readings the search ends, and blames the input that it has come to.
+    static func search(for missing: [String], trials: Int, reading read: ([String: String]) -> Outcome) -> (
+        Outcome, blamed: String?
+    ) {
+        var trialsLeft = trials
         // The numbers differ, because two ports must.
         let choices = missing.enumerated().map { index, name in
             (name: name, values: ["\(index + 1)", "10s", "64MiB", "x\(index)", "/x\(index)", "50%", "100"])
@@ -23,6 +26,8 @@ enum StandIns {
                 var isBlamed = false
                 var next: (value: String, outcome: Outcome)?
                 for value in candidates {
+                    guard trialsLeft > 0 else { return (outcome, name) }
+                    trialsLeft -= 1
                     let trial = read(values.merging([name: value]) { $1 })
                     guard case .failure(let other) = trial else { return (trial, nil) }
                     // An error that changes its words with the value is about that value.

@@ -1,0 +1,54 @@
+import Foundation
+import Synchronization
+
+/// Runs the reading of uploads in the order of their arrival, two at a time.
+///
+/// A reading may take seconds, hundreds of megabytes and a deep stack. On Swift's cooperative threads it would hold up
+/// every other request. The threads end when nothing waits.
+package enum ReadingThreads {
+    private struct State {
+        var threads = 0
+        var waiting: [@Sendable () -> Void] = []
+    }
+
+    private final class Cancellation: Sendable { let isRequested = Atomic(false) }
+
+    private static let mostThreads = 2
+    private static let state = Mutex(State())
+
+    /// Skips the work, and throws `CancellationError`, if the task is cancelled before its turn.
+    package static func run<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+        let cancellation = Cancellation()
+        return try await withTaskCancellationHandler {
+            try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Value, any Error>) in
+                enqueue {
+                    let isCancelled = cancellation.isRequested.load(ordering: .relaxed)
+                    continuation.resume(with: isCancelled ? .failure(CancellationError()) : Result { try work() })
+                }
+            }
+        } onCancel: {
+            cancellation.isRequested.store(true, ordering: .relaxed)
+        }
+    }
+
+    private static func enqueue(_ job: @escaping @Sendable () -> Void) {
+        let needsThread = state.withLock { state in
+            state.waiting.append(job)
+            guard state.threads < mostThreads else { return false }
+            state.threads += 1
+            return true
+        }
+        guard needsThread else { return }
+        let thread = Thread { while let job = nextJob() { job() } }
+        thread.stackSize = 16 << 20
+        thread.start()
+    }
+
+    private static func nextJob() -> (@Sendable () -> Void)? {
+        state.withLock { state in
+            guard state.waiting.isEmpty else { return state.waiting.removeFirst() }
+            state.threads -= 1
+            return nil
+        }
+    }
+}

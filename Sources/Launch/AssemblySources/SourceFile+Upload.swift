@@ -1,0 +1,54 @@
+import TOSCA
+
+/// Opens uploads. Each gets a tree, if only an empty one, which keeps it from the disk.
+extension SourceFile {
+    /// Opens a file of either form, a CSAR, or an archive with a file of either form.
+    package init(upload bytes: [UInt8], fileName: String?, entry: String?) throws {
+        guard Self.isArchive(bytes, named: fileName ?? "") else {
+            try self.init(bytes, at: fileName ?? Upload.usualFileName, in: FileTree())
+            return
+        }
+        let shown = fileName ?? "archive"
+        let tree = try FileTree(upload: bytes, file: shown)
+        let wrapper = tree.wrapper
+        let files = tree.templateFiles(in: wrapper)
+        let hasMetadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists)
+        let names = files.list("").filter {
+            !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
+        }
+        guard entry != nil || hasMetadata || names.count == 1 else {
+            let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
+            throw SourceError(
+                file: shown, field: "entry",
+                "\(shown) needs TOSCA-Metadata/TOSCA.meta or exactly one YAML file at its root, but has \(found); "
+                    + "name the file to launch as `entry`")
+        }
+        if let entry {
+            let candidates = [entry, wrapper + entry].map { TemplateFiles.path($0, from: "") }
+            guard let path = candidates.first(where: { tree.file(at: $0) != nil }), let content = tree.file(at: path)
+            else { throw SourceError(file: shown, field: "entry", "\(shown) has no file \(entry); correct `entry`") }
+            if hasMetadata, TOSCA.isTemplate(content) {
+                let form = Form.template(root: shown, folder: wrapper, entry: String(path.trimmingPrefix(wrapper)))
+                self.init(bytes: content, shownName: shown, form: form, tree: tree)
+            } else {
+                try self.init(content, at: path, in: tree)
+            }
+        } else if !hasMetadata, let name = names.first, let content = tree.file(at: wrapper + name),
+            !TOSCA.isTemplate(content)
+        {
+            try self.init(content, at: wrapper + name, in: tree)
+        } else {
+            self.init(
+                bytes: bytes, shownName: shown, form: .template(root: shown, folder: wrapper, entry: nil), tree: tree)
+        }
+    }
+
+    /// Opens a YAML file as if it lay at this path of the tree.
+    package init(_ bytes: [UInt8], at path: String, in tree: FileTree) throws {
+        let (folder, name) = Self.split(path)
+        let isTemplate = TOSCA.isTemplate(bytes)
+        if !isTemplate { try YAMLDepth.check(bytes, file: path) }
+        let form: Form = isTemplate ? .template(root: folder, folder: folder, entry: name) : .assembly(path: path)
+        self.init(bytes: bytes, shownName: path, form: form, tree: tree)
+    }
+}

@@ -1,0 +1,141 @@
+import AssemblyFile
+import Foundation
+import LaunchModel
+import Operations
+
+/// A file as it comes to the gateway. Reading it touches neither the disk's files nor the network.
+public struct Upload: Codable, Sendable {
+    /// The largest request that holds an upload.
+    public static let maximumBodyBytes = SourceFile.maximumBytes / 3 * 4 + (4 << 20)
+    static let usualFileName = "assembly.yaml"
+
+    /// The file, if it is text. Either this or `base64` is given.
+    public var text: String?
+    /// The file in any encoding, or an archive.
+    public var base64: String?
+    /// Names the file in messages, and a template that has no other name.
+    public var fileName: String?
+    /// The file to read within an archive.
+    public var entry: String?
+    public var inputs: [String: String]?
+    /// The assembly's name, in place of the file's.
+    public var name: String?
+    /// The caller checks it; this module only carries it.
+    public var organisation: String?
+
+    public init(
+        text: String? = nil, base64: String? = nil, fileName: String? = nil, entry: String? = nil,
+        inputs: [String: String]? = nil, name: String? = nil, organisation: String? = nil
+    ) {
+        (self.text, self.base64, self.fileName, self.entry) = (text, base64, fileName, entry)
+        (self.inputs, self.name, self.organisation) = (inputs, name, organisation)
+    }
+
+    public init(bytes: [UInt8], fileName: String? = nil, entry: String? = nil) {
+        self.init(base64: Data(bytes).base64EncodedString(), fileName: fileName, entry: entry)
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        func string(_ key: CodingKeys) throws -> String? { try fields.decodeIfPresent(String.self, forKey: key) }
+        try self.init(
+            text: string(.text), base64: string(.base64), fileName: string(.fileName), entry: string(.entry),
+            inputs: fields.decodeIfPresent([String: InputValue].self, forKey: .inputs)?.mapValues(\.text),
+            name: string(.name), organisation: string(.organisation))
+    }
+
+    /// Finds errors, warnings and the declared inputs. A required input without a value is no error.
+    public func check() async -> CheckResult {
+        do {
+            return try await ReadingThreads.run {
+                var source = try open()
+                // A check knows no cluster, so any digest may be right.
+                source.storedBundle = { FileBundle(digest: $0, bytes: 1) }
+                var result = source.check(name: name, inputs: inputs ?? [:])
+                if let outline = try? source.outline() { result.describe(outline, name: name) }
+                return result
+            }
+        } catch { return CheckResult(file: shownName, errors: SourceError(error, file: shownName).errors) }
+    }
+
+    /// Reads the file as a new assembly.
+    ///
+    /// - Throws: ``SourceError``.
+    public func load() async throws -> LoadedAssembly {
+        try await ReadingThreads.run { try open().load(name: name, inputs: inputs ?? [:]) }
+    }
+
+    /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
+    ///
+    /// - Parameters:
+    ///   - reset: inputs that return to the file's default.
+    ///   - find: returns the current specification of an assembly; nil if it is not launched.
+    /// - Throws: ``SourceError``, `OperationError`, or the error of `find`.
+    public func load(
+        resetting reset: [String], earlier find: (_ name: String) async throws -> AssemblySpecification?
+    ) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
+        // The upload is opened twice, so that no unpacked archive stays in memory while the store is slow.
+        let outline = try await ReadingThreads.run { try open().outline() }
+        var earlier: AssemblySpecification?
+        if let name = name ?? outline.name { earlier = try await find(name) }
+        let carried = try CarriedInputs(given: inputs ?? [:], reset: reset, outline: outline, earlier: earlier)
+        let stored = earlier?.components.compactMap(\.files) ?? []
+        var loaded = try await ReadingThreads.run {
+            var source = try open()
+            source.storedBundle = { digest in stored.first { $0.digest == digest } }
+            return try source.load(name: name, inputs: carried.values)
+        }
+        loaded.warnings += carried.warnings
+        return (loaded, earlier)
+    }
+
+    /// Decodes base64 that may be wrapped into lines or lack its padding.
+    package static func bytes(ofBase64 text: String) -> [UInt8]? {
+        if let data = Data(base64Encoded: text) { return Array(data) }
+        var digits = Array(text.utf8).filter { $0 > UInt8(ascii: " ") }
+        while !digits.count.isMultiple(of: 4) { digits.append(UInt8(ascii: "=")) }
+        return Data(base64Encoded: Data(digits)).map { Array($0) }
+    }
+
+    private var shownName: String { fileName.flatMap { Self.isPath($0) ? $0 : nil } ?? Self.usualFileName }
+
+    private static func isPath(_ text: String) -> Bool {
+        (1...1_024).contains(text.utf8.count) && !text.utf8.contains(0)
+    }
+
+    private func open() throws -> SourceFile {
+        func require(_ holds: Bool, _ field: String, _ text: String) throws {
+            guard holds else { throw SourceError(file: shownName, field: field, text) }
+        }
+        try require((text == nil) != (base64 == nil), "text", "give the file either as `text` or as `base64`")
+        for (field, path) in [("fileName", fileName), ("entry", entry), ("name", name)] {
+            try require(path.map(Self.isPath) ?? true, field, "`\(field)` has 1 to 1,024 bytes and no NUL; correct it")
+        }
+        let inputBytes = (inputs ?? [:]).reduce(0) { $0 + 64 + $1.key.utf8.count + $1.value.utf8.count }
+        try require(
+            inputBytes <= AssemblyFile.maximumBytes, "inputs", "the inputs pass 1 MiB; put large data into files")
+        guard let bytes = text.map({ Array($0.utf8) }) ?? base64.flatMap(Self.bytes(ofBase64:)) else {
+            throw SourceError(file: shownName, field: "base64", "`base64` is not valid base64; encode the file again")
+        }
+        try require(bytes.count <= SourceFile.maximumBytes, "", "\(shownName) is larger than 64 MiB; send fewer files")
+        return try SourceFile(upload: bytes, fileName: fileName, entry: entry)
+    }
+}
+
+/// The value of an input. Programs write `3` and `true` without quotes.
+private struct InputValue: Decodable {
+    var text: String
+
+    init(from decoder: any Decoder) throws {
+        let value = try decoder.singleValueContainer()
+        if let number = try? value.decode(Int64.self) {
+            text = String(number)
+        } else if let number = try? value.decode(Double.self) {
+            text = String(number)
+        } else if let truth = try? value.decode(Bool.self) {
+            text = String(truth)
+        } else {
+            text = try value.decode(String.self)
+        }
+    }
+}
