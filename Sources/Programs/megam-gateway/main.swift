@@ -2,10 +2,15 @@ import ArgumentParser
 import Foundation
 import StandardLog
 
-ServiceProcess.prepare()
-do {
+/// In top-level code the compiler would choose the synchronous `run` for both kinds of command.
+func runCommand() async throws {
     var command = try MegamGateway.parseAsRoot()
     if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+}
+
+ServiceProcess.prepare()
+do {
+    try await runCommand()
     exit(0)
 } catch {
     switch MegamGateway.exitCode(for: error) {
