@@ -18,6 +18,7 @@ struct Megam: ParsableCommand {
             """,
         version: "megam \(MegamCommands.version)",
         subcommands: [
+            LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, NodesCommand.self, VolumesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
@@ -63,7 +64,7 @@ struct Megam: ParsableCommand {
 struct GlobalOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Members of the store, host:port with commas between (default: $MEGAM_ENDPOINTS, or 127.0.0.1:2379).",
+            "Members of the store, host:port with commas between (default: $MEGAM_ENDPOINTS, else the gateway of megam login, else 127.0.0.1:2379).",
             valueName: "host:port,…"))
     var endpoints: String?
 
@@ -72,7 +73,7 @@ struct GlobalOptions: ParsableArguments {
         help: "table for people; json and yaml are documents for programs.")
     var output: OutputFormat = .table
 
-    @Option(help: "How long the store may take to answer (default: 10s).", transform: duration)
+    @Option(help: "How long the store may take to answer, or the gateway be away (default: 10s).", transform: duration)
     var timeout: Duration = .seconds(10)
 }
 

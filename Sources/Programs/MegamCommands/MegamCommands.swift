@@ -3,8 +3,8 @@ import AssemblyFile
 import AssemblySources
 import EtcdClient
 import Foundation
+import GatewayClient
 import Operations
-import Synchronization
 
 /// # MegamCommands: the user's command line
 ///
@@ -41,6 +41,10 @@ public enum MegamCommands {
                 try check.run(on: console)
                 return .done
             }
+            if let change = command as? any LoginChange {
+                try await change.run(environment, console)
+                return .done
+            }
             guard let command = command as? any StoreCommand else {
                 // The parser's own: help.
                 try command.run()
@@ -70,6 +74,10 @@ public enum MegamCommands {
         } catch let error as AssemblyFileError {
             console.complain(error.description)
             return .usage
+        } catch let error as GatewayError {
+            let failure = CommandFailure(error)
+            console.complain(failure.text)
+            return failure.status
         } catch let error as EtcdError {
             let failure = CommandFailure(error)
             console.complain(failure.text)
@@ -91,66 +99,5 @@ public enum MegamCommands {
         let message = Megam.message(for: error).split(separator: "\n").joined(separator: " ")
         console.complain("\(message.isEmpty ? "\(error)" : message) (see megam --help)")
         return .usage
-    }
-}
-
-/// A command that works on the store.
-protocol StoreCommand: ParsableCommand {
-    var global: GlobalOptions { get }
-    func run(in session: Session) async throws
-}
-
-/// The store, console and options of a running command.
-struct Session: Sendable {
-    let client: EtcdClient
-    let console: any Console
-    let format: OutputFormat
-    let timeout: Duration
-    let losses = Losses()
-    let store: LaunchStore
-    /// Whether the store was named by a loopback address.
-    let isStoreLocal: Bool
-
-    init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) throws {
-        let text = options.endpoints ?? environment["MEGAM_ENDPOINTS"].flatMap { $0.isEmpty ? nil : $0 }
-        var clientOptions = EtcdClientOptions.followingMembers
-        clientOptions.requestTimeout = options.timeout
-        clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
-        let endpoints = (text ?? "127.0.0.1:2379").split(separator: ",").map {
-            $0.trimmingCharacters(in: .whitespaces)
-        }
-        do {
-            client = try EtcdClient(endpoints: endpoints, options: clientOptions)
-        } catch { throw CommandFailure(.usage, error.message) }
-        store = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
-        isStoreLocal = endpoints.contains { (try? EtcdEndpoint($0))?.isLoopback == true }
-        self.console = console
-        format = options.output
-        timeout = options.timeout
-    }
-
-    /// The person at the keyboard, as far as this machine knows. No name server is asked, because it may be slow.
-    private static var caller: String {
-        var name = [CChar](repeating: 0, count: 256)
-        gethostname(&name, name.count - 1)
-        let host = String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
-        return "\(NSUserName())@\(host)"
-    }
-
-    /// Tells how a change goes. The command goes on if nobody hears it, for its exit code says how it went in the end.
-    func tell(_ words: () throws -> Void) {
-        do { try words() } catch let failure as CommandFailure { losses.add(failure) } catch {}
-    }
-
-    /// Output that could not be written (to a full disk) while the command went on.
-    final class Losses: Sendable {
-        private let first = Mutex<CommandFailure?>(nil)
-
-        fileprivate func add(_ failure: CommandFailure) { first.withLock { $0 = $0 ?? failure } }
-
-        fileprivate func check() throws {
-            guard let failure = first.withLock({ $0 }) else { return }
-            throw CommandFailure(failure.status, "it is done, but \(failure.text)")
-        }
     }
 }

@@ -74,7 +74,16 @@ extension WebClient {
             var timer = startTimer()
             defer { timer.cancel() }
             try await connection.executeThenClose { parts, request in
-                try await request.write(contentsOf: [.head(head), .body(.byteBuffer(.init(bytes: body))), .end(nil)])
+                // A server may refuse a long body before its end. Its answer then says more than the failed write.
+                do {
+                    try await request.write(.head(head))
+                    for start in stride(from: 0, to: body.count, by: 1 << 16) {
+                        try await request.write(.body(.byteBuffer(.init(bytes: body[start...].prefix(1 << 16)))))
+                        timer.cancel()
+                        timer = startTimer()
+                    }
+                    try await request.write(.end(nil))
+                } catch {}
                 for try await part in parts {
                     timer.cancel()
                     do {

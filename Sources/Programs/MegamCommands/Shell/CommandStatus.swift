@@ -1,5 +1,6 @@
 import AssemblySources
 import EtcdClient
+import GatewayClient
 import Operations
 
 /// How a command went, for scripts.
@@ -22,7 +23,7 @@ enum CommandStatus: Int32, Sendable {
           2  the command line or the file is wrong; nothing was done
           3  the assembly is in an error state (preerror, posterror), or the request has failed
           4  not reached within --wait-timeout
-          5  the store cannot be reached
+          5  the store or the gateway cannot be reached
           130  ended by Ctrl-C
         """
 }
@@ -50,6 +51,15 @@ struct CommandFailure: Error {
     init(_ error: SourceError) {
         self.init(.usage, error.description)
         if error.errors.count > 1 { details = error.errors.map(\.message) }
+    }
+
+    init(_ error: GatewayError) {
+        let text = printable(error.description)
+        switch error.status {
+        case 400, 422: self.init(.usage, text)
+        case 401: self.init(.failed, "\(text) (megam login URL, or MEGAM_KEY)")
+        default: self.init(error.isOutage ? .storeUnreachable : .failed, text)
+        }
     }
 
     init(_ error: EtcdError, isChange: Bool = false) { self.init(OperationError(error, isChange: isChange)) }

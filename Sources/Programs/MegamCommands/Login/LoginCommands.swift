@@ -1,0 +1,172 @@
+import ArgumentParser
+import Foundation
+import GatewayClient
+
+/// A command that changes the saved login, and so must work whatever is saved.
+protocol LoginChange: ParsableCommand {
+    func run(_ environment: [String: String], _ console: any Console) async throws
+}
+
+private struct Output: Printing {
+    let console: any Console
+    let format: OutputFormat
+}
+
+struct LoginCommand: LoginChange {
+    static let configuration = CommandConfiguration(
+        commandName: "login", abstract: "Log in to a gateway, so that all commands go through it.",
+        discussion: """
+            It asks for email and password, or reads them as lines of standard input. A login link needs neither. \
+            The login is saved in $XDG_CONFIG_HOME/megam/login.json (~/.config by default). Scripts can set \
+            MEGAM_GATEWAY and MEGAM_KEY instead. --endpoints and MEGAM_ENDPOINTS win over both.
+
+            \(CommandStatus.help)
+            """)
+
+    @Argument(help: "The gateway's URL, or a login link in quotes.")
+    var url: String
+
+    @Option(help: "Your email; only the password is asked for.")
+    var email: String?
+
+    @Flag(help: "Ask for a key in place of email and password.")
+    var key = false
+
+    @Option(help: ArgumentHelp("Trust the certificates of this PEM file for https.", valueName: "file"))
+    var cacert: String?
+
+    @OptionGroup var global: GlobalOptions
+
+    private var linkToken: String? {
+        url.firstRange(of: "#/login?token=").map { String(url[$0.upperBound...].prefix { $0 != "&" }) }
+    }
+
+    func validate() throws {
+        guard [linkToken != nil, email != nil, key].count(where: \.self) <= 1 else {
+            throw ValidationError("give only one of a login link, --email and --key")
+        }
+    }
+
+    func run(_ environment: [String: String], _ console: any Console) async throws {
+        let address = try GatewayAddress(url, from: "megam login")
+        guard let file = LoginFile(environment) else {
+            throw CommandFailure(.usage, "there is no place to save the login; set HOME or XDG_CONFIG_HOME")
+        }
+        if address.isExposed {
+            console.complain("warning: \(address) is not encrypted; others on the network can read your credentials")
+        }
+        let cacert = (cacert ?? environment.setting("MEGAM_CACERT")).map { URL(fileURLWithPath: $0).path }
+        var gateway = GatewayClient(address, token: nil, authorities: cacert, timeout: global.timeout)
+        try await file.replace {
+            let token = try await token(of: gateway, console)
+            gateway.token = token
+            return SavedLogin(gateway: address.description, token: token, isKey: key, cacert: cacert)
+        }
+        let identity = try await Identity(at: gateway)
+        try Output(console: console, format: global.output).print(identity) {
+            "logged in to \(address) as \(printable(identity.email))\n"
+        }
+        for name in ["MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY"] {
+            guard let value = environment.setting(name), name != "MEGAM_GATEWAY" || GatewayAddress(value) != address
+            else { continue }
+            console.complain("warning: \(name) is set, and wins over this login; unset it")
+        }
+    }
+
+    private func token(of gateway: GatewayClient, _ console: any Console) async throws -> String {
+        struct Opened: Decodable { var token: String }
+        do {
+            if key {
+                var gateway = gateway
+                let key = try Destination.token(console.ask("Key", isSecret: true))
+                gateway.token = key
+                _ = try await Identity(at: gateway)
+                return key
+            }
+            let proof =
+                try linkToken.map { ["token": $0] } ?? [
+                    "email": email ?? console.ask("Email", isSecret: false),
+                    "password": console.ask("Password", isSecret: true),
+                ]
+            return try await (gateway.send(.post, ["session"], body: proof) as Opened).token
+        } catch let error as GatewayError where error.status == 401 {
+            // The usual advice for this status is to run this very command.
+            throw CommandFailure(.failed, printable(error.description))
+        }
+    }
+}
+
+struct LogoutCommand: LoginChange {
+    static let configuration = CommandConfiguration(
+        commandName: "logout", abstract: "End the session at the gateway, and forget the saved login.",
+        discussion: "A key is forgotten here, and stays valid.\n\n\(CommandStatus.help)")
+
+    @OptionGroup var global: GlobalOptions
+
+    func run(_ environment: [String: String], _ console: any Console) async throws {
+        let output = Output(console: console, format: global.output)
+        guard let file = LoginFile(environment), file.exists else {
+            return try output.print(["loggedOut": false]) { "you were not logged in\n" }
+        }
+        let saved = try? file.read()
+        try file.remove()
+        if let saved, !saved.isKey, let address = GatewayAddress(saved.gateway) {
+            let gateway = GatewayClient(address, token: saved.token, authorities: saved.cacert, timeout: global.timeout)
+            do { try await gateway.perform(.delete, ["session"]) } catch let error as GatewayError {
+                if error.status != 401 { console.complain("warning: the session may last until it expires: \(error)") }
+            }
+        }
+        try output.print(["loggedOut": true]) { "logged out\n" }
+    }
+}
+
+struct WhoamiCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "whoami", abstract: "Show where commands go, and in whose name.", discussion: CommandStatus.help)
+
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        switch session.destination {
+        case .store(let endpoints):
+            let (user, store) = (Session.caller, endpoints.joined(separator: ","))
+            try session.print(["user": user, "endpoints": store]) { "\(user) (unverified) at the store \(store)\n" }
+        case .gateway(let gateway):
+            let identity = try await Identity(at: gateway)
+            let lines =
+                ["\(identity.email)\(identity.admin ? " (admin)" : "") at \(identity.gateway)"]
+                + identity.organisations.map { "    \($0.role) of \($0.name)" }
+            try session.print(identity) { lines.map { printable($0) + "\n" }.joined() }
+        }
+    }
+}
+
+/// The person that a gateway takes the caller for.
+private struct Identity: Encodable {
+    struct Membership: Codable {
+        var name: String
+        var role: String
+    }
+
+    private struct Answer: Decodable {
+        struct Person: Decodable {
+            var email: String
+            var admin: Bool
+            var organisations: [Membership]
+        }
+        var person: Person
+        var expiresAt: String?
+    }
+
+    let gateway: String
+    let email: String
+    let admin: Bool
+    let organisations: [Membership]
+    let expiresAt: String?
+
+    init(at client: GatewayClient) async throws {
+        let answer: Answer = try await client.get(["session"])
+        (gateway, expiresAt) = (client.address.description, answer.expiresAt)
+        (email, admin, organisations) = (answer.person.email, answer.person.admin, answer.person.organisations)
+    }
+}

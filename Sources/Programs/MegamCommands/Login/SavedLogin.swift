@@ -1,0 +1,66 @@
+import Foundation
+import LaunchModel
+
+/// The credentials that `megam login` has saved.
+struct SavedLogin: Record {
+    var gateway: String
+    var token: String
+    /// A key outlasts a logout, because others may use it too.
+    var isKey: Bool
+    /// The path of the certificates to trust.
+    var cacert: String?
+}
+
+/// The file of the saved login, which only its owner can read.
+struct LoginFile {
+    private let folder: String
+    var path: String { "\(folder)/login.json" }
+
+    /// Returns nil if the environment names no place for it.
+    init?(_ environment: [String: String]) {
+        // The XDG specification says to ignore relative paths.
+        let places = [environment.setting("XDG_CONFIG_HOME"), environment.setting("HOME").map { "\($0)/.config" }]
+        guard let place = places.compactMap(\.self).first(where: { $0.hasPrefix("/") }) else { return nil }
+        folder = "\(place)/megam"
+    }
+
+    var exists: Bool { access(path, F_OK) == 0 }
+
+    /// A damaged file is an error, because the command would otherwise go to another cluster.
+    func read() throws -> SavedLogin? {
+        guard exists else { return nil }
+        guard let bytes = FileManager.default.contents(atPath: path), let login = try? SavedLogin(json: Array(bytes))
+        else { throw CommandFailure(.usage, "\(path) cannot be read; run megam login URL, or megam logout") }
+        return login
+    }
+
+    /// Replaces the file with the login that `logIn` returns. The place is tried first, because a link works only once.
+    func replace(by logIn: () async throws -> SavedLogin) async throws {
+        try? FileManager.default.createDirectory(
+            atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        try check(access(folder, W_OK | X_OK) == 0)
+        let bytes = try await logIn().json
+        let draft = "\(path).\(UInt64.random(in: 0 ... .max))"
+        let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        try check(descriptor >= 0)
+        defer {
+            close(descriptor)
+            unlink(draft)
+        }
+        try check(write(descriptor, bytes, bytes.count) == bytes.count && fsync(descriptor) == 0)
+        try check(rename(draft, path) == 0)
+    }
+
+    func remove() throws { try check(unlink(path) == 0) }
+
+    private func check(_ hasWorked: Bool) throws {
+        if hasWorked { return }
+        let reason = String(cString: strerror(errno))
+        throw CommandFailure(.failed, "\(path) cannot be written: \(reason); XDG_CONFIG_HOME names another place")
+    }
+}
+
+extension [String: String] {
+    /// The value of an environment variable; nil if it is empty.
+    func setting(_ name: String) -> String? { self[name].flatMap { $0.isEmpty ? nil : $0 } }
+}

@@ -1,0 +1,80 @@
+import ArgumentParser
+import EtcdClient
+import Foundation
+import GatewayClient
+import Operations
+import Synchronization
+
+/// A command that works on the store, directly or through a gateway.
+protocol StoreCommand: ParsableCommand {
+    var global: GlobalOptions { get }
+    func run(in session: Session) async throws
+}
+
+/// The store, console and options of a running command.
+struct Session: Sendable {
+    let client: EtcdClient
+    let console: any Console
+    let format: OutputFormat
+    let timeout: Duration
+    let destination: Destination
+    let losses = Losses()
+    let store: LaunchStore
+    /// Whether the store was named by a loopback address.
+    let isStoreLocal: Bool
+
+    init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) throws {
+        destination = try Destination(options, environment)
+        var clientOptions = EtcdClientOptions.followingMembers
+        clientOptions.requestTimeout = options.timeout
+        clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
+        let endpoints = if case .store(let endpoints) = destination { endpoints } else { ["127.0.0.1:2379"] }
+        do {
+            client = try EtcdClient(endpoints: endpoints, options: clientOptions)
+        } catch { throw CommandFailure(.usage, error.message) }
+        store = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
+        isStoreLocal = endpoints.contains { (try? EtcdEndpoint($0))?.isLoopback == true }
+        self.console = console
+        format = options.output
+        timeout = options.timeout
+    }
+
+    var gateway: GatewayClient? { if case .gateway(let gateway) = destination { gateway } else { nil } }
+    /// nil if the commands go through a gateway.
+    var directStore: LaunchStore? { gateway == nil ? store : nil }
+
+    /// Returns the gateway, for a command that the store alone cannot serve.
+    func requireGateway() throws -> GatewayClient {
+        if let gateway { return gateway }
+        throw CommandFailure(
+            .usage, "this needs a gateway; run megam login URL, and leave out --endpoints and MEGAM_ENDPOINTS")
+    }
+
+    /// Reads a line without echo, or from standard input.
+    func secret(prompt: String) throws -> String { try console.ask(prompt, isSecret: true) }
+
+    /// The person at the keyboard, as far as this machine knows. No name server is asked, because it may be slow.
+    static var caller: String {
+        var name = [CChar](repeating: 0, count: 256)
+        gethostname(&name, name.count - 1)
+        let host = String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+        return "\(NSUserName())@\(host)"
+    }
+
+    /// Tells how a change goes. The command goes on if nobody hears it, for its exit code says how it went in the end.
+    func tell(_ words: () throws -> Void) {
+        do { try words() } catch let failure as CommandFailure { losses.add(failure) } catch {}
+    }
+
+    /// Output that could not be written (to a full disk) while the command went on.
+    final class Losses: Sendable {
+        private let first = Mutex<CommandFailure?>(nil)
+
+        fileprivate func add(_ failure: CommandFailure) { first.withLock { $0 = $0 ?? failure } }
+
+        func check() throws {
+            guard let failure = first.withLock({ $0 }) else { return }
+            throw CommandFailure(failure.status, "it is done, but \(failure.text)")
+        }
+    }
+}
