@@ -8,6 +8,7 @@ FRESH_SEEDS ?= 100
 FUZZ_SECONDS ?= 60
 WORKERS ?= 4
 PYTHON = .venv/bin/python
+PAGE = Sources/Platform/Page
 
 # Suites without processes, servers or deadlines, which only compute: they may keep all cores busy, so they run before
 # the others and not beside them. What is not named here counts as one of the others.
@@ -204,6 +205,8 @@ format:
 lint test-lint: deps-test
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
 	.venv/bin/ruff check --quiet
+	tsc --project $(PAGE)/Lint
+	NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc --config $(PAGE)/Lint/eslint.json $(PAGE)/Files
 
 clean:
 	rm -rf .build .build-packages .build-planted .venv bench-out

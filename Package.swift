@@ -294,6 +294,9 @@ addWing(
 addWing(
     "Platform",
     [
+        .target(name: "CPage"),
+        .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
+
         .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel"]),
         .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
 
@@ -337,6 +340,7 @@ addWing(
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
+                "Page",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),

@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import Logging
+import Page
 import REST
 
 /// Puts the gateway together. Nothing here waits for the store or the database, so it starts while they are away.
@@ -18,6 +19,7 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     // The search in the analytics.
 
     // The page.
+    parts.routes += try Page.routes(directory: settings.pageDirectory)
 
     return parts
 }

@@ -1,0 +1,61 @@
+// A person's keys for programs, and their SSH keys.
+
+import { change, getList, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { Resource } from "../base/resource.js";
+import { ago, day } from "../base/words.js";
+import { ask, confirmLoss, reveal } from "../parts/dialog.js";
+import { button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
+import { aside, loaded, section, table } from "../parts/layout.js";
+
+function askKey() {
+  ask({
+    title: "A key for a program",
+    body: () => [
+      field("Name", "title", { required: true }, "The key may do all that you may."),
+      choice("Expires", "days", [["90", "In 90 days"], ["365", "In a year"], ["", "Never"]]),
+      checkbox("It also signs requests (X-Megam-HMAC)", "signs"),
+    ],
+    verb: "Make key",
+    async submit({ title, days, signs }) {
+      const { secret } = await change("POST", "keys", { name: title, signs: Boolean(signs), expiresInDays: Number(days) || undefined });
+      reveal(`The key ${title}`, secret, "A program sends it as Authorization: Bearer KEY.");
+    },
+  });
+}
+
+function askSSHKey() {
+  ask({
+    title: "Add an SSH key",
+    body: () => [
+      labelled("Public key", h("textarea", { name: "publicKey", rows: 4, required: true, spellcheck: "false" }),
+        "The line in a file such as ~/.ssh/id_ed25519.pub"),
+      field("Name", "title", { placeholder: "the key's comment" }),
+    ],
+    verb: "Add",
+    submit: ({ publicKey, title }) => change("POST", "ssh-keys", { publicKey: publicKey.trim(), name: title || undefined }),
+  });
+}
+
+/** @param {AbortSignal} signal @param {string} email Empty for the reader's own keys. @returns {Draw} */
+export function keyTables(signal, email) {
+  /** @type {Loaded<List<Key>>} */
+  const keys = new Resource(signal, () => getList("keys", { email }));
+  /** @type {Loaded<List<SSHKey>>} */
+  const sshKeys = new Resource(signal, () => getList("ssh-keys", { email }));
+  return () => [
+    section("Keys for programs", loaded(keys, "the keys", ({ items }) => table(items, key => key.id, {
+      Name: key => [key.name, key.signs && aside("signs requests")],
+      "Last used": key => key.lastUsedAt ? ago(key.lastUsedAt) : "never",
+      "Expires.wide": key => key.expiresAt ? day(key.expiresAt) : "never",
+      ".actions": ({ id, name }) => rowButton("Revoke…", name, () =>
+        confirmLoss("Revoke", name, "Programs that use this key are refused from now on.", () => change("DELETE", path`keys/${id}`))),
+    }, "No keys. With a key, a program uses the REST API.")), !email && button("New key…", askKey, { class: "slim" })),
+    section("SSH keys", loaded(sshKeys, "the SSH keys", ({ items }) => table(items, key => key.id, {
+      Key: key => [key.name, aside(key.type, " ", h("code", {}, key.fingerprint))],
+      ".actions": ({ id, name }) => rowButton("Remove…", name, () => confirmLoss("Remove", name,
+        "The key leaves the organisations' authorized_keys. Copies on machines stay.", () => change("DELETE", path`ssh-keys/${id}`))),
+    }, "No SSH keys. An organisation's authorized_keys has those of its operators and owners.")),
+    !email && button("Add SSH key…", askSSHKey, { class: "slim" })),
+  ];
+}

@@ -1,0 +1,59 @@
+// Logging in by a link or a password, and setting a password.
+
+import { Problem, change } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { logIn, session } from "../base/session.js";
+import { ask, tell } from "../parts/dialog.js";
+import { Task, button, field } from "../parts/forms.js";
+import { aside, head } from "../parts/layout.js";
+
+const login = new Task();
+let isPasswordPutOff = false;
+
+/**
+ * Logs in by a link's token. A link works once, so the token is kept through an outage.
+ * @param {string} token
+ */
+export async function useLink(token) {
+  await login.run(() => logIn({ token }));
+  if (login.problem?.isPassing) setTimeout(() => useLink(token), 3000);
+  else if (login.problem && session.value) tell(`That link no longer works. You are still logged in as ${session.value.email}.`);
+}
+
+export function drawLogin() {
+  return h("div.sheet.login", {}, login.form(logIn,
+    head("Log in"),
+    field("Email", "email", { inputmode: "email", autocomplete: "username", required: true, autofocus: true }),
+    field("Password", "password", { type: "password", autocomplete: "current-password", required: true }),
+    login.complaint(), login.submitButton("Log in"),
+    aside("No password? An admin can give you a link, and ", h("code", {}, "megam-gateway login-link"), " prints one.")));
+}
+
+/** @param {Person} person */
+export function askPassword({ email, hasPassword }) {
+  const fresh = { type: "password", autocomplete: "new-password", required: true, minlength: 8 };
+  ask({
+    title: `A password for ${email}`,
+    body: () => [
+      // Password managers need the name beside the password.
+      h("input", { hidden: true, autocomplete: "username", value: email }),
+      hasPassword && field("Current password", "current", { type: "password", autocomplete: "current-password" },
+        "Leave it empty if you have just logged in by a link."),
+      field("New password", "password", fresh, "At least 8 characters. Your other sessions end."),
+      field("New password again", "again", fresh),
+    ],
+    verb: "Set password",
+    async submit({ current, password, again }) {
+      if (password !== again) throw new Problem({ detail: "The two passwords differ." });
+      await change("PUT", "session/password", { password, currentPassword: current || undefined });
+      tell("Your password is set.");
+    },
+  });
+}
+
+/** @param {Person} person */
+export function drawPasswordOffer(person) {
+  return !person.hasPassword && !isPasswordPutOff && h("div.offer.row", {}, "Your link works only once. With a password you can come back.",
+    button("Set a password…", () => askPassword(person), { class: "slim" }),
+      button("Later", () => isPasswordPutOff = true, { class: "slim" }));
+}

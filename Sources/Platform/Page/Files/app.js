@@ -1,0 +1,86 @@
+// The start of the page, and the frame around each view.
+//
+//   base/      drawing, calls, streams, the session
+//   parts/     pieces that several views use
+//   views/, assembly/, accounts/   the views, which routes.js lists
+
+import { drawLogin, drawPasswordOffer, useLink } from "./accounts/login.js";
+import { address } from "./base/address.js";
+import { h, mount, redraw } from "./base/draw.js";
+import { followCluster, live } from "./base/live.js";
+import { session } from "./base/session.js";
+import { closeDialog, drawDialog, drawNotice } from "./parts/dialog.js";
+import { button } from "./parts/forms.js";
+import { loaded, tabs } from "./parts/layout.js";
+import { drawOutages } from "./parts/outages.js";
+import { closeView, openView } from "./routes.js";
+
+const menu = [
+  ["#/", "Assemblies"], ["#/nodes", "Nodes"], ["#/logs", "Logs"], ["#/data", "Data"], ["#/catalogue", "Catalogue"],
+  ["#/history", "History"], ["#/people", "People"],
+];
+
+/** @type {ReturnType<typeof openView> | undefined} */
+let view;
+/** @type {string | undefined} */
+let reader;
+let following = new AbortController();
+
+function navigate() {
+  const { section, query } = address();
+  if (section === "login") {
+    // The token must stay neither in the address bar nor behind the Back button.
+    history.replaceState(null, "", "#/");
+    const token = query.get("token");
+    if (token) useLink(token);
+  }
+  closeDialog();
+  view = reader ? openView() : undefined;
+}
+
+/**
+ * Drops all that was loaded for the person before.
+ * @param {string} [email]
+ */
+function changeReader(email) {
+  reader = email;
+  closeView();
+  following.abort();
+  following = new AbortController();
+  if (email) followCluster(following.signal, () => session.refresh());
+  navigate();
+}
+
+/**
+ * Starts the keyboard and screen readers at a new view.
+ * @param {HTMLElement} main
+ */
+function enter(main) {
+  scrollTo(0, 0);
+  (view ? main : main.querySelector("input"))?.focus({ preventScroll: true });
+}
+
+function drawPage() {
+  const person = session.value;
+  if (person?.email !== reader) changeReader(person?.email);
+  const isStale = live.parts.gateway === "away" || live.parts.store === "away";
+  return [
+    h("header", {},
+      button("Skip to the content", () => document.querySelector("main")?.focus(), { class: "skip" }),
+      h("div.bar", {},
+        h("a.brand", { href: "#/" }, h("img", { src: "icon.svg", alt: "" }), "megam"),
+        view && [tabs("Main", menu, view.menu), h("a.quiet.small.reader", { href: "#/account", title: "Your account" }, reader)]),
+      person && drawPasswordOffer(person)),
+    drawOutages(),
+    h("main", { key: view?.key ?? String(person), class: isStale && "stale", tabindex: -1, created: enter },
+      view ? view.draw() : loaded(session, "the page", drawLogin)),
+    drawDialog(),
+    drawNotice(),
+  ];
+}
+
+addEventListener("hashchange", navigate);
+// Ages such as "2 min ago" change without any news.
+setInterval(redraw, 20000);
+navigate();
+mount(drawPage);

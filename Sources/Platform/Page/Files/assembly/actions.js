@@ -1,0 +1,130 @@
+// The buttons of an assembly, and their questions.
+
+import { assemblyLink } from "../base/address.js";
+import { Problem, change, get, path, withQuery } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { nodes } from "../base/live.js";
+import { Resource } from "../base/resource.js";
+import { may } from "../base/session.js";
+import { shortName } from "../base/words.js";
+import { ask, report, tell } from "../parts/dialog.js";
+import { button, checkbox, choice, field } from "../parts/forms.js";
+import { loaded, section } from "../parts/layout.js";
+
+/**
+ * A change with this ETag fails unless the assembly is still the one that the person saw.
+ * @param {Summary} assembly
+ */
+export const versionOf = ({ launch, revision }) => `"${launch}.${revision}"`;
+
+/** @param {Summary} assembly */
+export const mayChange = assembly => may("operator", assembly.organisation) && assembly.wanted?.state !== "destroyed";
+
+/** @param {Assembly} assembly @param {string} action @param {object} [body] */
+export const order = (assembly, action, body) => change("POST", path`assemblies/${assembly.name}/${action}`, body, versionOf(assembly));
+
+/** @param {Assembly} assembly */
+export function actionButtons(assembly) {
+  const { name, rollbackTo, canCancel } = assembly;
+  const isStopped = assembly.wanted?.state === "stopped";
+  const start = () => report(order(assembly, "start"), `${name} is starting.`);
+  return mayChange(assembly) && [
+    h("a.button.main", { href: assemblyLink(name, "update") }, "Update…"),
+    canCancel && button("Cancel update", () => report(order(assembly, "cancel"), "The update is called off.")),
+    !canCancel && rollbackTo && button(`Back to ${rollbackTo}…`, () => askRollback(assembly, rollbackTo), { key: "back" }),
+    button("Scale…", () => askScale(assembly)),
+    !isStopped && assembly.instances.some(each => each.state === "failed") && button("Try again", start),
+    button(isStopped ? "Start" : "Stop…", isStopped ? start : () => askStop(assembly), { key: "power" }),
+    button("Destroy…", () => askDestroy(assembly), { class: "danger" }),
+  ];
+}
+
+/** @param {Assembly} assembly */
+function askStop(assembly) {
+  ask({
+    title: `Stop ${assembly.name}?`,
+    body: () => h("p", {}, "All its instances end. Their data and logs stay, and Start brings them back."),
+    verb: "Stop",
+    submit: async () => tell(`${assembly.name} is stopping.`, await order(assembly, "stop")),
+  });
+}
+
+/** @param {Assembly} assembly @param {number} to */
+export function askRollback(assembly, to) {
+  ask({
+    title: `Take ${assembly.name} back to revision ${to}?`,
+    body: () => h("p", {}, `It rolls over to a new revision with the content of revision ${to}. The data in volumes is not restored.`),
+    verb: "Go back",
+    async submit() {
+      const answer = await order(assembly, "rollback", { to });
+      tell(answer.changed ? `${assembly.name} goes back to revision ${to}.` : `Revision ${to} equals the current one.`, answer);
+    },
+  });
+}
+
+/** @param {Assembly} assembly */
+function askScale(assembly) {
+  ask({
+    title: `Scale ${assembly.name}`,
+    body: () => Object.entries(assembly.counts).map(([name, value]) => {
+      const policy = assembly.specification.policies?.find(each => each.scale && each.components.includes(name));
+      const props = { type: "number", min: 1, max: 1000, required: true, value, disabled: Boolean(policy) };
+      return field(name, `count:${name}`, props, policy && `The policy ${policy.name} chooses this count.`);
+    }),
+    verb: "Scale",
+    async submit(values) {
+      const counts = Object.entries(values).map(([name, value]) => [name.split(":")[1], Number(value)]);
+      if (counts.length) tell("The counts are set.", await order(assembly, "scale", { counts: Object.fromEntries(counts) }));
+    },
+  });
+}
+
+/** @param {Assembly} assembly */
+function askDestroy(assembly) {
+  const { name } = assembly;
+  const life = new AbortController();
+  let volumes = false;
+  /** @type {Loaded<{deletes: string[], keeps: string[]}>[]} */
+  const previews = [false, true].map(volumes =>
+    new Resource(life.signal, () => get(path`assemblies/${name}/destroy-preview`, { volumes })));
+  /** @param {string} title @param {string[]} items */
+  const list = (title, items) => items.length > 0 && section(title, h("ul", {}, items.map(item => h("li", {}, item))));
+  ask({
+    title: `Destroy ${name}?`,
+    life,
+    body: () => [
+      loaded(previews[Number(volumes)], "what it deletes",
+        ({ deletes, keeps }) => [list("This deletes", deletes), list("This keeps", keeps)]),
+      checkbox("Also delete its volumes and queues", "volumes", { onchange: () => volumes = !volumes }),
+      volumes && field(`Type ${name} to confirm`, "confirmation", { required: true }),
+    ],
+    verb: "Destroy",
+    isDangerous: true,
+    async submit({ confirmation }) {
+      if (volumes && confirmation !== name) throw new Problem({ detail: `Type ${name} to delete its data for good.` });
+      await change("DELETE", withQuery(path`assemblies/${name}`, { volumes }), undefined, versionOf(assembly));
+      tell(`${name} is being destroyed.`);
+      location.hash = "#/";
+    },
+  });
+}
+
+/** @param {{instance: string, node?: string}} place @param {boolean} hasVolumes */
+export function askMove({ instance, node }, hasVolumes) {
+  const others = nodes().filter(each => each.up && !each.drain && each.record.name !== node).map(each => each.record.name);
+  ask({
+    title: `Move ${shortName(instance)}`,
+    body: () => [
+      choice("To", "to", [["", "The best node"], ...others]),
+      hasVolumes && [
+        h("p", {}, "Volumes do not travel. They stay on their node, and the instance finds them again if it moves back."),
+        checkbox("Start it with empty volumes", "withoutData"),
+      ],
+    ],
+    verb: "Move",
+    async submit({ to, withoutData }) {
+      const body = { to: to || undefined, withoutData: Boolean(withoutData) };
+      tell(`${shortName(instance)} is moving.`, await change("POST", path`instances/${instance}/move`, body));
+    },
+  });
+}

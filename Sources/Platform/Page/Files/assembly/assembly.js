@@ -1,0 +1,71 @@
+// The frame of an assembly's tabs: its state, its buttons and its problems.
+
+import { assemblyLink } from "../base/address.js";
+import { get, path, withQuery } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { rowOf, watched } from "../base/live.js";
+import { condition, count, plain, when, who } from "../base/words.js";
+import { empty, head, link, loaded, state, tabs } from "../parts/layout.js";
+import { drawTroubles } from "../parts/troubles.js";
+import { dataTables } from "../views/data.js";
+import { actionButtons } from "./actions.js";
+import { graphsTab } from "./graphs.js";
+import { logTab } from "./log.js";
+import { revisionsTab, timelineTab } from "./past.js";
+import { policiesTab } from "./policies.js";
+import { statusTab } from "./status.js";
+
+/** @type {[string, string, (visit: Visit) => (assembly: Assembly) => Content][]} */
+const parts = [
+  ["", "Status", statusTab], ["log", "Log", logTab], ["graphs", "Graphs", graphsTab], ["policies", "Policies", policiesTab],
+  ["data", "Data", dataTables], ["timeline", "Timeline", timelineTab], ["revisions", "Revisions", revisionsTab],
+];
+
+/** @param {Assembly} assembly */
+function subtitle(assembly) {
+  const { name, organisation, revision, specification: { revision: note } } = assembly;
+  const summary = rowOf(name);
+  return [
+    state(summary?.tone ?? "idle", condition(assembly)), summary && ` · ${summary.running} of ${count(summary.instances, "instance")}`,
+    ` · revision ${revision}`, note?.by && note.cause !== "failure" && ` by ${who(note)}`, note && `, ${when(note.time)}`,
+    organisation !== "default" && ` · ${organisation}`,
+  ];
+}
+
+/**
+ * Waiting is ordinary while an assembly starts or rolls over, so it needs nobody.
+ * @param {Trouble[]} findings @param {Assembly} assembly
+ */
+function troublesOf(findings, { name, state }) {
+  const isTroubled = ["warn", "bad"].includes(rowOf(name)?.tone ?? "");
+  return findings
+    .filter(({ topic, text }) => text !== state?.rollout && (isTroubled || !["waiting", "state"].includes(topic)))
+    .map(finding => ({ ...finding, severity: ["failing", "not-placed", "engine"].includes(finding.topic) ? "bad" : "warn" }));
+}
+
+/**
+ * The frame lives as long as the reader stays with the assembly, so a change of tab keeps it and the focus in place.
+ * @param {Visit} stay @returns {(visit: Visit) => Draw}
+ */
+export function assemblyFrame({ signal, name }) {
+  /** @type {Loaded<Assembly>} */
+  const detail = watched(signal, name, () => get(path`assemblies/${name}`));
+  /** @type {Loaded<{findings: Trouble[]}>} */
+  const why = watched(signal, name, () => get(path`assemblies/${name}/why`));
+  return visit => {
+    const [part, , open] = parts.find(([key]) => key === visit.part) ?? parts[0];
+    const drawTab = open(visit);
+    return () => [
+      head(name, detail.value && subtitle(detail.value), detail.value && actionButtons(detail.value)),
+      detail.problem?.status === 404
+        ? empty(`There is no assembly ${name}, or you may not see it. `,
+          link(withQuery("#/logs", { assembly: name }), "Search its kept logs"))
+        : loaded(detail, "this assembly", assembly => [
+          drawTroubles(troublesOf(why.value?.findings ?? [], assembly), name),
+          assembly.state?.rollout && h("p.need.busy", {}, plain(assembly.state.rollout, name)),
+          tabs("Assembly", parts.map(([key, title]) => [assemblyLink(name, key), title]), assemblyLink(name, part)),
+          h("div.column", { key: part }, drawTab(assembly)),
+        ]),
+    ];
+  };
+}

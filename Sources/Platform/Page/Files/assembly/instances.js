@@ -1,0 +1,58 @@
+// The table of instances, with the reason for each one's place.
+
+import { logLink } from "../base/address.js";
+import { h } from "../base/draw.js";
+import { ago, count, measure, plain, shortName, when } from "../base/words.js";
+import { report } from "../parts/dialog.js";
+import { rowButton } from "../parts/forms.js";
+import { aside, link, nodeLink, row, state, table } from "../parts/layout.js";
+import { askMove, mayChange, order } from "./actions.js";
+
+/** @type {Record<string, string[]>} */
+const states = {
+  running: ["good", "runs"], starting: ["busy", "starts"], assigned: ["busy", "waits to start"], lingering: ["busy", "about to end"],
+  waiting: ["bad", "waits to restart"], failed: ["bad", "has failed"], unhealthy: ["warn", "not healthy"],
+  lost: ["warn", "its node is lost"], unplaced: ["warn", "has no node"],
+};
+
+/** @param {Instance} instance */
+export function instanceState(instance) {
+  const [tone, text] = states[instance.state] ?? ["idle", instance.state];
+  return state(tone, text);
+}
+
+/**
+ * Makes a link of a web address, and of nothing else.
+ * @param {string} value
+ */
+export const output = value => /^https?:\/\/\S+$/.test(value) ? h("a", { href: value, target: "_blank", rel: "noreferrer" }, value) : value;
+
+/** @param {Instance} place @param {Assembly} assembly */
+function details(place, assembly) {
+  const { instance, node, report: run } = place;
+  const component = instance.split(".")[1];
+  const hasVolumes = assembly.specification.components.some(each => each.name === component && each.volumes?.length);
+  const again = () => report(order(assembly, "start", { again: [component] }), `${component} runs again.`);
+  return h("details.instance", {},
+    h("summary", {}, shortName(instance)),
+    place.placement && aside(h("b", {}, "Why here: "), plain(place.placement, assembly.name)),
+    run && aside(`Since ${when(run.since)}, revision ${place.revision}`),
+    run?.lastEnd && aside(`Last end: ${run.lastEnd.text}, ${ago(run.lastEnd.time)}`),
+    aside(run?.unhealthy ?? run?.reason),
+    [place.addresses, run?.outputs].flatMap(values => Object.entries(values ?? {})).map(([name, value]) =>
+      aside(name, ": ", output(value))),
+    row(link(logLink(instance), "Its log"), mayChange(assembly) && node && (place.state === "completed"
+      ? rowButton("Run again", component, again)
+      : rowButton("Move…", shortName(instance), () => askMove(place, hasVolumes)))));
+}
+
+/** @param {Assembly} assembly @param {Feedback["latest"]} latest */
+export function instanceTable(assembly, latest = {}) {
+  return table(assembly.instances, each => each.instance, {
+    "Instance.lead": each => details(each, assembly),
+    State: each => [instanceState(each), each.report?.restarts ? aside(count(each.report.restarts, "restart")) : null],
+    Node: each => h("span", { title: each.placement }, nodeLink(each.node)),
+    "Processor.number.wide": each => measure("cpu", latest[each.instance]?.cpu),
+    "Memory.number.wide": each => measure("memory", latest[each.instance]?.memory),
+  });
+}

@@ -1,0 +1,104 @@
+// The policies of an assembly, and their replay on recorded feedback.
+
+import { call, change, getList, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { watched } from "../base/live.js";
+import { ago, count, measure, plain, when } from "../base/words.js";
+import { ask, confirmLoss, tell } from "../parts/dialog.js";
+import { editor } from "../parts/editor.js";
+import { bind, button, choice, rowButton } from "../parts/forms.js";
+import { aside, loaded, row, section, table, warning } from "../parts/layout.js";
+import { timeline } from "../parts/timeline.js";
+import { mayChange } from "./actions.js";
+import { spans } from "./graphs.js";
+
+const starters = {
+  scaling: `scale:
+      metric: cpu     # or memory, or a metric of your own
+      target: 0.5     # the mean that one instance should have
+      minimum: 1
+      maximum: 4
+      window: 30s`,
+  healing: `heal:
+      after: 10s      # how long it must fail before each step
+      restarts: 2
+      replacements: 1`,
+  placement: "spread: node      # or together, apart; by node, zone or label:NAME",
+};
+
+/**
+ * Writes a file to start from, under a name that replaces no policy.
+ * @param {Assembly} assembly @param {string[]} starter
+ */
+function starterFile({ specification: { components, policies = [] } }, [kind, rule]) {
+  let name = kind;
+  for (let number = 2; policies.some(policy => policy.name === name); number++) name = `${kind}-${number}`;
+  return `policies:\n  ${name}:\n    components: [${components[0].name}]\n    ${rule}\n`;
+}
+
+/** @param {PolicyStatus} status */
+function sentence({ policy: { components, scale, heal, place }, count: now }) {
+  const subject = components.join(", ");
+  if (scale) {
+    const aim = scale.metric && (scale.isPercent ? `${scale.target} % of what it requires` : measure(scale.metric, scale.target));
+    return `Scales ${subject} between ${scale.minimum} and ${scale.maximum}${aim ? ` to keep ${scale.metric} at ${aim}` : ""}`
+      + `${scale.schedules?.length ? `, with ${count(scale.schedules.length, "schedule")}` : ""}; now ${now}`;
+  }
+  if (!heal) return `Keeps ${subject} ${place?.kind} by ${place?.by}`;
+  return `Heals ${subject} after ${heal.afterMilliseconds / 1000} s: ${count(heal.restarts, "restart")}, `
+    + `then ${count(heal.replacements, "replacement")}`;
+}
+
+/** @param {Replay} replay @param {string} assembly */
+function drawReplay({ from, until, decisions, warnings, gaps }, assembly) {
+  const acted = decisions.length ? `have made ${count(decisions.length, "decision")}` : "not have acted";
+  return [
+    h("p", { role: "status" }, `From ${when(from)} until ${when(until)} it would ${acted}. Nothing was changed.`),
+    [...warnings, ...gaps].map(warning),
+    decisions.length > 0
+      && timeline(decisions.map((each, index) => ({ ...each, id: `${index}`, assembly, kind: "decision", tone: "act" }))),
+  ];
+}
+
+/** @param {Assembly} assembly @param {string} text */
+function editPolicy(assembly, text) {
+  const { name } = assembly;
+  const draft = { text, since: "24h" };
+  /** @type {Replay | undefined} */
+  let replay;
+  const forget = () => replay = undefined;
+  const tryIt = async () => replay = await call("POST", path`assemblies/${name}/policy-test`, draft);
+  ask({
+    title: `A policy for ${name}`,
+    body: task => [
+      editor("Policy", { ...bind(draft, "text", forget), rows: 11 }, task.problem?.errors.filter(error => error.line) ?? []),
+      h("div.filters", {}, choice("Try it on", "since", spans, bind(draft, "since", forget)), button("Replay", () => task.run(tryIt))),
+      replay && drawReplay(replay, name),
+    ],
+    verb: mayChange(assembly) ? "Set policy" : undefined,
+    submit: async () => tell("The policy is set.", await change("POST", path`assemblies/${name}/policies`, { text: draft.text })),
+  });
+}
+
+/** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
+export function policiesTab({ signal, name }) {
+  /** @type {Loaded<List<PolicyStatus>>} */
+  const policies = watched(signal, name, () => getList(path`assemblies/${name}/policies`));
+  const remove = (/** @type {Policy} */ policy) => confirmLoss("Remove", `the policy ${policy.name}`,
+    `This writes a new revision.${policy.scale ? " The component returns to its own count." : ""}`,
+    () => change("DELETE", path`assemblies/${name}/policies/${policy.name}`));
+  return assembly => section("Policies",
+    loaded(policies, "the policies", list => table(list.items, each => each.policy.name, {
+      Policy: each => [
+        h("b", {}, each.policy.name), h("div", {}, sentence(each)),
+        each.hindrance && h("div.small.warned", {}, plain(each.hindrance, name)),
+        each.lastDecision && aside(`${ago(each.lastDecision.time)}: ${plain(each.lastDecision.text, name)}`),
+      ],
+      ".actions": ({ policy, text }) => [
+        rowButton(mayChange(assembly) ? "Edit or replay…" : "Replay…", policy.name, () => editPolicy(assembly, text)),
+        mayChange(assembly) && rowButton("Remove…", policy.name, () => remove(policy)),
+      ],
+    }, "No policies yet. A policy scales, heals or places instances by itself, and you can try it on the past first.")),
+    mayChange(assembly) && row(Object.entries(starters).map(starter =>
+      button(`Add ${starter[0]}…`, () => editPolicy(assembly, starterFile(assembly, starter)), { class: "slim" }))));
+}

@@ -1,0 +1,36 @@
+// An assembly at a glance.
+
+import { assemblyLink } from "../base/address.js";
+import { get, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { watched } from "../base/live.js";
+import { Resource } from "../base/resource.js";
+import { graph, metricsOf } from "../parts/graph.js";
+import { aside, link, loaded, section, table } from "../parts/layout.js";
+import { timeline } from "../parts/timeline.js";
+import { recentFeedback } from "./graphs.js";
+import { instanceTable, output } from "./instances.js";
+import { LiveLog } from "./log.js";
+
+/** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
+export function statusTab(visit) {
+  const { signal, name } = visit;
+  /** @type {Loaded<List<Moment>>} */
+  const moments = watched(signal, name, () => get(path`assemblies/${name}/timeline`, { limit: 7 }));
+  const feedback = new Resource(signal, () => recentFeedback(name, "5m"), 5);
+  const log = new LiveLog(visit, 100);
+  return assembly => {
+    const outputs = Object.entries(assembly.outputs ?? {});
+    return h("div.two", {},
+      h("div.column", {},
+        section("Instances", instanceTable(assembly, feedback.problem ? {} : feedback.value?.latest),
+          aside("Open one to see why it is there")),
+        outputs.length > 0
+          && section("Outputs", table(outputs, ([key]) => key, { Name: ([key]) => key, Value: ([, value]) => output(value) })),
+        section("Log", log.draw(), link(assemblyLink(name, "log"), "Search and download"))),
+      h("div.column", {},
+        loaded(feedback, "the graphs", value => metricsOf(value.series).slice(0, 1).map(metric => graph(value, metric, assembly))),
+        section("What happened", loaded(moments, "the timeline", list => timeline(list.items)),
+          link(assemblyLink(name, "timeline"), "Whole timeline"))));
+  };
+}

@@ -1,0 +1,109 @@
+// Graphs of feedback. The pointer or the arrow keys read the values of a moment.
+
+import { h } from "../base/draw.js";
+import { clock, day, measure, when } from "../base/words.js";
+import { section } from "./layout.js";
+
+const titles = new Map([
+  ["cpu", "Processor, in % of a core"], ["memory", "Memory"], ["disk-read", "Read from disk"], ["disk-write", "Written to disk"],
+  ["network-in", "Received"], ["network-out", "Sent"], ["restarts", "Restarts"], ["healthy", "Healthy instances"],
+]);
+
+/**
+ * The place of the cursor, from 0 to 1, in all graphs at once.
+ * @type {number | undefined}
+ */
+let cursor;
+
+/**
+ * Lists the components' own metrics first.
+ * @param {Series[]} series
+ */
+export function metricsOf(series) {
+  const order = [...titles.keys()];
+  return [...new Set(series.filter(each => each.points.length).map(each => each.metric))]
+    .sort((a, b) => order.indexOf(a) - order.indexOf(b));
+}
+
+/**
+ * Maps points into a box of 100 by 100.
+ * @param {number[][]} points @param {number} leastTop Keeps noise from filling the box.
+ */
+function scale(points, leastTop) {
+  const [from, until] = [Math.min, Math.max].map(pick => points.reduce((best, [time]) => pick(best, time), points[0][0]));
+  const bottom = points.reduce((least, [, value]) => Math.min(least, value), 0);
+  const top = points.reduce((most, [, value]) => Math.max(most, value), leastTop);
+  const x = (/** @type {number} */ time) => (100 * (time - from) / (until - from || 1)).toFixed(2);
+  const place = (/** @type {number[]} */ [time, value]) => `${x(time)} ${(100 - 100 * (value - bottom) / (top - bottom || 1)).toFixed(2)}`;
+  return { from, until, top, x, place };
+}
+
+const box = { viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img" };
+
+/**
+ * Draws the processor time of all components together.
+ * @param {Series[]} series
+ */
+export function sparkline(series) {
+  const sums = new Map();
+  for (const [time, value] of series.flatMap(each => each.points)) sums.set(time, (sums.get(time) ?? 0) + value);
+  const points = [...sums].sort((a, b) => a[0] - b[0]);
+  return points.length > 1 && h("svg.spark", { ...box, "aria-label": `lately ${measure("cpu", points[points.length - 1][1])}` },
+    h("path.curve", { d: `M${points.map(scale(points, 0.05).place).join(" ")}` }));
+}
+
+/**
+ * Splits points where samples are missing, so that a gap stays a gap.
+ * @param {number[][]} points @param {number} step
+ */
+function stretches(points, step) {
+  /** @type {number[][][]} */
+  const found = [];
+  points.forEach((point, index) => {
+    if (!index || point[0] - points[index - 1][0] > Math.max(3 * step, 61000)) found.push([]);
+    found[found.length - 1].push(point);
+  });
+  return found;
+}
+
+const reading = {
+  tabindex: 0,
+  onpointermove(/** @type {PointerEvent & {currentTarget: Element}} */ event) {
+    const { left, width } = event.currentTarget.getBoundingClientRect();
+    cursor = (event.clientX - left) / width;
+  },
+  onkeydown(/** @type {KeyboardEvent} */ { key }) {
+    if (key === "ArrowLeft") cursor = Math.max(0, (cursor ?? 1) - 0.02);
+    if (key === "ArrowRight") cursor = Math.min(1, (cursor ?? 1) + 0.02);
+  },
+  onpointerleave: () => cursor = undefined,
+  onblur: () => cursor = undefined,
+};
+
+/** @param {Feedback} feedback @param {string} metric @param {Assembly} assembly Its current revision is marked. */
+export function graph({ series: all, stepMilliseconds: step }, metric, assembly) {
+  const series = all.filter(each => each.metric === metric && each.points.length);
+  const { from, until, top, x, place } = scale(series.flatMap(each => each.points), metric === "cpu" ? 0.01 : 0);
+  const title = titles.get(metric) ?? metric;
+  const moment = from + (cursor ?? 1) * (until - from);
+  const revised = Date.parse(assembly.specification.revision?.time ?? "");
+  const isMarked = revised > from && revised < until && assembly.revision > 1;
+  const time = day(from) === "today" ? clock : when;
+  const legend = series.map(({ component, points }, index) => {
+    const [at, value] = points.reduce((best, point) => Math.abs(point[0] - moment) < Math.abs(best[0] - moment) ? point : best);
+    const isNear = Math.abs(at - moment) <= Math.max(2 * step, 60000);
+    return h("span.legend", { class: `series${index % 4}` }, component, " ", h("b", {}, measure(metric, isNear ? value : undefined)));
+  });
+  const curves = series.map(({ points }, index) => stretches(points, step).map(stretch => {
+    const d = `M${stretch.map(place).join(" ")}h0`;
+    const tint = `series${index % 4}`;
+    return [h("path.area", { class: tint, d: `${d}V100H${x(stretch[0][0])}Z` }), h("path.curve", { class: tint, d })];
+  }));
+  return section(title, h("div.sheet.padded.small", {},
+    h("div.head", {}, h("div.row", {}, legend), h("span.quiet", {}, `top ${measure(metric, top)}`)),
+    h("svg.graph", { ...box, ...reading, "aria-label": `${title}, from ${when(from)} until ${when(until)}` },
+      h("path.grid", { d: "M0 0H100M0 50H100M0 100H100" }), curves,
+      isMarked && h("path.marker", { d: `M${x(revised)} 0V100` }), cursor !== undefined && h("path.cursor", { d: `M${x(moment)} 0V100` })),
+    h("div.head.quiet", {}, [time(from), cursor !== undefined ? time(moment) : isMarked && `┆ revision ${assembly.revision}`, time(until)]
+      .map(text => h("span", {}, text)))));
+}

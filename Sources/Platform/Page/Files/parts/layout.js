@@ -1,0 +1,78 @@
+// The pieces that all views are made of.
+
+import { path } from "../base/api.js";
+import { h } from "../base/draw.js";
+
+/** @param {string} href @param {Content} text */
+export const link = (href, text) => h("a", { href }, text);
+
+/** @param {string} [node] */
+export const nodeLink = node => node ? link(path`#/nodes/${node}`, node) : "–";
+
+/** @param {Content[]} content */
+export const aside = (...content) => h("div.quiet.small", {}, content);
+
+/** @param {Content[]} content */
+export const row = (...content) => h("div.row", {}, content);
+
+/** @param {Content[]} content */
+export const empty = (...content) => h("div.sheet.empty", { key: "empty" }, content);
+
+/** @param {Content} content */
+export const warning = content => h("p.need", {}, h("span", {}, content));
+
+/**
+ * A dot in the colour of a state. The words beside it must tell the state too.
+ * @param {string} tone @param {Content} content
+ */
+export const state = (tone, content) => h("span.state", { class: tone }, content);
+
+/**
+ * The top of a view, which also names the tab.
+ * @param {string} title @param {Content} [subtitle] @param {Content[]} buttons
+ */
+export function head(title, subtitle, ...buttons) {
+  const heading = h("h1", { key: title, created: () => document.title = `${title} · megam` }, title);
+  return h("div.head", {}, h("div", {}, heading, h("div.quiet", {}, subtitle)), row(buttons));
+}
+
+/** @param {string} title @param {Content} content @param {Content} [extra] */
+export const section = (title, content, extra) => h("section", {}, h("div.head", {}, h("h2", {}, title), extra), content);
+
+/** @param {string} label @param {string[][]} links Pairs of address and text. @param {string} current */
+export function tabs(label, links, current) {
+  const anchors = links.map(([href, text]) => h("a", { key: href, href, "aria-current": href === current && "page" }, text));
+  return h("nav.tabs", { "aria-label": label }, anchors);
+}
+
+/**
+ * A column's title may end in classes: ".number", ".actions", or ".wide" for a column that a phone leaves out.
+ * @template T @param {T[]} items @param {(item: T) => string | number} keyOf
+ * @param {Record<string, ((item: T) => Content) | false>} columns @param {Content} [ifEmpty]
+ */
+export function table(items, keyOf, columns, ifEmpty) {
+  if (!items.length) return ifEmpty && empty(ifEmpty);
+  const shown = Object.entries(columns).flatMap(([key, cell]) => {
+    const [title, ...classes] = key.split(".");
+    return cell ? [{ title, cell, props: { key, class: classes.join(" ") } }] : [];
+  });
+  return h("div.sheet", {}, h("table", {},
+    h("thead", {}, h("tr", {}, shown.map(({ title, props }) => h("th", props, title || h("span.unseen", {}, "Actions"))))),
+    h("tbody", {}, items.map(item => h("tr", { key: keyOf(item) }, shown.map(({ cell, props }) => h("td", props, cell(item))))))));
+}
+
+/** @param {Failure} problem */
+export function because(problem) {
+  return problem.part && problem.part !== "agent" ? `The ${problem.part} does not answer.` : problem.message;
+}
+
+/**
+ * Draws a resource, or says why it is missing or old.
+ * @template T @param {{value?: T, problem?: Failure}} resource @param {string} what @param {(value: T) => Content} draw
+ */
+export function loaded({ value, problem }, what, draw) {
+  if (value === undefined) {
+    return problem ? empty(`Cannot show ${what}. `, because(problem)) : h("p.loading", { "aria-busy": true }, `Loading ${what}…`);
+  }
+  return [problem && aside(`Cannot refresh ${what}. `, because(problem)), draw(value)];
+}

@@ -1,0 +1,41 @@
+// Differences between revisions, and the plan of a launch or an update.
+
+import { h } from "../base/draw.js";
+import { plain, shortName } from "../base/words.js";
+import { aside, section, state, table, warning } from "./layout.js";
+
+/** @param {Change[]} changes */
+export function differences(changes) {
+  return h("ul.changes", {}, changes.map(change => h("li", {}, change.field, " ",
+    change.old === undefined ? "added: " : h("del", {}, change.old),
+    change.new === undefined ? " removed" : [change.old !== undefined && " → ", h("ins", {}, change.new)])));
+}
+
+/** @param {Step} step */
+function fate({ action, from = "no node", to = from }) {
+  /** @type {Record<string, string[]>} */
+  const fates = {
+    keep: ["idle", `stays as it is on ${from}`],
+    add: ["good", `starts on ${to}`],
+    "replace-beside": ["busy", `starts anew on ${to}, then ends on ${from}`],
+    "replace-in-place": ["warn", `stops, then starts anew on ${to}`],
+    move: ["busy", `moves from ${from} to ${to}`],
+    remove: ["warn", `ends on ${from}`],
+    blocked: ["bad", "finds no node"],
+  };
+  const [tone, text] = fates[action] ?? ["idle", action];
+  return state(tone, text);
+}
+
+/** @param {Plan} plan */
+export function drawPlan(plan) {
+  return section("What will happen", [
+    plan.warnings.map(warning),
+    plan.changes.length > 0 && h("div.sheet.padded", {}, differences(plan.changes)),
+    table(plan.instances, step => step.instance, {
+      "Instance.name": step => shortName(step.instance),
+      Plan: step => [fate(step), step.reason && aside(plain(step.reason, plan.name))],
+    }),
+    aside("These nodes are the likely ones; the engine decides when it acts."),
+  ]);
+}

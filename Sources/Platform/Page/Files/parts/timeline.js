@@ -1,0 +1,24 @@
+// One line of time: who or what, and why.
+
+import { assemblyLink } from "../base/address.js";
+import { h } from "../base/draw.js";
+import { clock, count, day, plain, who } from "../base/words.js";
+import { empty, link } from "./layout.js";
+import { differences } from "./plan.js";
+
+/** @param {Moment[]} moments */
+export function timeline(moments, namesAssemblies = false) {
+  if (!moments.length) return empty("Nothing has happened yet.");
+  return h("ol.sheet.time", {}, moments.map(moment => {
+    const { assembly, time, text, by, changes = [], lastLines = [] } = moment;
+    const [fact, ...reason] = plain(text, assembly).split(/(?= because )/);
+    return h("li", { key: `${assembly} ${moment.id}`, class: moment.tone },
+      h("time.quiet.small", { datetime: time, title: clock(time) }, day(time) !== "today" && `${day(time)} `, clock(time).slice(0, 5)),
+      h("span.state", { class: moment.tone }),
+      h("div", {},
+        namesAssemblies && [link(assemblyLink(assembly), h("b", {}, assembly)), " · "], fact,
+        h("span.quiet", {}, reason, by && !text.includes(by) && ` · ${who(moment)}`),
+        lastLines.length > 0 && h("pre", {}, lastLines.join("\n")),
+        changes.length > 0 && h("details", {}, h("summary", {}, count(changes.length, "difference")), differences(changes))));
+  }));
+}

@@ -1,0 +1,69 @@
+// Opens the view that an address names. A view is a function that starts its loading and returns how to draw it.
+
+import { organisationView } from "./accounts/organisations.js";
+import { peopleView, personView } from "./accounts/people.js";
+import { assemblyFrame } from "./assembly/assembly.js";
+import { address } from "./base/address.js";
+import { empty, head, link } from "./parts/layout.js";
+import { catalogueView } from "./views/catalogue.js";
+import { dataView } from "./views/data.js";
+import { auditView, historyView, requestsView } from "./views/history.js";
+import { launchView, updateView } from "./views/launch.js";
+import { nodeView, nodesView } from "./views/nodes.js";
+import { overviewView } from "./views/overview.js";
+import { searchView } from "./views/search.js";
+
+/**
+ * Each pattern has its entry of the menu, and its view.
+ * @type {[string, string, (visit: Visit) => Draw][]}
+ */
+const routes = [
+  ["assemblies", "#/", overviewView],
+  ["assemblies/*/update", "#/", updateView],
+  ["launch", "#/", launchView],
+  ["nodes", "#/nodes", nodesView],
+  ["nodes/*", "#/nodes", nodeView],
+  ["logs", "#/logs", searchView],
+  ["data", "#/data", dataView],
+  ["catalogue", "#/catalogue", catalogueView],
+  ["history", "#/history", historyView],
+  ["audit", "#/history", auditView],
+  ["requests", "#/history", requestsView],
+  ["people", "#/people", peopleView],
+  ["people/*", "#/people", personView],
+  ["organisations/*", "#/people", organisationView],
+  ["account", "#/people", personView],
+];
+
+const drawUnknown = () => [head("Not found"), empty("This address leads nowhere. ", link("#/", "Show the assemblies"))];
+
+let visiting = new AbortController();
+/** @type {{name: string, staying: AbortController, open: (visit: Visit) => Draw} | undefined} */
+let frame;
+
+/** Ends the loading and the streams of the open view. */
+export function closeView() {
+  visiting.abort();
+  frame?.staying.abort();
+  frame = undefined;
+}
+
+/**
+ * Views with the same key share their elements.
+ * @returns {{key: string, menu: string, draw: Draw}}
+ */
+export function openView() {
+  const { section, name, part, query } = address();
+  const route = routes.find(([pattern]) => pattern === [section, name && "*", part].filter(Boolean).join("/"));
+  const isTab = !route && section === "assemblies" && name !== "";
+  if (isTab && frame?.name === name) visiting.abort();
+  else closeView();
+  visiting = new AbortController();
+  const visit = { signal: visiting.signal, name, part, query };
+  if (!isTab) return { key: location.hash, menu: route?.[1] ?? "", draw: route?.[2](visit) ?? drawUnknown };
+  if (!frame) {
+    const staying = new AbortController();
+    frame = { name, staying, open: assemblyFrame({ ...visit, signal: staying.signal }) };
+  }
+  return { key: `assembly ${name}`, menu: "#/", draw: frame.open(visit) };
+}

@@ -1,0 +1,69 @@
+// Volumes and queues, of one assembly or of all.
+
+import { change, getList, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { rowOf, watched } from "../base/live.js";
+import { Resource } from "../base/resource.js";
+import { may } from "../base/session.js";
+import { assemblyOf, bytes, count, when } from "../base/words.js";
+import { confirmLoss, report } from "../parts/dialog.js";
+import { rowButton } from "../parts/forms.js";
+import { aside, head, loaded, nodeLink, row, section, state, table } from "../parts/layout.js";
+
+/** @param {string} assembly */
+const mayDelete = assembly => may("operator", rowOf(assembly)?.organisation);
+
+/** @param {List<Volume>} list */
+function volumeTable({ items }) {
+  const remove = (/** @type {Volume} */ { directory, node }) => confirmLoss("Delete", directory,
+    `All its files on ${node} are deleted for good.`, () => change("POST", "volumes/delete", { directories: [directory], node }));
+  return table(items, each => `${each.node} ${each.directory}`, {
+    Name: each => [each.directory, aside(each.kind === "volume" ? "volume" : "directory left behind", `, since ${when(each.since)}`)],
+    "Node.wide": each => nodeLink(each.node),
+    "State.name": each => [
+      state(each.state === "in-use" ? "good" : each.state === "missing" ? "bad" : "idle", each.state.replace("-", " ")),
+      each.until && aside(`until ${when(each.until)}`),
+    ],
+    "Size.number.wide": each => each.bytes === undefined ? "–" : bytes(each.bytes),
+    ".actions": each => !["in-use", "deleting"].includes(each.state) && mayDelete(assemblyOf(each.instance))
+      && rowButton("Delete…", each.directory, () => remove(each)),
+  }, "No volumes, and no directories left behind.");
+}
+
+/** @param {Queue} listed @param {Group} group */
+function drawGroup({ assembly, queue, givenUp }, { name, waiting, open, givenUp: failed }) {
+  const release = (/** @type {string} */ how) => change("POST", path`queues/${assembly}/${queue.name}/${how}`, { all: true, group: name });
+  return h("div", { key: name }, `${name}: ${waiting} waiting, ${open} in work`, failed > 0 && h("details", {},
+    h("summary.failed", {}, `${failed} given up`),
+    givenUp[name]?.map(message => aside(`Message ${message.position}, after ${count(message.attempts, "attempt")}: ${message.reason}`)),
+    mayDelete(assembly) && row(
+      rowButton("Retry all", name, () => report(release("retry"), "The messages are tried again.")),
+      rowButton("Discard all…", name, () =>
+        confirmLoss("Discard", "the messages given up", `The group ${name} will never get them.`, () => release("discard"))))));
+}
+
+/** @param {List<Queue>} list */
+function queueTable({ items }) {
+  const remove = (/** @type {Queue} */ { assembly, queue }) => confirmLoss("Delete", `the queue ${queue.name}`,
+    "All its messages and groups are deleted for good.", () => change("DELETE", path`queues/${assembly}/${queue.name}`));
+  return table(items, each => `${each.assembly} ${each.queue.name}`, {
+    Queue: ({ assembly, queue }) =>
+      [`${assembly} · ${queue.name}`, aside(count(queue.next - queue.first, "message"), ", ", bytes(queue.bytes))],
+    Groups: each => each.queue.groups.length ? each.queue.groups.map(group => drawGroup(each, group)) : aside("Nobody reads it yet."),
+    ".actions": each => mayDelete(each.assembly) && rowButton("Delete…", each.queue.name, () => remove(each)),
+  }, "No queues. A queue appears when a component sends its first message.");
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function dataTables({ signal, name: assembly }) {
+  const volumes = watched(signal, assembly || "*", () => getList("volumes", { assembly }), 5);
+  const queues = new Resource(signal, () => getList("queues", { assembly }), 5);
+  return () =>
+    [section("Volumes", loaded(volumes, "the volumes", volumeTable)), section("Queues", loaded(queues, "the queues", queueTable))];
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function dataView(visit) {
+  const drawTables = dataTables(visit);
+  return () => [head("Data", "Volumes and queues stay until a person deletes them."), drawTables()];
+}

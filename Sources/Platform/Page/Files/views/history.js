@@ -1,0 +1,59 @@
+// The past, apart from the present: what happened, who did what, and what was asked of the engine.
+
+import { getList } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { Resource } from "../base/resource.js";
+import { when, who } from "../base/words.js";
+import { bind, button, choice, debounced, field } from "../parts/forms.js";
+import { aside, head, loaded, row, state, table, tabs } from "../parts/layout.js";
+import { withOverview } from "../parts/outages.js";
+import { timeline } from "../parts/timeline.js";
+
+/** @type {Values} */
+const tones = { done: "good", failed: "bad", refused: "warn", working: "busy" };
+
+/** @param {string} current */
+const top = current => [
+  head("History"), tabs("History", [["#/history", "What happened"], ["#/audit", "Who did what"], ["#/requests", "Requests"]], current),
+];
+
+/** @returns {Draw} */
+export const historyView = () => () => [top("#/history"), withOverview("the history", ({ recent }) => timeline(recent, true))];
+
+/** @param {Visit} visit @returns {Draw} */
+export function auditView({ signal }) {
+  const filter = { by: "", subject: "", outcome: "" };
+  let wanted = 100;
+  /** @type {Loaded<List<Deed>>} */
+  const deeds = new Resource(signal, () => getList("audit", filter, wanted), 10);
+  const search = debounced(signal, () => deeds.refresh());
+  const more = () => {
+    wanted += 200;
+    deeds.refresh();
+  };
+  return () => [top("#/audit"), h("section", {},
+    h("div.filters", {},
+      field("Who", "by", { type: "search", placeholder: "a whole email address", ...bind(filter, "by", search) }),
+      field("Subject", "subject", { type: "search", placeholder: "a whole name", ...bind(filter, "subject", search) }),
+      choice("Outcome", "outcome", [["", "Any"], "done", "refused", "failed", "unknown"], bind(filter, "outcome", search))),
+    loaded(deeds, "who did what", ({ items, next }) => [
+      table(items, deed => deed.id, {
+        Who: deed => [deed.by, aside(when(deed.time), deed.address && ` from ${deed.address}`)],
+        What: deed => [deed.action, aside(deed.subject)],
+        "Organisation.wide": deed => deed.organisation,
+        "Outcome.name": deed => state(tones[deed.outcome], deed.outcome),
+      }, "Nothing matches."),
+      next && row(button("Older entries", more)),
+    ]))];
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function requestsView({ signal }) {
+  /** @type {Loaded<List<Order>>} */
+  const requests = new Resource(signal, () => getList("requests"), 5);
+  return () => [top("#/requests"), loaded(requests, "the requests", ({ items }) => table([...items].reverse(), each => each.id, {
+    Request: each => [`${each.action} ${each.subject}`, aside(each.reason)],
+    Who: each => [who(each), aside(when(each.time))],
+    "State.name": each => state(tones[each.state], each.state),
+  }, "Nothing was asked of the engine yet."))];
+}

@@ -1,0 +1,152 @@
+// Launch and update: a file, its inputs, then the plan, and only then the change.
+
+import { assemblyLink } from "../base/address.js";
+import { Problem, call, change, get, getList, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { rowOf } from "../base/live.js";
+import { Resource } from "../base/resource.js";
+import { may, session } from "../base/session.js";
+import { versionOf } from "../assembly/actions.js";
+import { tell } from "../parts/dialog.js";
+import { Task, bind, button, choice, field } from "../parts/forms.js";
+import { aside, empty, head, link, loaded, row, section, warning } from "../parts/layout.js";
+import { drawPlan } from "../parts/plan.js";
+import { Source } from "../parts/source.js";
+import { askToKeep } from "./catalogue.js";
+
+/**
+ * Drafts outlast a look at another view and a new login. They may hold secrets, so they stay in memory.
+ * @type {Map<string, Values>}
+ */
+const drafts = new Map();
+
+/** The form of a launch, or of an update of `current`. */
+class Proposal {
+  /** @param {AbortSignal} signal @param {Upload} file @param {string[]} organisations @param {Assembly} [current] */
+  constructor(signal, file, organisations, current) {
+    this.signal = signal;
+    this.current = current;
+    this.organisations = organisations;
+    this.key = JSON.stringify([session.value?.email, current && versionOf(current), file, organisations]);
+    /**
+     * The fields of the file and of the form. An input is kept as `input:NAME`.
+     * @type {Values}
+     */
+    this.draft = drafts.get(this.key) ?? { text: "", ...file, name: current?.name ?? "", organisation: organisations[0] };
+    drafts.set(this.key, this.draft);
+    /** @type {Plan | undefined} */
+    this.plan = undefined;
+    this.edits = 0;
+    this.task = new Task();
+    this.edited = () => {
+      this.edits++;
+      this.plan = this.task.problem = undefined;
+    };
+    this.source = new Source(signal, this.draft, this.edited);
+  }
+
+  /**
+   * Returns the value that an earlier launch or update was given, which holds until it is changed.
+   * @param {string} input
+   */
+  given(input) {
+    const specification = this.current?.specification;
+    return specification?.givenInputs?.includes(input) ? specification.inputs[input] : undefined;
+  }
+
+  get body() {
+    const { draft } = this;
+    const typed = (this.source.check.value?.inputs ?? []).map(({ name }) => [name, draft[`input:${name}`]]);
+    const resetInputs = typed.filter(([name, value]) => value === "" && this.given(name) !== undefined).map(([name]) => name);
+    return {
+      ...this.source.upload, name: draft.name.trim() || undefined, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
+      ...this.current ? { resetInputs } : { organisation: draft.organisation },
+    };
+  }
+
+  async foresee() {
+    if (this.source.isEmpty) throw new Problem({ detail: "Paste, choose or drop a file first." });
+    const { edits } = this;
+    /** @type {Plan} */
+    const plan = await call("POST", "plan", this.body);
+    if (plan.revision && !this.current) throw new Problem({ detail: `${plan.name} exists already. Give this one another name.` });
+    if (!plan.changed) throw new Problem({ detail: "This changes nothing. Edit the file or an input." });
+    if (edits === this.edits) this.plan = plan;
+  }
+
+  /** @param {Plan} plan */
+  async carryOut({ name, revision = 0, warnings }) {
+    // After a failure the person must see a fresh plan.
+    const answer = await (this.current
+      ? change("PUT", path`assemblies/${name}`, this.body, versionOf({ ...this.current, revision }))
+      : change("POST", "assemblies", this.body)).finally(() => this.plan = undefined);
+    drafts.delete(this.key);
+    const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
+    tell(this.current ? `${name} rolls over to revision ${answer.revision}.` : `${name} is launched.`, { warnings: unseen });
+    if (!this.signal.aborted) location.hash = assemblyLink(name);
+  }
+
+  /** @param {Input} input */
+  drawInput({ name, description, missing, secret, default: fallback }) {
+    const given = this.given(name);
+    const binding = bind(this.draft, `input:${name}`, this.edited);
+    const isKept = given !== undefined && binding.value === undefined;
+    return field(name, `input:${name}`, {
+      ...binding, ...secret ? { type: "password", autocomplete: "new-password" } : { value: binding.value ?? given },
+      required: missing && !this.current, placeholder: isKept ? "stays as it is" : fallback ?? (missing && "required"),
+    }, description);
+  }
+
+  draw() {
+    const { draft, task, plan, source, current, organisations } = this;
+    const check = source.check.value;
+    const inputs = check?.inputs ?? [];
+    const newest = current && rowOf(current.name)?.revision;
+    return task.form(() => this.plan ? this.carryOut(this.plan) : this.foresee(),
+      newest && newest > current.revision && warning(`Revision ${newest} was made meanwhile. The plan shows what your file would undo.`),
+      h("div.two", {}, source.draw(task.problem?.errors ?? []), h("div.stack", {},
+        section("Settings", h("div.sheet.padded.stack", {},
+          !current && field("Name", "title", { ...bind(draft, "name", this.edited), placeholder: check?.name ?? "as in the file" }),
+          organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation", this.edited)),
+          inputs.length ? inputs.map(input => this.drawInput(input)) : aside("If the file has inputs, they appear here."))),
+        h("div", { "aria-live": "polite" }, plan && drawPlan(plan)),
+        task.complaint(),
+        row(task.submitButton(!plan ? "Show plan" : current ? "Update" : "Launch"),
+          current ? h("a.button", { href: assemblyLink(current.name) }, "Cancel")
+            : check?.valid
+              && button("Keep in catalogue…", () => askToKeep(source.upload, draft.name || check.name, draft.organisation))))));
+  }
+}
+
+const notAllowed = "You may look, but not launch or update. An owner of your organisation can make you an operator.";
+
+/** @param {Visit} visit @returns {Draw} */
+export function launchView({ signal, query }) {
+  const [entry, home] = [query.get("entry"), query.get("organisation") ?? "default"];
+  const proposal = new Resource(signal, async () => {
+    /** @type {List<Organisation>} */
+    const { items } = await getList("organisations");
+    const names = items.map(each => each.name).filter(name => may("operator", name));
+    names.sort((a, b) => Number(b === home) - Number(a === home));
+    return new Proposal(signal, entry ? (await get(path`catalogue/${home}/${entry}`)).file : {}, names);
+  }, 0);
+  return () => [
+    head("Launch", ["From a file, or from the ", link("#/catalogue", "catalogue"), ". You see the plan before anything starts."]),
+    may("operator") ? loaded(proposal, "the form", value => value.draw()) : empty(notAllowed),
+  ];
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function updateView({ signal, name }) {
+  const start = new Resource(signal, async () => {
+    /** @type {[Assembly, CurrentFile]} */
+    const [assembly, file] = await Promise.all([get(path`assemblies/${name}`), get(path`assemblies/${name}/file`)]);
+    return { assembly, file, proposal: new Proposal(signal, { text: file.text ?? "", fileName: file.fileName }, [], assembly) };
+  }, 0);
+  return () => [
+    head(`Update ${name}`, "Edit the file, or paste or drop a new one. You see the plan before anything changes."),
+    loaded(start, "the file", ({ assembly, file, proposal }) => may("operator", assembly.organisation)
+      ? [file.reason && h("p.need.busy", {}, file.reason), proposal.draw(), h("div", {}, file.notes.map(note => aside(note)))]
+      : empty(notAllowed)),
+  ];
+}

@@ -1,0 +1,79 @@
+// The types that all modules share. This file is no module, so its names are global; only tsc reads it.
+
+/**
+ * The page's own types.
+ * @typedef {{tag: string, props: Record<string, any>, children: Content[]}} Sketch An element to be drawn.
+ * @typedef {Sketch | string | number | false | null | undefined | {[index: number]: Content, length: number}} Content
+ * @typedef {() => Content} Draw
+ * @typedef {{signal: AbortSignal, name: string, part: string, query: URLSearchParams}} Visit The signal fires when the reader leaves.
+ * @typedef {Record<string, string | number | boolean | undefined>} Query
+ * @typedef {Record<string, string>} Values
+ * @typedef {import("../Files/base/api.js").Problem} Failure
+ */
+
+/** @template T @typedef {import("../Files/base/resource.js").Resource<T>} Loaded */
+/** @template T @typedef {{items: T[], next?: string}} List */
+
+/**
+ * The answers of the gateway, as far as the page reads them. /v2/openapi.json has them in full.
+ * @typedef {{field: string, message: string, file?: string, line?: number}} Mistake
+ * @typedef {{text?: string, base64?: string, fileName?: string, entry?: string}} Upload
+ * @typedef {{name: string, type?: string, description?: string, missing: boolean, secret?: boolean, default?: string}} Input
+ * @typedef {{file: string, line?: number, element: string, text: string}} Remark
+ * @typedef {{file: string, form?: string, name?: string, valid: boolean, inputs: Input[], errors: Remark[]}} Check
+ * @typedef {{field: string, old?: string, new?: string}} Change
+ * @typedef {{instance: string, action: string, from?: string, to?: string, reason?: string}} Step
+ * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[]}} Plan
+ * @typedef {{revision: number, etag: string, text?: string, fileName?: string, reason?: string, notes: string[]}} CurrentFile
+ *
+ * @typedef {{state: string, reason?: string, rollout?: string}} Progress
+ * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string}} Note
+ * @typedef {{revision: number, status: string, note?: Note, changes: Change[]}} Revision
+ * @typedef {{since: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,
+ *   lastEnd?: {time: string, text: string}}} Run
+ * @typedef {{instance: string, node?: string, state: string, revision?: number, addresses?: Values, report?: Run,
+ *   placement?: string}} Instance
+ * @typedef {{name: string, components: string[], place?: {kind: string, by: string},
+ *   scale?: {metric?: string, target?: number, isPercent?: boolean, minimum: number, maximum: number, schedules?: object[]},
+ *   heal?: {afterMilliseconds: number, restarts: number, replacements: number}}} Policy
+ * @typedef {{components: {name: string, volumes?: object[]}[], policies?: Policy[], revision?: Note, inputs: Values,
+ *   givenInputs?: string[]}} Specification
+ * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress}} Summary
+ * @typedef {Summary & {specification: Specification, counts: Record<string, number>, outputs?: Values, instances: Instance[],
+ *   rollbackTo?: number, canCancel?: boolean}} Assembly
+ * @typedef {Summary & {running: number, instances: number, tone: string, latest?: Moment}} Row
+ * @typedef {{id: string, assembly: string, time: string, kind: string, tone: string, text: string, by?: string, verified?: boolean,
+ *   changes?: Change[], lastLines?: string[]}} Moment
+ * @typedef {{severity?: string, topic: string, assembly?: string, instance?: string, node?: string, text: string, next: string,
+ *   nodes?: Values, lastLines?: string[], more?: number}} Trouble
+ * @typedef {{millicores: number, memoryBytes: number}} Room
+ * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string}, up: boolean,
+ *   drain?: {since: string, by?: string}, used: Room, instances: number}} Machine
+ * @typedef {{problems: Trouble[], assemblies: Row[], nodes: Machine[], recent: Moment[]}} Overview
+ * @typedef {Partial<Overview> & {touched: string[], removed?: string[], removedNodes?: string[]}} News
+ *
+ * @typedef {{id?: string | number, instance: string, node: string, time: string, stream: string, level?: string, text: string}} Line
+ * @typedef {{component: string, metric: string, points: number[][]}} Series
+ * @typedef {{stepMilliseconds: number, series: Series[], latest: Record<string, Record<string, number> | undefined>,
+ *   gaps: string[]}} Feedback
+ * @typedef {{time: string, policy: string, text: string}} Decision
+ * @typedef {{policy: Policy, count?: number, hindrance?: string, lastDecision?: Decision, text: string}} PolicyStatus
+ * @typedef {{from: string, until: string, decisions: Decision[], warnings: string[], gaps: string[]}} Replay
+ * @typedef {{kind: string, directory: string, instance: string, node: string, bytes?: number, since: string, until?: string,
+ *   state: string}} Volume
+ * @typedef {{name: string, waiting: number, open: number, givenUp: number}} Group
+ * @typedef {{assembly: string, queue: {name: string, first: number, next: number, bytes: number, groups: Group[]},
+ *   givenUp: Record<string, {position: number, attempts: number, reason: string}[] | undefined>}} Queue
+ * @typedef {{id: string, time: string, action: string, subject: string, state: string, by?: string, verified?: boolean,
+ *   reason?: string}} Order
+ *
+ * @typedef {{email: string, name: string, admin: boolean, disabled: boolean, hasPassword: boolean, lastLoginAt?: string,
+ *   organisations: {name: string, role: string}[]}} Person
+ * @typedef {{name: string, createdAt: string, role?: string}} Organisation
+ * @typedef {{email: string, name: string, role: string}} Member
+ * @typedef {{id: string, name: string, signs: boolean, expiresAt?: string, lastUsedAt?: string}} Key
+ * @typedef {{id: string, name: string, type: string, fingerprint: string}} SSHKey
+ * @typedef {{organisation: string, name: string, description: string, format: string, by: string, updatedAt: string}} Entry
+ * @typedef {{id: number, time: string, by: string, action: string, subject?: string, organisation?: string, address?: string,
+ *   outcome: string}} Deed
+ */

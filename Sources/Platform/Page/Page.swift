@@ -1,0 +1,60 @@
+internal import CPage
+import Foundation
+import REST
+
+/// Serves the web page, whose sources lie in `Files` and run in the browser as they are.
+///
+/// The page speaks only the REST API, so any web server can serve `Files` instead. The C target `CPage` puts the files
+/// into the program. Each file has a route of its own, so no path of a request ever reaches the disk.
+public enum Page {
+    /// The directory to serve has no page.
+    public struct Missing: Error, CustomStringConvertible {
+        public let description: String
+    }
+
+    private static let mediaTypes = [
+        "html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml",
+    ]
+
+    /// Trusted types make the browser refuse every call that would parse text as markup.
+    private static let headers = [
+        "cache-control": "no-cache",
+        "content-security-policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
+            + "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+            + "require-trusted-types-for 'script'; trusted-types 'none'",
+    ]
+
+    /// Returns the routes of the files inside the program, or of those in `directory`.
+    ///
+    /// The directory is listed now, and a file is read at each request.
+    public static func routes(directory: String?) throws -> [Route] {
+        guard let directory else {
+            var count = 0
+            let files = page_files(&count)
+            return UnsafeBufferPointer(start: files, count: count).compactMap { file in
+                let bytes = Array(String(cString: file.text).utf8)
+                return route(String(cString: file.path)) { bytes }
+            }
+        }
+        guard FileManager.default.isReadableFile(atPath: "\(directory)/index.html") else {
+            throw Missing(
+                description: "--page-dir: \(directory) has no index.html; name a copy of Sources/Platform/Page/Files")
+        }
+        return try FileManager.default.subpathsOfDirectory(atPath: directory).compactMap { path in
+            route(path) {
+                guard let data = FileManager.default.contents(atPath: "\(directory)/\(path)") else {
+                    throw Problem.notFound("\(path) cannot be read from --page-dir")
+                }
+                return Array(data)
+            }
+        }
+    }
+
+    private static func route(_ path: String, read: @escaping @Sendable () throws -> [UInt8]) -> Route? {
+        guard let type = path.split(separator: ".").last.flatMap({ mediaTypes[String($0)] }) else { return nil }
+        let address = path == "index.html" ? "/" : "/\(path)"
+        return Route.raw(.get, address, "A file of the page.", access: .anyone, produces: [type]) { _ in
+            Reply(contentType: "\(type); charset=utf-8", headers: headers, bytes: try read())
+        }.hidden()
+    }
+}
