@@ -299,6 +299,7 @@ addWing(
 
         .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel"]),
         .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
+        .testTarget(name: "RESTTests", dependencies: ["LaunchModel", "REST", "SeededRandom"]),
 
         .target(name: "SQL", dependencies: [grdb]),
     ])
