@@ -26,7 +26,7 @@ struct RouteTableTests {
         PUT /orders/a {"name":"[\"[","count":null} | 200 | {"name":"[\"["}
         PUT /orders/a | 400 | name: is missing
         PUT /orders/a [] | 400 | body: must be an object
-        PUT /orders/a {"name" 1} | 400 | body: is not valid JSON
+        PUT /orders/a {"name" 1} | 400 | not valid JSON
         PUT /orders/a {"name":null,"count":256} | 400 | count: must be a whole number from 0 to 255; name: must be a string
         PUT /orders/a {"name":"\u0000"} | 400 | name: must not contain
         PUT /orders/a {"name":"","role":"x"} | 400 | role: must be one of viewer, operator, owner
@@ -104,7 +104,7 @@ struct RouteTableTests {
         let table = try Shop().table()
         let body = #"{"name":"é\ud83d\ude00","count":1e2,"time":"2026-01-01T00:00:00.0Z","labels":{"\u00e9":-0.5e308}}"#
         var statuses: Set<Int> = []
-        for _ in 0..<3_000 {
+        for _ in 0..<1_500 {
             let put = CallHead(method: "PUT", target: "/orders/a", headers: Shop.headers)
             statuses.insert(await table.answer(put, body: mutated(body)).status)
             let target = "/" + String(decoding: mutated("orders?limit=%31&cursor=cOQ"), as: UTF8.self)

@@ -17,9 +17,7 @@ public enum JSONBody {
         } catch DecodingError.typeMismatch(_, let context), DecodingError.valueNotFound(_, let context) {
             throw Problem.invalid(field(context.codingPath), "has a value that cannot be used here")
         } catch DecodingError.dataCorrupted(let context) {
-            let syntax = context.underlyingError.flatMap { ($0 as NSError).userInfo[NSDebugDescriptionErrorKey] }
-            let message = syntax.map { "is not valid JSON: \($0)" } ?? context.debugDescription
-            throw Problem.invalid(field(context.codingPath), String(message.prefix(300)))
+            throw Problem.invalid(field(context.codingPath), String(context.debugDescription.prefix(300)))
         } catch  where !(error is Problem || error is any ProblemConvertible) {
             throw Problem.invalid("body", "\(error)")
         }
