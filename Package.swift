@@ -228,7 +228,7 @@ addWing(
         .target(name: "LaunchModel"),
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
-        .target(name: "TOSCAMapping", dependencies: ["Bundles", "COpenSSL", "Lifecycle"]),
+        .target(name: "TOSCAMapping", dependencies: ["Bundles", "COpenSSL", "LaunchModel", "Lifecycle", "TOSCAModel"]),
         .testTarget(name: "LifecycleTests", dependencies: ["SeededRandom", "TOSCA", "TOSCAMapping"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "TOSCAModel"),
