@@ -92,6 +92,8 @@ addWing(
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev"])]),
+        .systemLibrary(name: "CArgon2", pkgConfig: "libargon2", providers: [.apt(["libargon2-dev"])]),
+        .systemLibrary(name: "CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
         .systemLibrary(name: "CFileSync"),
         .systemLibrary(name: "CLinux"),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
@@ -301,7 +303,12 @@ addWing(
         .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
         .testTarget(name: "RESTTests", dependencies: ["LaunchModel", "REST", "SeededRandom"]),
 
-        .target(name: "SQL", dependencies: [grdb]),
+        .target(name: "SQL", dependencies: ["CPostgres", grdb]),
+        .target(name: "AccountModel", dependencies: ["AssemblySources", "COpenSSL", "LaunchModel", "REST"]),
+        .target(
+            name: "Accounts",
+            dependencies: ["AccountModel", "AssemblySources", "CArgon2", "LaunchModel", "REST", "SQL", logging]),
+        .testTarget(name: "AccountModelTests", dependencies: ["AccountModel", "LaunchModel", "SeededRandom"]),
     ])
 
 addWing(
@@ -342,6 +349,7 @@ addWing(
             name: "megam-gateway",
             dependencies: [
                 "Page",
+                "AccountModel", "Accounts", "SQL",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),

@@ -12,7 +12,7 @@ struct MegamGateway: AsyncParsableCommand {
             A flag that is not given is read from the environment: --public-url from MEGAM_GATEWAY_PUBLIC_URL, and so \
             on. The log goes to standard error, one JSON object a line.
             """,
-        subcommands: [])
+        subcommands: [LoginLink.self, CatalogueAdd.self])
 
     @OptionGroup var flags: Flags
 

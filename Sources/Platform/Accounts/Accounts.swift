@@ -1,0 +1,79 @@
+// Accounts keeps people, organisations, credentials, the catalogue and the audit in SQL, and serves their routes.
+//
+// It also tells the server who is calling. A read is checked against the `GrantCache`, so it costs no query and goes on
+// while the database is away. A change is always checked against the database, and is recorded before it runs.
+// Gateways share nothing but the database. docs/decisions/029-accounts.md has the reasons.
+
+import AccountModel
+import LaunchModel
+import Logging
+import REST
+import SQL
+import Synchronization
+
+/// The accounts of one gateway.
+public final class Accounts: Sendable {
+    let database: Database
+    let logger: Logger
+    let passwords = Passwords()
+    let cache = Mutex(GrantCache())
+    /// The uses of keys that are not written yet: the time by the digest.
+    let keyUses = Mutex<[String: Int64]>([:])
+    /// The reason why the database is away; nil while it answers.
+    let outage = Mutex<String?>(nil)
+
+    /// Makes the accounts without connecting, so a gateway can start while its database is away.
+    public init(at location: Location, logger: Logger) {
+        database = Database(location, migrations: .accounts)
+        self.logger = logger
+    }
+
+    /// Returns the routes. `assemblies` names an organisation's assemblies, which keep it from being deleted.
+    public func routes(assemblies: @escaping @Sendable (_ organisation: String) async throws -> [String]) -> [Route] {
+        [
+            sessionRoutes, peopleRoutes, organisationRoutes(assemblies: assemblies), memberRoutes, keyRoutes,
+            sshKeyRoutes, catalogueRoutes, [auditRoute],
+        ].flatMap { $0 }
+    }
+
+    /// Runs a write that changes a person or ends a credential. It holds here at once, and elsewhere within a second.
+    func changeGrants<T: Sendable>(_ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
+        let (result, generation) = try await database.write { sql in
+            (try body(sql), try sql.integer("UPDATE generation SET number = number + 1 RETURNING number"))
+        }
+        cache.withLock { $0.store([:], for: [], generation: generation, now: now) }
+        // If this fails, the outdated grants only stay unusable until the next round.
+        try? await reloadGrants()
+        return result
+    }
+}
+
+/// The time as the tables hold it: milliseconds since 1970.
+var now: Int64 { Timestamp.now.milliseconds }
+let minute: Int64 = 60_000
+let day: Int64 = 24 * 60 * minute
+
+extension SQLError: ProblemConvertible {
+    /// The answer to a caller, who may be a stranger and so learns no host names or paths.
+    public var problem: Problem {
+        if case .failed(let reason) = self { return Problem(500, "the database refused a statement: \(reason)") }
+        return .unavailable(.database, "the gateway cannot use its database now; try again, or see the gateway's log")
+    }
+}
+
+extension Row {
+    func time(_ column: String) throws -> Timestamp { Timestamp(milliseconds: try integer(column)) }
+    func optionalTime(_ column: String) throws -> Timestamp? { isNull(column) ? nil : try time(column) }
+
+    func choice<T: RawRepresentable<String>>(_ column: String) throws -> T {
+        guard let value = T(rawValue: try text(column)) else { throw SQLError.failed("a \(column) is not known") }
+        return value
+    }
+}
+
+extension Problem {
+    /// The conflict of a value that must be unique.
+    static func taken(_ field: String, _ message: String) -> Problem {
+        Problem(409, message, errors: [Detail(field: field, message: message)])
+    }
+}

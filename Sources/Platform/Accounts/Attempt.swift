@@ -1,0 +1,48 @@
+import AccountModel
+import REST
+import SQL
+
+/// A try of a password. It counts as wrong from its start, so that tries in parallel or on several gateways gain nothing.
+struct Attempt {
+    /// A digest, because people sometimes type their password in place of their email.
+    private let account: String
+    private let address: String
+
+    init(email: String, address: String) {
+        account = Cryptography.digest(of: email)
+        self.address = address
+    }
+
+    /// Counts the try, or throws if there were too many. It does not look whether the account exists.
+    func admit(in sql: Transaction) throws {
+        // A single address reaches its own limit long before it can lock a person out everywhere.
+        let limits: [(Statement, Int64)] = [
+            ("account = \(account) AND address = \(address)", 5), ("account = \(account)", 50),
+            ("address = \(address)", 50),
+        ]
+        for (condition, limit) in limits {
+            let blocking = try sql.run(
+                """
+                SELECT expires_at FROM attempts WHERE \(sql: condition) AND expires_at > \(now)
+                ORDER BY expires_at DESC LIMIT 1 OFFSET \(limit - 1)
+                """)
+            if let end = try blocking.first?.integer("expires_at") {
+                throw Problem.tooMany("wrong passwords", seconds: Int(max(0, end - now) / 1_000) + 1)
+            }
+        }
+        try sql.run("INSERT INTO attempts VALUES (\(account), \(address), \(now + 5 * minute))")
+    }
+
+    /// Forgets this try and the earlier ones from the same address.
+    func succeed(in sql: Transaction) throws {
+        try sql.run("DELETE FROM attempts WHERE account = \(account) AND address = \(address)")
+    }
+}
+
+extension Problem {
+    static func tooMany(_ things: String, seconds: Int) -> Problem {
+        var problem = Problem(429, "too many \(things); try again in \(seconds) s")
+        problem.retryAfterSeconds = seconds
+        return problem
+    }
+}

@@ -1,0 +1,121 @@
+import AccountModel
+import LaunchModel
+import Logging
+import REST
+import SQL
+
+private enum Filter {
+    static let by = Parameter.text("by", "Only this person's.")
+    static let subject = Parameter.text("subject", "Only about this assembly, node, person or key.")
+    static let action = Parameter.text("action", "Only actions that contain this text, in any case.")
+    static let outcome = Parameter.choice("outcome", "Only with this outcome.", of: AuditEntry.Outcome.self)
+    static let since = time("since", "Only from this time on.")
+    static let until = time("until", "Only before this time.")
+    static let all: [any AnyParameter] = [by, organisationFilter, subject, action, outcome, since, until]
+
+    private static func time(_ name: String, _ summary: String) -> Parameter<Timestamp?> {
+        Parameter.parsed(name, summary, example: "2026-01-31T12:00:00Z") { Timestamp(rfc3339: $0) }
+    }
+}
+
+extension Accounts: Auditor {
+    /// Records a change before it runs. If that fails, the change is refused.
+    public func begin(_ call: AuditedCall) async throws -> Int64 { try await database.append { try $0.insert(call) } }
+
+    /// Records the outcome. If that fails, the change stands, its entry stays `unknown`, and the log has the rest.
+    public func finish(_ call: AuditedCall, entry: Int64?) async {
+        do {
+            try await database.append { sql in
+                let id = try entry ?? sql.insert(call)
+                try sql.run(
+                    """
+                    UPDATE audit SET status = \(Int64(call.status)), subject = \(tidy(call.subject)),
+                        organisation = \(tidy(call.organisation)), detail = \(tidy(call.detail)),
+                        outcome = \(AuditEntry.Outcome(status: call.status).rawValue)
+                    WHERE id = \(id)
+                    """)
+            }
+        } catch {
+            let request = "\(call.method) \(tidy(call.path) ?? "")"
+            logger.warning(
+                "the audit lacks the outcome of a request",
+                metadata: [
+                    "by": "\(call.who)", "request": "\(request)", "status": "\(call.status)", "error": "\(error)",
+                ])
+        }
+    }
+
+    var auditRoute: Route {
+        .json(
+            .get, "/v2/audit", "Lists who did what, newest first.", parameters: Filter.all + Paging.parameters,
+            handler: listAudit)
+    }
+
+    private func listAudit(_ call: Call) async throws -> Listing<AuditEntry> {
+        let (condition, limit) = (try condition(of: call), call[Paging.limit])
+        let rows = try await database.read { sql in
+            try sql.run("SELECT * FROM audit WHERE \(sql: condition) ORDER BY id DESC LIMIT \(Int64(limit + 1))")
+        }
+        let entries = try rows.prefix(limit).map { row in
+            let showsAddress = try call.caller.isAdmin || row.text("who") == call.caller.email
+            return try AuditEntry(
+                id: row.integer("id"), time: row.time("time"), by: row.text("who"), action: row.text("action"),
+                method: row.text("method"), path: row.text("path"), subject: row.optionalText("subject"),
+                organisation: row.optionalText("organisation"), detail: row.optionalText("detail"),
+                address: showsAddress ? row.optionalText("address") : nil, outcome: row.choice("outcome"),
+                status: row.isNull("status") ? nil : Int(row.integer("status")))
+        }
+        return Listing(
+            items: entries, next: rows.count > limit ? entries.last.map { Paging.cursor(at: "\($0.id)") } : nil)
+    }
+
+    private func condition(of call: Call) throws -> Statement {
+        let caller = call.caller
+        var all: Statement =
+            caller.isAdmin ? "TRUE" : "(who = \(caller.email) OR organisation IN \(list: caller.roles.keys))"
+        func require(_ condition: Statement) { all = "\(sql: all) AND \(sql: condition)" }
+        if let by = call[Filter.by] { require("who = \(by.lowercased())") }
+        if let name = call[organisationFilter] { require("organisation = \(name)") }
+        if let subject = call[Filter.subject] { require("subject = \(subject)") }
+        if let text = call[Filter.action] { require("LOWER(action) LIKE \("%" + text.lowercased() + "%")") }
+        if let outcome = call[Filter.outcome] { require("outcome = \(outcome.rawValue)") }
+        if let since = call[Filter.since] { require("time >= \(since.milliseconds)") }
+        if let until = call[Filter.until] { require("time < \(until.milliseconds)") }
+        if let position = call[Paging.cursor] {
+            guard let id = Int64(position) else { throw Paging.badCursor }
+            require("id < \(id)")
+        }
+        return all
+    }
+}
+
+/// The author of changes that a subcommand of megam-gateway makes without a login.
+let commandLine = "(command line)"
+
+extension Transaction {
+    /// Records a subcommand of megam-gateway, in the transaction of its change.
+    func recordCommand(_ name: String, _ action: String, subject: String, organisation: String? = nil) throws {
+        try run(
+            """
+            INSERT INTO audit (time, who, action, method, path, subject, organisation, outcome)
+            VALUES (\(now), \(commandLine), \(action), 'megam-gateway', \(name), \(subject), \(organisation), 'done')
+            """)
+    }
+
+    fileprivate func insert(_ call: AuditedCall) throws -> Int64 {
+        try integer(
+            """
+            INSERT INTO audit (time, who, action, method, path, address, subject, outcome)
+            VALUES (\(now), \(call.who), \(call.summary), \(call.method), \(tidy(call.path) ?? ""), \(tidy(call.peer)),
+                \(tidy(call.subject)), 'unknown')
+            RETURNING id
+            """)
+    }
+}
+
+/// Shortens a caller's text to fit an index, and hides a token that was given in place of an id.
+private func tidy(_ text: String?) -> String? {
+    guard let text, !text.isEmpty else { return nil }
+    let short = String(text.unicodeScalars.prefix(500))
+    return short.contains("megam_") ? short.replacing(#/megam_(link|session|key)_[0-9a-f]+/#, with: "(secret)") : short
+}

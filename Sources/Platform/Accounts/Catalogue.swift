@@ -1,0 +1,132 @@
+import AccountModel
+import AssemblySources
+import Foundation
+import LaunchModel
+import REST
+import SQL
+
+private let entryInPath = Parameter.path("name", "The entry.", example: "shop")
+private let addSummary = "Puts a file into the catalogue."
+private let maximumEntries: Int64 = 1_000
+
+extension Accounts {
+    var catalogueRoutes: [Route] {
+        let (one, both) = ("/v2/catalogue/{organisation}/{name}", [organisationInPath, entryInPath])
+        return [
+            .json(
+                .get, "/v2/catalogue", "Lists the catalogue.", parameters: [organisationFilter] + Paging.parameters,
+                handler: listEntries),
+            .json(
+                .post, "/v2/catalogue", addSummary, access: .role(.operator), body: NewCatalogueEntry.self, status: 201,
+                handler: addEntry
+            )
+            .limitingBody(to: NewCatalogueEntry.maximumBytes * 3 / 2),
+            // A file may hold the defaults of secret inputs, so viewers see only the list.
+            .json(
+                .get, one, "Shows an entry with its file.", access: .role(.operator), parameters: both,
+                handler: showEntry),
+            .json(
+                .delete, one, "Removes an entry from the catalogue.", access: .role(.operator), parameters: both,
+                handler: removeEntry),
+        ]
+    }
+
+    /// Puts files into the catalogue without a login: all of them, or none.
+    public func addToCatalogue(_ files: [NewCatalogueEntry]) async throws -> [CatalogueEntry] {
+        var checked: [CheckedEntry] = []
+        for file in files {
+            checked.append(try await CheckedEntry(file, in: file.organisation ?? Ownership.standard, by: commandLine))
+        }
+        return try await database.write { [checked] sql in
+            for new in checked {
+                try sql.store(new)
+                try sql.recordCommand(
+                    "catalogue-add", addSummary, subject: new.summary.name, organisation: new.summary.organisation)
+            }
+            return checked.map(\.summary)
+        }
+    }
+
+    private func listEntries(_ call: Call) async throws -> Listing<CatalogueEntry> {
+        let visible: Statement = call.caller.isAdmin ? "TRUE" : "organisation IN \(list: call.caller.roles.keys)"
+        let wanted: Statement = call[organisationFilter].map { "organisation = \($0)" } ?? "TRUE"
+        let rows = try await database.read {
+            try $0.run("SELECT summary FROM catalogue WHERE \(sql: visible) AND \(sql: wanted)")
+        }
+        return try call.page(rows.map(summary), by: { "\($0.organisation) \($0.name)" })
+    }
+
+    private func addEntry(_ call: Call, _ new: NewCatalogueEntry) async throws -> CatalogueEntry {
+        let organisation = try new.organisation ?? usualOrganisation(of: call.caller)
+        call.audit(subject: new.name, organisation: organisation)
+        try call.caller.require(.operator, in: organisation)
+        let checked = try await CheckedEntry(new, in: organisation, by: call.caller.email)
+        call.audit(subject: checked.summary.name)
+        try await database.write { try $0.store(checked) }
+        return checked.summary
+    }
+
+    private func usualOrganisation(of caller: Caller) throws -> String {
+        if caller.may(.operator, in: Ownership.standard) { return Ownership.standard }
+        let names = caller.roles.keys.filter { caller.may(.operator, in: $0) }.sorted()
+        guard names.count == 1 else {
+            throw Problem.invalid("organisation", "name one of \(names.joined(separator: ", "))")
+        }
+        return names[0]
+    }
+
+    private func showEntry(_ call: Call) async throws -> CatalogueEntry {
+        let (condition, missing) = try addressedEntry(call)
+        let rows = try await database.read { try $0.run("SELECT * FROM catalogue WHERE \(sql: condition)") }
+        guard let row = rows.first else { throw missing }
+        var entry = try summary(in: row)
+        let (bytes, main) = (try row.bytes("content"), try row.optionalText("entry"))
+        // A plain tar is often valid UTF-8, but it has NULs.
+        if !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) {
+            entry.file = Upload(text: text, fileName: entry.fileName, entry: main)
+        } else {
+            entry.file = Upload(bytes: bytes, fileName: entry.fileName, entry: main)
+        }
+        return entry
+    }
+
+    private func removeEntry(_ call: Call) async throws -> NoContent {
+        call.audit(subject: call[entryInPath])
+        let (condition, missing) = try addressedEntry(call)
+        try await database.write { sql in
+            guard try sql.finds("DELETE FROM catalogue WHERE \(sql: condition) RETURNING name") else { throw missing }
+        }
+        return NoContent()
+    }
+
+    private func addressedEntry(_ call: Call) throws -> (condition: Statement, missing: Problem) {
+        let (organisation, name) = (try call.organisation(requiring: .operator), call[entryInPath])
+        return (
+            "organisation = \(organisation) AND name = \(name)",
+            .notFound("the catalogue of \(organisation) has no entry \(name)")
+        )
+    }
+
+    private func summary(in row: Row) throws -> CatalogueEntry {
+        try JSONDecoder().decode(CatalogueEntry.self, from: Data(row.text("summary").utf8))
+    }
+}
+
+extension Transaction {
+    fileprivate func store(_ new: CheckedEntry) throws {
+        let (organisation, name) = (new.summary.organisation, new.summary.name)
+        try requireOrganisation(organisation)
+        let existed = try finds(
+            "DELETE FROM catalogue WHERE organisation = \(organisation) AND name = \(name) RETURNING name")
+        if existed, !new.replaces {
+            throw Problem.taken(
+                "name",
+                "the catalogue of \(organisation) has \(name) already; choose another name, or ask to replace it")
+        }
+        guard try integer("SELECT COUNT(*) FROM catalogue WHERE organisation = \(organisation)") < maximumEntries else {
+            throw Problem.conflict("the catalogue of \(organisation) has \(maximumEntries) entries; remove one first")
+        }
+        let summary = String(decoding: try JSONEncoder().encode(new.summary), as: UTF8.self)
+        try run("INSERT INTO catalogue VALUES (\(organisation), \(name), \(summary), \(new.entry), \(new.content))")
+    }
+}

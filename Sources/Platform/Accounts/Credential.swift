@@ -1,0 +1,57 @@
+import AccountModel
+import REST
+import SQL
+
+/// A new secret. The table `credentials` gets its digest.
+struct Credential {
+    enum Kind: String {
+        case link, session, key
+
+        /// The start of a token, by which people and scanners for secrets can tell what it is.
+        var prefix: String { "megam_\(rawValue)_" }
+    }
+
+    let token: String
+    var digest: String { Cryptography.digest(of: token) }
+
+    /// Creates and stores a credential of a person.
+    init(_ kind: Kind, of person: Int64, until end: Int64?, in sql: Transaction) throws {
+        token = kind.prefix + Cryptography.randomText(bytes: 32)
+        try sql.run(
+            """
+            INSERT INTO credentials (digest, person, kind, created_at, expires_at)
+            VALUES (\(digest), \(person), \(kind.rawValue), \(now), \(end))
+            """)
+    }
+}
+
+extension Transaction {
+    /// Returns the grants of the sessions and keys among `digests` that are valid now.
+    func grants(_ digests: [String]) throws -> [String: Grant] {
+        if digests.isEmpty { return [:] }
+        let valid: Statement = """
+            FROM credentials
+            WHERE digest IN \(list: digests) AND kind <> 'link' AND (expires_at IS NULL OR expires_at > \(now))
+            """
+        let people = try people(where: "disabled = 0 AND id IN (SELECT person \(sql: valid))")
+        var grants: [String: Grant] = [:]
+        for row in try run("SELECT digest, person, expires_at \(sql: valid)") {
+            guard let person = people[try row.integer("person")] else { continue }
+            grants[try row.text("digest")] = Grant(person: person, expiresAt: try row.optionalTime("expires_at"))
+        }
+        return grants
+    }
+
+    func generation() throws -> Int64 { try integer("SELECT number FROM generation") }
+
+    /// Returns the caller's session with the person's row. A key is refused, so that it cannot outlive its own end.
+    func session(of caller: Caller, to purpose: String) throws -> Row {
+        let rows = try run(
+            """
+            SELECT person, password, may_reset_until FROM credentials JOIN people ON id = person
+            WHERE digest = \(caller.credentialID) AND kind = 'session'
+            """)
+        guard let row = rows.first else { throw Problem.forbidden("a key cannot \(purpose); log in as a person") }
+        return row
+    }
+}

@@ -1,0 +1,62 @@
+import AccountModel
+import LaunchModel
+import REST
+import SQL
+
+extension Accounts {
+    /// Returns a link that logs in once within a day. Without an email it is for the oldest admin.
+    public func loginLink(email: String?, baseURL: String) async throws -> String {
+        try await database.write { sql in
+            let person = try email.map(sql.personID) ?? sql.oldestAdmin()
+            let invitation = try sql.invite(person, days: 1, baseURL: baseURL)
+            try sql.recordCommand("login-link", "Makes a link that logs in once.", subject: invitation.person.email)
+            return invitation.link
+        }
+    }
+
+    /// Waits for the database, and returns a link if nobody has ever logged in.
+    public func firstLink(baseURL: String) async -> String? {
+        while !Task.isCancelled {
+            do {
+                return try await database.write { sql in
+                    if try sql.finds("SELECT 1 FROM people WHERE last_login_at IS NOT NULL LIMIT 1") { return nil }
+                    return try sql.invite(sql.oldestAdmin(), days: 1, baseURL: baseURL).link
+                }
+            } catch {
+                try? await Task.sleep(for: .seconds(1))
+            }
+        }
+        return nil
+    }
+}
+
+extension Transaction {
+    func invite(_ id: Int64, days: Int64 = 7, baseURL: String) throws -> Invitation {
+        let person = try person(id)
+        if person.disabled { throw Problem.conflict("\(person.email) is disabled; enable them first") }
+        let end = now + days * day
+        let token = try Credential(.link, of: id, until: end, in: self).token
+        // Browsers send no fragment, so the token stays out of proxies' logs, and a preview of the link does not spend it.
+        return Invitation(
+            person: person, link: "\(baseURL)/#/login?token=\(token)", token: token,
+            expiresAt: Timestamp(milliseconds: end))
+    }
+
+    /// Deletes a link and returns its person.
+    func spendLink(_ token: String) throws -> Int64 {
+        let rows = try run(
+            """
+            DELETE FROM credentials
+            WHERE digest = \(Cryptography.digest(of: token)) AND kind = 'link' AND expires_at > \(now) RETURNING person
+            """)
+        guard let row = rows.first else {
+            throw Problem.unauthorized(
+                "this link was used or has expired; ask an admin for a new one, or run megam-gateway login-link")
+        }
+        return try row.integer("person")
+    }
+
+    fileprivate func oldestAdmin() throws -> Int64 {
+        try integer("SELECT MIN(id) FROM people WHERE admin = 1 AND disabled = 0")
+    }
+}

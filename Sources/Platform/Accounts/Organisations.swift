@@ -1,0 +1,95 @@
+import AccountModel
+import LaunchModel
+import REST
+import SQL
+
+let organisationInPath = Parameter.path("organisation", "The organisation.", example: "default")
+let organisationFilter = Parameter.text("organisation", "Only this organisation's.")
+
+struct NewOrganisation: Decodable, Exemplified {
+    static let examples = [#"{"name": "acme"}"#]
+
+    var name: String
+}
+
+extension Accounts {
+    /// Whether an organisation exists.
+    public func organisationExists(_ name: String) async throws -> Bool {
+        try await database.read { try $0.hasOrganisation(name) }
+    }
+
+    func organisationRoutes(assemblies: @escaping @Sendable (String) async throws -> [String]) -> [Route] {
+        let all = "/v2/organisations"
+        return [
+            .json(.get, all, "Lists the organisations.", parameters: Paging.parameters, handler: listOrganisations),
+            .json(
+                .post, all, "Adds an organisation.", access: .admin, body: NewOrganisation.self, status: 201,
+                handler: addOrganisation),
+            .json(
+                .delete, all + "/{organisation}", "Removes an organisation.", access: .admin,
+                parameters: [organisationInPath]
+            ) { call in
+                try await self.removeOrganisation(call, assemblies: assemblies(call[organisationInPath]))
+            },
+        ]
+    }
+
+    private func listOrganisations(_ call: Call) async throws -> Listing<Organisation> {
+        let all = try await database.read { try $0.run("SELECT * FROM organisations") }.map { row in
+            let name = try row.text("name")
+            return Organisation(name: name, createdAt: try row.time("created_at"), role: call.caller.roles[name])
+        }
+        return try call.page(all.filter { call.caller.may(.viewer, in: $0.name) }, by: { $0.name })
+    }
+
+    private func addOrganisation(_ call: Call, _ new: NewOrganisation) async throws -> Organisation {
+        let (name, time) = (try Rules.name(new.name), Timestamp.now)
+        call.audit(subject: name, organisation: name)
+        try await database.write { sql in
+            if try sql.hasOrganisation(name) { throw Problem.taken("name", "the organisation \(name) exists already") }
+            try sql.run("INSERT INTO organisations VALUES (\(name), \(time.milliseconds))")
+        }
+        return Organisation(name: name, createdAt: time)
+    }
+
+    private func removeOrganisation(_ call: Call, assemblies: [String]) async throws -> NoContent {
+        let name = call[organisationInPath]
+        call.audit(subject: name, organisation: name)
+        if name == Ownership.standard {
+            throw Problem.conflict("\(name) stays, because assemblies without an organisation belong to it")
+        }
+        if let first = assemblies.first {
+            throw Problem.conflict("\(name) still has assemblies, such as \(first); destroy them first")
+        }
+        try await changeGrants { sql in
+            try sql.requireOrganisation(name)
+            if try sql.finds("SELECT 1 FROM catalogue WHERE organisation = \(name)") {
+                throw Problem.conflict("\(name) still has entries in the catalogue; remove them first")
+            }
+            try sql.run("DELETE FROM organisations WHERE name = \(name)")
+        }
+        return NoContent()
+    }
+}
+
+extension Call {
+    /// Returns the organisation of the path, if the caller has at least `role` in it.
+    func organisation(requiring role: Role) throws -> String {
+        let name = self[organisationInPath]
+        audit(organisation: name)
+        try caller.require(role, in: name)
+        return name
+    }
+}
+
+extension Transaction {
+    func requireOrganisation(_ name: String) throws {
+        guard try hasOrganisation(name) else {
+            throw Problem.notFound("there is no organisation \(name); an admin can add it")
+        }
+    }
+
+    fileprivate func hasOrganisation(_ name: String) throws -> Bool {
+        try finds("SELECT 1 FROM organisations WHERE name = \(name)")
+    }
+}

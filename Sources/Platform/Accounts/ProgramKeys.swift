@@ -1,0 +1,82 @@
+import AccountModel
+import REST
+import SQL
+
+let keyInPath = Parameter.path("id", "The key's id.")
+/// A person has at most this many keys for programs, and as many SSH keys.
+let maximumKeys: Int64 = 100
+
+extension Accounts {
+    var keyRoutes: [Route] {
+        [
+            .json(
+                .get, "/v2/keys", "Lists the keys for programs.", parameters: [emailOfOwner] + Paging.parameters,
+                handler: listKeys),
+            .json(.post, "/v2/keys", "Creates a key.", body: NewProgramKey.self, status: 201, handler: createKey),
+            .json(.delete, "/v2/keys/{id}", "Revokes a key.", parameters: [keyInPath], handler: revokeKey),
+        ]
+    }
+
+    private func listKeys(_ call: Call) async throws -> Listing<ProgramKey> {
+        let email = try call.caller.acting(for: call[emailOfOwner])
+        try await writeKeyUses()
+        let keys = try await database.read { try $0.keys(where: "person = \($0.personID(email))") }
+        return try call.page(keys, by: { "\($0.createdAt) \($0.id)" })
+    }
+
+    private func createKey(_ call: Call, _ new: NewProgramKey) async throws -> ProgramKey {
+        let (id, name) = (Cryptography.randomText(bytes: 6), try Rules.line(new.name))
+        if name.isEmpty { throw Problem.invalid("name", "name the key after the program that will use it") }
+        if let days = new.expiresInDays, !(1...3650).contains(days) {
+            throw Problem.invalid(
+                "expiresInDays", "give 1 to 3650 days, or leave it out for a key that does not expire")
+        }
+        call.audit(subject: id, detail: name)
+        return try await database.write { sql in
+            let person = try sql.session(of: call.caller, to: "create keys").integer("person")
+            guard try sql.keys(where: "person = \(person)").count < maximumKeys else {
+                throw Problem.conflict("you have \(maximumKeys) keys already; revoke one first")
+            }
+            let end = new.expiresInDays.map { now + Int64($0) * day }
+            let credential = try Credential(.key, of: person, until: end, in: sql)
+            // Checking an HMAC takes the secret itself, so only keys that must sign are stored in full.
+            let secret = new.signs == true ? credential.token : nil
+            try sql.run(
+                """
+                UPDATE credentials SET key_id = \(id), key_name = \(name), signing_secret = \(secret)
+                WHERE digest = \(credential.digest)
+                """)
+            guard var key = try sql.keys(where: "key_id = \(id)").first else { throw SQLError.failed("a key is lost") }
+            key.secret = credential.token
+            return key
+        }
+    }
+
+    private func revokeKey(_ call: Call) async throws -> NoContent {
+        let id = call[keyInPath]
+        try await changeGrants { sql in
+            guard let key = try sql.keys(where: "key_id = \(id) AND \(sql: call.caller.ownRows)").first else {
+                throw Problem.notFound("you have no key with this id; megam keys lists the ids")
+            }
+            call.audit(subject: id, detail: "\(key.name), of \(key.email)")
+            try sql.run("DELETE FROM credentials WHERE key_id = \(id)")
+        }
+        return NoContent()
+    }
+}
+
+extension Transaction {
+    fileprivate func keys(where condition: Statement) throws -> [ProgramKey] {
+        try run(
+            """
+            SELECT credentials.*, email FROM credentials JOIN people ON id = person
+            WHERE kind = 'key' AND \(sql: condition)
+            """
+        ).map { row in
+            try ProgramKey(
+                id: row.text("key_id"), name: row.text("key_name"), email: row.text("email"),
+                signs: !row.isNull("signing_secret"), createdAt: row.time("created_at"),
+                expiresAt: row.optionalTime("expires_at"), lastUsedAt: row.optionalTime("last_used_at"))
+        }
+    }
+}

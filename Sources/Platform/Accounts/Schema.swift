@@ -1,0 +1,62 @@
+import SQL
+
+extension Migrations {
+    /// The tables of both databases. Times are milliseconds since 1970, and truth values are 0 or 1.
+    static let accounts = Migrations { dialect in [firstTables(in: dialect) + firstRows] }
+
+    private static func firstTables(in dialect: Dialect) -> [Statement] {
+        [
+            "CREATE TABLE generation (number BIGINT NOT NULL)",
+            """
+            CREATE TABLE people (
+                id \(sql: dialect.serialKey), email TEXT NOT NULL UNIQUE, name TEXT NOT NULL, admin BIGINT NOT NULL,
+                disabled BIGINT NOT NULL DEFAULT 0, password TEXT, created_at BIGINT NOT NULL, last_login_at BIGINT)
+            """,
+            "CREATE TABLE organisations (name TEXT PRIMARY KEY, created_at BIGINT NOT NULL)",
+            """
+            CREATE TABLE members (
+                person BIGINT NOT NULL REFERENCES people ON DELETE CASCADE,
+                organisation TEXT NOT NULL REFERENCES organisations ON DELETE CASCADE,
+                role TEXT NOT NULL, PRIMARY KEY (person, organisation))
+            """,
+            """
+            CREATE TABLE credentials (
+                digest TEXT PRIMARY KEY, person BIGINT NOT NULL REFERENCES people ON DELETE CASCADE,
+                kind TEXT NOT NULL, created_at BIGINT NOT NULL, expires_at BIGINT, may_reset_until BIGINT,
+                key_id TEXT UNIQUE, key_name TEXT, signing_secret TEXT, last_used_at BIGINT)
+            """,
+            "CREATE INDEX credentials_by_person ON credentials (person)",
+            "CREATE TABLE signatures (code TEXT PRIMARY KEY, is_read BIGINT NOT NULL, expires_at BIGINT NOT NULL)",
+            "CREATE TABLE attempts (account TEXT NOT NULL, address TEXT NOT NULL, expires_at BIGINT NOT NULL)",
+            """
+            CREATE TABLE ssh_keys (
+                id TEXT PRIMARY KEY, person BIGINT NOT NULL REFERENCES people ON DELETE CASCADE, name TEXT NOT NULL,
+                type TEXT NOT NULL, bits BIGINT NOT NULL, fingerprint TEXT NOT NULL, line TEXT NOT NULL,
+                created_at BIGINT NOT NULL, UNIQUE (person, fingerprint))
+            """,
+            """
+            CREATE TABLE catalogue (
+                organisation TEXT NOT NULL REFERENCES organisations, name TEXT NOT NULL, summary TEXT NOT NULL,
+                entry TEXT, content \(sql: dialect.bytes) NOT NULL, PRIMARY KEY (organisation, name))
+            """,
+            """
+            CREATE TABLE audit (
+                id \(sql: dialect.serialKey), time BIGINT NOT NULL, who TEXT NOT NULL, action TEXT NOT NULL,
+                method TEXT NOT NULL, path TEXT NOT NULL, address TEXT, subject TEXT, organisation TEXT, detail TEXT,
+                outcome TEXT NOT NULL, status BIGINT)
+            """,
+            "CREATE INDEX audit_by_who ON audit (who, id)",
+            "CREATE INDEX audit_by_subject ON audit (subject, id)",
+            "CREATE INDEX audit_by_organisation ON audit (organisation, id)",
+        ]
+    }
+
+    private static var firstRows: [Statement] {
+        [
+            "INSERT INTO generation VALUES (1)",
+            "INSERT INTO organisations VALUES ('default', \(now))",
+            "INSERT INTO people (email, name, admin, created_at) VALUES ('admin@localhost', '', 1, \(now))",
+            "INSERT INTO members SELECT id, 'default', 'owner' FROM people",
+        ]
+    }
+}

@@ -1,0 +1,86 @@
+import AccountModel
+import Logging
+import REST
+import SQL
+
+extension Accounts {
+    /// The state of the database at the last round. Asking costs no query.
+    public var health: PartHealth {
+        outage.withLock { $0 == nil } ? PartHealth(.ok) : PartHealth(.away, detail: "the gateway's log has the reason")
+    }
+
+    /// Connects and migrates. It throws only if waiting cannot help, as with a schema of a newer release.
+    public func open() async throws {
+        do {
+            try await reloadGrants()
+        } catch SQLError.unavailable(let reason) {
+            setOutage(reason)
+        }
+    }
+
+    /// Follows the changes of other gateways and deletes what has expired, until the task is cancelled.
+    public func run() async {
+        for second in 1... {
+            do {
+                try await Task.sleep(for: .seconds(1))
+                try await reloadGrants()
+                if second.isMultiple(of: 10) { try await writeKeyUses() }
+                if second.isMultiple(of: 60) { try await deleteExpired() }
+                setOutage(nil)
+            } catch {
+                if Task.isCancelled { break }
+                setOutage("\(error)")
+            }
+        }
+    }
+
+    func reloadGrants() async throws {
+        let known = cache.withLock { $0.generation }
+        let (grants, digests, generation) = try await database.read { sql in
+            try Migrations.accounts.knownVersion(in: sql)
+            let generation = try sql.generation()
+            let digests = self.cache.withLock { $0.outdated(at: generation) }
+            return (try sql.grants(digests), digests, generation)
+        }
+        cache.withLock { cache in
+            // The generation goes back only when the database is restored from a backup.
+            if generation < known { cache = GrantCache() }
+            cache.store(grants, for: digests, generation: generation, now: now)
+        }
+    }
+
+    func writeKeyUses() async throws {
+        let uses = keyUses.withLock { $0 }
+        if uses.isEmpty { return }
+        try await database.write { sql in
+            for (digest, time) in uses {
+                try sql.run(
+                    """
+                    UPDATE credentials SET last_used_at = \(time)
+                    WHERE digest = \(digest) AND COALESCE(last_used_at, 0) < \(time)
+                    """)
+            }
+        }
+        keyUses.withLock { pending in pending = pending.filter { uses[$0] != $1 } }
+    }
+
+    private func deleteExpired() async throws {
+        cache.withLock { $0.dropIdle(now: now) }
+        try await database.write { sql in
+            // An expired key stays in its list, where its owner can see why a program is refused.
+            try sql.run("DELETE FROM credentials WHERE kind <> 'key' AND expires_at < \(now)")
+            try sql.run("DELETE FROM signatures WHERE expires_at < \(now)")
+            try sql.run("DELETE FROM attempts WHERE expires_at < \(now)")
+        }
+    }
+
+    private func setOutage(_ reason: String?) {
+        guard outage.withLock({ exchange(&$0, with: reason) }) != reason else { return }
+        if let reason {
+            logger.warning(
+                "the database is away", metadata: ["database": "\(database.location)", "error": "\(reason)"])
+        } else {
+            logger.info("the database is back", metadata: ["database": "\(database.location)"])
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import Foundation
+import Synchronization
+
+/// A database with its pool of connections.
+public final class Database: Sendable {
+    /// The longest time that a transaction takes, including the wait for a connection.
+    public static let patience = Duration.seconds(5)
+    private static let maximumWaiting = 4096
+
+    private typealias Job = @Sendable (Worker) -> Void
+    private struct Pool {
+        var idle: [Worker]
+        var waiting: [Job] = []
+    }
+
+    public let location: Location
+    private let pool: Mutex<Pool>
+
+    /// Makes the pool, without connecting.
+    public init(_ location: Location, migrations: Migrations) {
+        self.location = location
+        // SQLite has one writer at a time, and further connections would only poll for its lock.
+        pool = Mutex(Pool(idle: (0..<(location.isFile ? 1 : 8)).map { _ in Worker(location, migrations) }))
+    }
+
+    /// Reads from one snapshot.
+    public func read<T: Sendable>(_ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
+        try await perform(.read, body)
+    }
+
+    /// Reads and writes while no other `write` of any process runs, so a check still holds at the commit.
+    /// Writes ignore cancellation, so that the caller learns whether they have happened.
+    public func write<T: Sendable>(_ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
+        try await Task { try await perform(.write, body) }.value
+    }
+
+    /// Writes beside other writers. Use it for rows that depend on no check, such as the lines of a log.
+    public func append<T: Sendable>(_ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
+        try await Task { try await perform(.append, body) }.value
+    }
+
+    private func perform<T: Sendable>(
+        _ kind: Transaction.Kind, _ body: @escaping @Sendable (Transaction) throws -> T
+    ) async throws -> T {
+        let deadline = ContinuousClock.now + Self.patience
+        let (results, answer) = AsyncThrowingStream<T, any Error>.makeStream()
+        try submit { worker in answer.yield(with: Result { try worker.perform(kind, until: deadline, body) }) }
+        // The worker keeps the deadline too, but it cannot interrupt a name lookup or a disk that hangs.
+        let timer = Task {
+            try await Task.sleep(until: deadline)
+            answer.finish(throwing: SQLError.timeout)
+        }
+        defer { timer.cancel() }
+        for try await result in results { return result }
+        throw CancellationError()
+    }
+
+    private func submit(_ job: @escaping Job) throws {
+        let worker: Worker? = try pool.withLock { pool in
+            guard pool.waiting.count < Self.maximumWaiting else { throw SQLError.unavailable("too many calls wait") }
+            pool.waiting.append(job)
+            return pool.idle.popLast()
+        }
+        guard let worker else { return }
+        Thread.detachNewThread {
+            while let job = self.nextJob(orRest: worker) { job(worker) }
+        }
+    }
+
+    private func nextJob(orRest worker: Worker) -> Job? {
+        pool.withLock { pool in
+            if !pool.waiting.isEmpty { return pool.waiting.removeFirst() }
+            pool.idle.append(worker)
+            return nil
+        }
+    }
+}

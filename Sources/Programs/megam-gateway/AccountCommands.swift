@@ -1,0 +1,63 @@
+import AccountModel
+import Accounts
+import ArgumentParser
+import Foundation
+import SQL
+import StandardLog
+
+struct LoginLink: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Prints a link that logs in once, within a day.",
+        discussion: "Give it the gateway's --database, and its --listen or --public-url. No gateway has to run.")
+
+    @Option(help: "The person. (default: the oldest admin)")
+    var email: String?
+
+    @OptionGroup(visibility: .hidden) var flags: Flags
+
+    func run() async throws {
+        try await printResult(flags) { try await $0.loginLink(email: email, baseURL: $1.url) + "\n" }
+    }
+}
+
+struct CatalogueAdd: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Puts files into the catalogue, in place of entries with the same names.",
+        discussion: "Give it the gateway's --database. If a file has an error, none is added.")
+
+    @Argument(help: "Assembly files, TOSCA templates, or archives with one of them at their root.")
+    var files: [String]
+
+    @Option(help: "The organisation. (default: default)")
+    var organisation: String?
+
+    @Option(help: "The name of a single entry. (default: that of its assembly)")
+    var name: String?
+
+    @Option(help: "A line that says what the entry is for.")
+    var description: String?
+
+    @OptionGroup(visibility: .hidden) var flags: Flags
+
+    func run() async throws {
+        guard name == nil || files.count == 1 else { throw ValidationError("--name takes a single file") }
+        let entries = try files.map {
+            try NewCatalogueEntry(
+                path: $0, entry: nil, name: name, organisation: organisation, description: description, replace: true)
+        }
+        try await printResult(flags) { accounts, _ in
+            try await accounts.addToCatalogue(entries).map { "added \($0.organisation)/\($0.name)\n" }.joined()
+        }
+    }
+}
+
+private func printResult(_ flags: Flags, of work: (Accounts, Settings) async throws -> String) async throws {
+    let settings = try Settings(flags)
+    let location = try settings.databaseLocation()
+    if location.isFile, !FileManager.default.fileExists(atPath: location.description) {
+        StandardLog.print("megam-gateway: creating \(location); give --database if the gateway uses another")
+    }
+    let accounts = try await settings.openAccounts(StandardLog.logger(label: "megam-gateway", level: .error))
+    let status = ServiceProcess.show(try await work(accounts, settings))
+    if status != 0 { Foundation.exit(status) }
+}
