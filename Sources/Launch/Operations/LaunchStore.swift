@@ -4,15 +4,21 @@ import LaunchModel
 /// Reads and writes the store on behalf of one person.
 public struct LaunchStore: Sendable {
     public let client: EtcdClient
+    /// Binds the calls to one launch of an assembly, and perhaps to one revision.
+    public var expectation: Expectation?
     let caller: String?
+    /// nil rather than false, so that records leave the field out.
+    let verified: Bool?
     let warn: @Sendable (String) -> Void
 
     /// - Parameters:
     ///   - caller: the person that revisions, requests and orders name.
+    ///   - isVerified: the caller has logged in.
     ///   - warn: gets a sentence for each record that cannot be read.
-    public init(client: EtcdClient, caller: String? = nil, warn: @escaping @Sendable (String) -> Void = { _ in }) {
+    public init(client: EtcdClient, caller: String? = nil, isVerified: Bool = false, warn: @escaping @Sendable (String) -> Void = { _ in }) {
         self.client = client
         self.caller = caller
+        verified = isVerified ? true : nil
         self.warn = warn
     }
 
@@ -25,6 +31,9 @@ public struct LaunchStore: Sendable {
         inventory.revision = result.header.revision
         for index in ranges.indices { inventory.add(result.get(index)?.kvs ?? []) }
         for complaint in inventory.complaints { warn(complaint) }
+        if let expectation, let found = inventory.specifications[expectation.name] {
+            try expectation.check(launch: found.createRevision, revision: found.value.revisionNumber)
+        }
         return inventory
     }
 
@@ -41,6 +50,13 @@ public struct LaunchStore: Sendable {
     /// Why there is nothing of this name.
     public func notFound(_ name: String) async throws -> OperationError {
         let names = try await names()
+        // A caller who is bound to one assembly may have no right to know the others.
+        if expectation != nil, !names.contains(name) { return OperationError(.notFound, "\(name) is gone") }
+        return Self.notFound(name, among: names)
+    }
+
+    /// Why there is nothing readable of this name, with a hint at the given names.
+    public static func notFound(_ name: String, among names: [String]) -> OperationError {
         if names.contains(name) {
             return OperationError(
                 .refused, "the specification of \(name) cannot be read; megam destroy \(name) removes the assembly")

@@ -17,6 +17,12 @@ extension Inventory {
     }
 
     static let oldEngineAdvice = "stop every older megamd, then start new ones"
+
+    /// A warning for a person who has changed something, if no engine leads or an old one.
+    public var engineWarning: String? {
+        if engineLeader == nil { return "no megamd leads; this is stored, and done as soon as one does" }
+        return oldEngineComplaint.map { "\($0); \(Self.oldEngineAdvice)" }
+    }
 }
 
 extension AssemblySpecification {
@@ -51,8 +57,6 @@ extension LaunchStore {
 
     /// Returns a warning if no engine leads, or an old one. It never fails, because it follows a change that is made.
     public func engineWarning() async -> String? {
-        guard let inventory = try? await inventory(Inventory.engineRanges) else { return nil }
-        if inventory.engineLeader == nil { return "no megamd leads; this is stored, and done as soon as one does" }
-        return inventory.oldEngineComplaint.map { "\($0); \(Inventory.oldEngineAdvice)" }
+        try? await inventory(Inventory.engineRanges).engineWarning
     }
 }

@@ -6,9 +6,10 @@ extension LaunchStore {
     /// Orders the deletion of volumes and kept directories. One wrong name, or one volume in use, and nothing is deleted.
     ///
     /// - Parameter node: needed where several nodes have something of the same name.
-    public func deleteData(_ names: [String], on node: String? = nil) async throws -> [NodeData] {
+    /// - Parameter isVisible: whether the caller may know of a row. The others are neither deleted nor suggested.
+    public func deleteData(_ names: [String], on node: String? = nil, among isVisible: (NodeData) -> Bool = { _ in true }) async throws -> [NodeData] {
         let inventory = try await inventory(Inventory.dataRanges + [.prefix(Keys.nodes)])
-        let rows = inventory.volumeRows + inventory.directoryRows
+        let rows = inventory.data.filter(isVisible)
         var seen: Set<String> = []
         let found = try names.filter { seen.insert($0).inserted }.map { try Self.find($0, on: node, among: rows) }
         var ordered: [NodeData] = []

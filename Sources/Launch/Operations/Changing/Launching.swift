@@ -14,10 +14,11 @@ public struct Launched: Codable, Sendable {
 extension LaunchStore {
     /// Stores a new assembly, if nothing of its name is left in the store.
     ///
+    /// - Parameter organisation: nil for `default`.
     /// - Parameter prepare: runs after the checks and before the write, to send the assembly's files.
-    public func launch(_ specification: AssemblySpecification, prepare: () async throws -> Void = {}) async throws
-        -> Launched
-    {
+    public func launch(
+        _ specification: AssemblySpecification, organisation: String? = nil, prepare: () async throws -> Void = {}
+    ) async throws -> Launched {
         let name = specification.name
         try specification.requireSound()
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
@@ -25,13 +26,15 @@ extension LaunchStore {
         try await prepare()
 
         var request = newRequest(.launch, name)
-        (request.revision, request.generation) = (1, 1)
+        (request.revision, request.generation, request.organisation) = (1, 1, organisation)
         var specification = specification
         specification.revision = RevisionNote(number: 1, cause: .launch, time: request.time, by: caller)
+        specification.revision?.verified = verified
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
         let launch = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0))
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
+            .then(organisation.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
         var submitted: TrackedRequest?
         var warnings: [String] = []
         do {

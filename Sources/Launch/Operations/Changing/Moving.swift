@@ -30,7 +30,7 @@ extension LaunchStore {
             moves["\(instance)"] = route.order
             wanted.moves = moves
             var request = newRequest(.move, name)
-            request.instance = instance
+            (request.instance, request.organisation) = (instance, assembly.organisation)
             let write = Transaction.if(
                 .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
                 .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1)

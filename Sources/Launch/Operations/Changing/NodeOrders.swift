@@ -25,7 +25,8 @@ extension LaunchStore {
             var request = inventory.queue.last {
                 isDrained && $0.value.action == .drain && $0.value.subject == node && !$0.value.state.isFinal
             }
-            let drain = inventory.drains[node] ?? Drain(since: .now, by: caller)
+            var drain = inventory.drains[node] ?? Drain(since: .now, by: caller)
+            if !isDrained { drain.verified = verified }
             inventory.drains[node] = drain
             let (moving, staying) = try await foresee(drainOf: node, Layout(inventory))
             if request == nil {

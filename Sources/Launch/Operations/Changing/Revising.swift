@@ -80,9 +80,10 @@ extension LaunchStore {
             throw OperationError(.refused, "\(name) has the invalid revision \(current); destroy it and launch it anew")
         }
         var request = newRequest(Request.Action(rawValue: cause.rawValue) ?? .update, name)
-        request.revision = current + 1
+        (request.revision, request.organisation) = (current + 1, assembly.organisation)
         var note = RevisionNote(
             number: current + 1, cause: cause, time: request.time, by: caller, restores: draft.restores)
+        note.verified = verified
         if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
         var specification = draft.specification
         specification.revision = note

@@ -3,7 +3,9 @@ import LaunchModel
 
 extension LaunchStore {
     func newRequest(_ action: Request.Action, _ subject: String) -> Request {
-        Request(action, subject: subject, time: .now, by: caller)
+        var request = Request(action, subject: subject, time: .now, by: caller)
+        request.verified = verified
+        return request
     }
 
     /// Commits a change together with its request.

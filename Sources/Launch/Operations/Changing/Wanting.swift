@@ -72,9 +72,12 @@ extension LaunchStore {
         let name = request.subject
         let (specificationKey, wantedKey) = (Keys.specification(name), Keys.wanted(name))
         while true {
-            let read = try await client.commit(
-                Transaction().then(.get(.key(specificationKey)), .get(.key(wantedKey)), .get(.key(Keys.state(name)))))
-            guard let launch = read.get(0)?.first?.createRevision else { throw try await notFound(name) }
+            let keys = [specificationKey, wantedKey, Keys.state(name), Keys.organisation(name)]
+            let read = try await client.commit(Transaction().then(keys.map { .get(.key($0)) }))
+            guard let specification = read.get(0)?.first else { throw try await notFound(name) }
+            let launch = specification.createRevision
+            try expectation?.check(
+                launch: launch, revision: (try? AssemblySpecification(json: specification.value))?.revisionNumber)
             let stored = read.get(1)?.first
             let old = stored.flatMap { try? Wanted(json: $0.value) } ?? Wanted(.running)
             let record = read.get(2)?.first.flatMap { try? AssemblyRecord(json: $0.value) }
@@ -85,8 +88,9 @@ extension LaunchStore {
             if result.wanted == old { return result }
             var request = request
             request.generation = result.wanted.generation
+            request.organisation = read.get(3)?.first.flatMap { try? Ownership(json: $0.value).organisation }
             let write = Transaction.if(
-                .createRevision(.key(specificationKey), .equal, launch),
+                .modRevision(.key(specificationKey), .equal, specification.modRevision),
                 .modRevision(.key(wantedKey), .equal, stored?.modRevision ?? 0)
             ).then(.put(wantedKey, result.wanted.json(keepingUnknownFieldsOf: stored?.value)))
             guard let submitted = try await submit(request, with: write) else { continue }

@@ -40,7 +40,7 @@ struct Diagnosis {
             for holding in own.flatMap(\.value) where !holding.isCompleted { examine(holding) }
         }
         examineRecord()
-        examineEngine()
+        findings += inventory.engineFindings
     }
 
     private mutating func add(_ topic: Explanation.Topic, _ text: String, next: String) {
@@ -65,18 +65,6 @@ struct Diagnosis {
     }
 
     // MARK: The assembly
-
-    private mutating func examineEngine() {
-        guard inventory.engineLeader != nil else {
-            return add(.engine, "no megamd leads, so nothing is placed, moved or updated", next: "start megamd")
-        }
-        if let complaint = inventory.oldEngineComplaint { add(.engine, complaint, next: Inventory.oldEngineAdvice) }
-        guard let brake = inventory.engineStatus?.value.brake else { return }
-        add(
-            .brake, "nothing is moved since \(brake.since): \(brake.reason)",
-            next:
-                "bring \(brake.nodes.joined(separator: ", ")) back, or megam nodes forget NODE if one is gone for good")
-    }
 
     private mutating func examineRecord() {
         let follow = "megam events \(name) -w follows it"
@@ -103,8 +91,8 @@ struct Diagnosis {
                 next: "read megam events \(name), correct the file, and megam update FILE")
         }
         if let rollout = record.rollout {
-            let canCancel = assembly.settledRevision != nil && note?.cause != .failure && note?.cause != .cancel
-            add(.rollout, rollout, next: follow + (canCancel ? "; megam update --cancel \(name) calls it off" : ""))
+            let cancel = assembly.canCancelUpdate ? "; megam update --cancel \(name) calls it off" : ""
+            add(.rollout, rollout, next: follow + cancel)
         }
         for (policy, text) in (assembly.steering?.hindrances ?? [:]).sorted(by: { $0.key < $1.key }) {
             add(
@@ -215,5 +203,21 @@ struct Diagnosis {
         {
             ports.append(Port(slot: slot, name: name, host: host, number: number))
         }
+    }
+}
+
+extension Inventory {
+    /// The findings about the engine and its brake, which hold for all assemblies.
+    public var engineFindings: [Explanation.Finding] {
+        guard engineLeader != nil else {
+            return [.init(topic: .engine, text: "no megamd leads, so nothing is placed, moved or updated", next: "start megamd")]
+        }
+        let old = oldEngineComplaint.map { Explanation.Finding(topic: .engine, text: $0, next: Self.oldEngineAdvice) }
+        let brake = engineStatus?.value.brake.map {
+            Explanation.Finding(
+                topic: .brake, text: "nothing is moved since \($0.since): \($0.reason)",
+                next: "bring \($0.nodes.joined(separator: ", ")) back, or megam nodes forget NODE if one is gone for good")
+        }
+        return [old, brake].compactMap(\.self)
     }
 }

@@ -46,9 +46,14 @@ extension LaunchStore {
             }
             return await group.compactMap { $0 }.reduce(into: [Explanation.Finding]()) { $0.append($1) }
         }
-        let findings = diagnosis.findings + closed.sorted { $0.text < $1.text }
-        return Explanation(
-            name: name, revision: assembly.specification.revisionNumber, state: assembly.record?.state,
+        return Explanation(assembly, diagnosis.findings + closed.sorted { $0.text < $1.text })
+    }
+}
+
+extension Explanation {
+    init(_ assembly: Assembly, _ findings: [Finding]) {
+        self.init(
+            name: assembly.name, revision: assembly.specification.revisionNumber, state: assembly.record?.state,
             findings: Explanation.Topic.allCases.flatMap { topic in findings.filter { $0.topic == topic } })
     }
 }

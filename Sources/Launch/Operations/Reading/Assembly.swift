@@ -4,6 +4,8 @@ import LaunchModel
 /// The present records of one launch of an assembly, without its revisions and events.
 public struct Assembly: Sendable {
     public let name: String
+    /// nil for `default`.
+    public let organisation: String?
     let stored: Stored<AssemblySpecification>
     public let wanted: Wanted?
     /// nil until an engine has looked at this launch.
@@ -21,6 +23,7 @@ public struct Assembly: Sendable {
         guard let stored = inventory.specifications[name] else { return nil }
         self.name = name
         self.stored = stored
+        organisation = inventory.organisations[name]
         wanted = inventory.wanted[name]?.value
         record = inventory.states[name].flatMap { $0.value.launch == stored.createRevision ? $0.value : nil }
         steering = inventory.steerings[name].flatMap { $0.value.launch == stored.createRevision ? $0.value : nil }
@@ -34,7 +37,13 @@ public struct Assembly: Sendable {
     }
 
     static func ranges(_ name: String) -> [KeyRange] {
-        [Keys.specification(name), Keys.wanted(name), Keys.state(name), Keys.steering(name)].map { .key($0) }
+        [Keys.specification(name), Keys.wanted(name), Keys.state(name), Keys.steering(name), Keys.organisation(name)]
+            .map { .key($0) }
+    }
+
+    /// Whether an update is under way that is not itself a way back.
+    public var canCancelUpdate: Bool {
+        record?.rollout != nil && settledRevision != nil && ![.failure, .cancel].contains(specification.revision?.cause)
     }
 
     var settledRevision: Int? { record?.lastRevisionThatRan }

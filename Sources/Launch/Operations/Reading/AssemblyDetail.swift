@@ -18,9 +18,13 @@ public struct AssemblyDetail: Codable, Sendable {
         /// `HOST:PORT` by the port's name.
         public var addresses: [String: String]?
         public var report: Report?
+        /// Why it is on its node, or on none. Only a gateway says so.
+        public var placement: String?
     }
 
     public var name: String
+    /// nil for `default`.
+    public var organisation: String?
     public var launch: Int64
     public var revision: Int
     public var specification: AssemblySpecification
@@ -31,9 +35,15 @@ public struct AssemblyDetail: Codable, Sendable {
     public var instances: [Instance]
     /// The outputs of a TOSCA template that are known now.
     public var outputs: [String: String]?
+    /// The revision that a plain rollback would restore. Only a gateway says so.
+    public var rollbackTo: Int?
+    /// An update is under way that can be called off. Only a gateway says so.
+    public var canCancel: Bool?
 
-    init(_ assembly: Assembly, _ inventory: Inventory) {
+    /// Describes an assembly, without the outputs of its template.
+    public init(_ assembly: Assembly, _ inventory: Inventory) {
         name = assembly.name
+        organisation = assembly.organisation
         launch = assembly.launch
         revision = assembly.specification.revisionNumber
         specification = assembly.specification

@@ -1,8 +1,23 @@
 import LaunchModel
 
 /// An assembly in the list of all.
-public struct AssemblySummary: Codable, Sendable {
+public struct AssemblySummary: Codable, Hashable, Sendable {
+    /// The instances of all assemblies that run, and that fail their checks.
+    struct Census {
+        var running: Set<InstanceID> = []
+        var unhealthy: Set<InstanceID> = []
+
+        init(_ inventory: Inventory) {
+            for (slot, report) in inventory.reports {
+                if report.state == .running { running.insert(slot.instance) }
+                if report.unhealthy != nil { unhealthy.insert(slot.instance) }
+            }
+        }
+    }
+
     public var name: String
+    /// nil for `default`.
+    public var organisation: String?
     public var launch: Int64
     public var revision: Int
     public var wanted: Wanted?
@@ -12,29 +27,32 @@ public struct AssemblySummary: Codable, Sendable {
     public var unhealthy: Int
     /// The number of instances that are wanted now, after scaling.
     public var instances: Int
+
+    init(_ assembly: Assembly, _ census: Census) {
+        let all = assembly.steered.instances
+        name = assembly.name
+        organisation = assembly.organisation
+        launch = assembly.launch
+        revision = assembly.specification.revisionNumber
+        wanted = assembly.wanted
+        state = assembly.record
+        running = all.count(where: census.running.contains)
+        unhealthy = all.count(where: census.unhealthy.contains)
+        instances = all.count
+    }
 }
 
 extension LaunchStore {
     /// Lists all assemblies by name.
     public func list() async throws -> [AssemblySummary] {
         let names = try await names()
-        let reports = try await inventory([.prefix(Keys.reports)]).reports
-        let running = Set(reports.filter { $0.value.state == .running }.keys.map(\.instance))
-        let unhealthy = Set(reports.filter { $0.value.unhealthy != nil }.keys.map(\.instance))
+        let census = AssemblySummary.Census(try await inventory([.prefix(Keys.reports)]))
         var rows: [AssemblySummary] = []
         // A transaction has at most 128 operations. Events and revisions, which are many, are not read.
         for start in stride(from: 0, to: names.count, by: 24) {
             let some = names[start...].prefix(24)
             let inventory = try await inventory(some.flatMap(Assembly.ranges))
-            for assembly in some.compactMap({ Assembly($0, in: inventory) }) {
-                let instances = assembly.steered.instances
-                rows.append(
-                    AssemblySummary(
-                        name: assembly.name, launch: assembly.launch, revision: assembly.specification.revisionNumber,
-                        wanted: assembly.wanted, state: assembly.record,
-                        running: instances.count(where: running.contains),
-                        unhealthy: instances.count(where: unhealthy.contains), instances: instances.count))
-            }
+            rows += some.compactMap { Assembly($0, in: inventory) }.map { AssemblySummary($0, census) }
         }
         return rows
     }

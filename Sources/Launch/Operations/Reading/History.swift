@@ -3,7 +3,7 @@ import LaunchModel
 /// The revisions of an assembly that the store has.
 public struct History: Sendable {
     /// How a revision has fared.
-    public enum Status: String, Codable, Sendable {
+    public enum Status: String, Codable, Sendable, CaseIterable {
         case current, replaced
         /// The engine went back from it.
         case failed
@@ -62,7 +62,7 @@ public struct History: Sendable {
     }
 
     /// The revision for a plain rollback: the newest ancestor that ran and differs from the current one.
-    var rollbackTarget: Int? {
+    public var rollbackTarget: Int? {
         ancestry.first { status(of: $0.number) == .replaced && !$0.specification.hasContent(of: current) }?.number
     }
 
@@ -80,7 +80,14 @@ extension AssemblySpecification {
 extension LaunchStore {
     /// Reads all revisions of an assembly.
     public func history(of assembly: Assembly) async throws -> History {
-        let earlier = try await inventory([.prefix(Keys.revisions(assembly.name))]).revisions[assembly.name] ?? [:]
+        try await inventory([.prefix(Keys.revisions(assembly.name))]).history(of: assembly)
+    }
+}
+
+extension Inventory {
+    /// Returns the revisions of an assembly that were read.
+    public func history(of assembly: Assembly) -> History {
+        let earlier = revisions[assembly.name] ?? [:]
         return History(
             current: assembly.stored, earlier: earlier.filter { $0.key < assembly.specification.revisionNumber })
     }

@@ -27,6 +27,8 @@ public struct Slot: Codable, Hashable, Comparable, Sendable {
 public struct Inventory: Sendable {
     public var revision: Int64 = 0
     public var specifications: [String: Stored<AssemblySpecification>] = [:]
+    /// By assembly, where one is recorded.
+    public var organisations: [String: String] = [:]
     public var wanted: [String: Stored<Wanted>] = [:]
     public var states: [String: Stored<AssemblyRecord>] = [:]
     public var steerings: [String: Stored<Steering>] = [:]
@@ -38,8 +40,9 @@ public struct Inventory: Sendable {
     public var assignments: [Slot: Stored<Assignment>] = [:]
     public var reports: [Slot: Report] = [:]
     public var engineStatus: Stored<EngineStatus>?
+    private var engineCandidates: [[UInt8]: KeyValue] = [:]
     /// The oldest key of the engines' election, which is the leader's.
-    var engineLeader: KeyValue?
+    public var engineLeader: KeyValue? { engineCandidates.values.min { $0.createRevision < $1.createRevision } }
     public var cluster: ClusterIdentity?
     /// By node.
     public var refusals: [String: NodeRefusal] = [:]
@@ -81,8 +84,39 @@ public struct Inventory: Sendable {
         case .volume(let node, let id): volumes[node, default: [:]][id] = try VolumeRecord(json: kv.value)
         case .drain(let node): drains[node] = try Drain(json: kv.value)
         case .request(let id): requests[id] = try stored(kv)
-        case .engineCandidate: if kv.createRevision < engineLeader?.createRevision ?? .max { engineLeader = kv }
-        case .adoption, nil: break
+        case .engineCandidate: engineCandidates[kv.key] = kv
+        case .adoption: break
+        case nil:
+            guard let name = Ownership.assembly(ofKey: kv.keyText) else { return }
+            organisations[name] = try Ownership(json: kv.value).organisation
+        }
+    }
+
+    /// Takes a key's record out.
+    public mutating func remove(_ key: [UInt8]) {
+        switch ParsedKey(key: key) {
+        case .specification(let name): specifications[name] = nil
+        case .wanted(let name): wanted[name] = nil
+        case .state(let name): states[name] = nil
+        case .event(let name, let sequence): events.remove(sequence, under: name)
+        case .node(let node): nodes[node] = nil
+        case .alive(let node): presences[node] = nil
+        case .assignment(let node, let instance): assignments[Slot(instance: instance, node: node)] = nil
+        case .report(let node, let instance): reports[Slot(instance: instance, node: node)] = nil
+        case .engineStatus: engineStatus = nil
+        case .cluster: cluster = nil
+        case .refusal(let node): refusals[node] = nil
+        case .kept(let node, let id): kept.remove(id, under: node)
+        case .deletion(let node, let subject): deletions[node]?.remove(subject)
+        case .revision(let name, let number): revisions.remove(number, under: name)
+        case .steering(let name): steerings[name] = nil
+        case .volume(let node, let id): volumes.remove(id, under: node)
+        case .drain(let node): drains[node] = nil
+        case .request(let id): requests[id] = nil
+        case .engineCandidate: engineCandidates[key] = nil
+        case .adoption: break
+        case nil:
+            if let name = Ownership.assembly(ofKey: String(decoding: key, as: UTF8.self)) { organisations[name] = nil }
         }
     }
 
@@ -94,7 +128,8 @@ public struct Inventory: Sendable {
 
     /// The places of an assembly's instances: what is assigned, and what is reported and not assigned any more.
     public func slots(of assembly: String) -> [Slot] {
-        Set(assignments.keys).union(reports.keys).filter { $0.instance.assembly == assembly }.sorted()
+        let isOwn = { (slot: Slot) in slot.instance.assembly == assembly }
+        return Set(assignments.keys.filter(isOwn) + reports.keys.filter(isOwn)).sorted()
     }
 
     /// The places on live nodes that an update or a scale-down of this launch has left. They still have their logs.
@@ -108,8 +143,16 @@ public struct Inventory: Sendable {
     }
 
     /// Throws unless the node has a record.
-    func requireNode(_ name: String) throws(OperationError) {
+    public func requireNode(_ name: String) throws(OperationError) {
         guard nodes[name] == nil else { return }
         throw .missing("there is no node", name, among: nodes.keys.sorted(), otherwise: "megam nodes lists them")
+    }
+}
+
+extension Dictionary {
+    /// Removes an entry of an inner dictionary, and that dictionary with its last entry.
+    fileprivate mutating func remove<Inner, Entry>(_ inner: Inner, under key: Key) where Value == [Inner: Entry] {
+        self[key]?[inner] = nil
+        if self[key]?.isEmpty == true { self[key] = nil }
     }
 }

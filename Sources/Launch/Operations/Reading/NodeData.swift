@@ -3,9 +3,9 @@ import LaunchModel
 
 /// A volume, or the working directory that an instance has left on a node.
 public struct NodeData: Codable, Sendable {
-    public enum Kind: String, Codable, Sendable { case volume, directory }
+    public enum Kind: String, Codable, Sendable, CaseIterable { case volume, directory }
 
-    public enum State: String, Codable, Sendable {
+    public enum State: String, Codable, Sendable, CaseIterable {
         /// An instance has the volume, even if it is stopped or its node is lost.
         case inUse = "in-use"
         case kept
@@ -32,6 +32,9 @@ public struct NodeData: Codable, Sendable {
 extension Inventory {
     static let dataRanges: [KeyRange] =
         [Keys.volumes, Keys.kept, Keys.agents, Keys.reports].map { .prefix($0) } + [.key(Keys.cluster)]
+
+    /// The volumes, then the kept directories.
+    public var data: [NodeData] { volumeRows + directoryRows }
 
     var volumeRows: [NodeData] {
         volumes.sorted { $0.key < $1.key }.flatMap { node, volumes in
@@ -82,7 +85,6 @@ extension Inventory {
 extension LaunchStore {
     /// Lists the volumes, then the kept directories.
     public func data() async throws -> [NodeData] {
-        let inventory = try await inventory(Inventory.dataRanges)
-        return inventory.volumeRows + inventory.directoryRows
+        try await inventory(Inventory.dataRanges).data
     }
 }

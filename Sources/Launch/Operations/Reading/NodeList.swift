@@ -1,8 +1,9 @@
+import EtcdClient
 import LaunchModel
 
 /// The nodes of a cluster.
 public struct NodeList: Codable, Sendable {
-    public struct Node: Codable, Sendable {
+    public struct Node: Codable, Hashable, Sendable {
         public var record: NodeRecord
         /// Its agent has a lease.
         public var up: Bool
@@ -22,9 +23,16 @@ public struct NodeList: Codable, Sendable {
 extension LaunchStore {
     /// Lists the nodes by name.
     public func nodes() async throws -> NodeList {
-        let inventory = try await inventory([
+        let ranges: [KeyRange] = [
             .prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.drains), .key(Keys.engineStatus),
-        ])
+        ]
+        return NodeList(try await inventory(ranges))
+    }
+}
+
+extension NodeList {
+    /// Lists the inventory's nodes by name.
+    public init(_ inventory: Inventory) {
         let assignments = Dictionary(grouping: inventory.assignments, by: \.key.node)
         let nodes = inventory.nodes.sorted { $0.key < $1.key }.map { name, record in
             let presence = inventory.presences[name]
@@ -38,6 +46,6 @@ extension LaunchStore {
             }
             return node
         }
-        return NodeList(nodes: nodes, brake: inventory.engineStatus?.value.brake, refusals: inventory.refusals)
+        self.init(nodes: nodes, brake: inventory.engineStatus?.value.brake, refusals: inventory.refusals)
     }
 }

@@ -4,7 +4,7 @@ import Lifecycle
 
 extension LaunchStore {
     /// Evaluates the outputs of a TOSCA template. It leaves out the ones whose hosts do not run.
-    func outputs(of assembly: Assembly) async throws -> [String: String]? {
+    public func outputs(of assembly: Assembly) async throws -> [String: String]? {
         guard let formulas = assembly.specification.outputFormulas else { return nil }
         let containers = assembly.specification.components.filter { $0.kind == .container }.map(\.name)
         var records: [HostRecord] = []

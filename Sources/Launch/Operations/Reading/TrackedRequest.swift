@@ -29,7 +29,7 @@ extension TrackedRequest: Codable {
 
 extension Inventory {
     /// The requests, the oldest first.
-    var queue: [TrackedRequest] {
+    public var queue: [TrackedRequest] {
         requests.map { TrackedRequest(id: $0.key, position: $0.value.createRevision, value: $0.value.value) }
             .sorted { ($0.position, $0.id) < ($1.position, $1.id) }
     }
@@ -41,7 +41,12 @@ extension LaunchStore {
 
     /// Finds a request by its id, or by the beginning of it.
     public func request(_ id: String) async throws -> TrackedRequest {
-        let found = try await inventory([.prefix(Keys.request(id))]).queue
+        try await Self.request(id, among: inventory([.prefix(Keys.request(id))]).queue)
+    }
+
+    /// Finds one of the given requests by its id, or by the beginning of it.
+    public static func request(_ id: String, among requests: [TrackedRequest]) throws(OperationError) -> TrackedRequest {
+        let found = requests.filter { $0.id.hasPrefix(id) }
         if let request = found.first(where: { $0.id == id || found.count == 1 }) { return request }
         if found.isEmpty { throw OperationError(.notFound, "there is no request \"\(id)\"; megam requests lists them") }
         throw OperationError(.invalid, "\(found.count) requests begin with \"\(id)\"; give more of the id")
