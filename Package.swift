@@ -298,6 +298,18 @@ addWing(
     [
         .target(name: "CPage"),
         .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
+        .target(
+            name: "LiveView",
+            dependencies: [
+                "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
+                logging,
+            ]),
+        .target(
+            name: "LaunchRoutes",
+            dependencies: [
+                "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream", "Feedback",
+                "Inspection", "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
+            ]),
 
         .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel"]),
         .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),

@@ -78,6 +78,9 @@ public struct Upload: Codable, Sendable {
         let outline = try await ReadingThreads.run { try open().outline() }
         var earlier: AssemblySpecification?
         if let name = name ?? outline.name { earlier = try await find(name) }
+        // A gateway's editable file leaves secrets without a value. They are kept even if they came from defaults.
+        let unseen = Redaction.withheld(among: earlier?.inputs ?? [:]).keys.filter { outline.inputs[$0] == .some(nil) }
+        earlier?.givenInputs? += unseen
         let carried = try CarriedInputs(given: inputs ?? [:], reset: reset, outline: outline, earlier: earlier)
         let stored = earlier?.components.compactMap(\.files) ?? []
         var loaded = try await ReadingThreads.run {

@@ -2,9 +2,9 @@ import EtcdClient
 import LaunchModel
 
 /// The events that follow a position.
-public struct EventPage: Sendable, Encodable {
+public struct EventPage: Sendable, Codable {
     /// An event with its assembly and position, which stand beside the event's own fields in JSON.
-    public struct Entry: Sendable, Encodable {
+    public struct Entry: Sendable, Codable {
         public var position: EventPosition
         public var assembly: String
         public var event: AssemblyEvent
@@ -44,6 +44,15 @@ public struct EventPage: Sendable, Encodable {
         guard events.count > limit else { return }
         events.removeLast(events.count - limit)
         next = events.last?.position ?? next
+    }
+}
+
+extension EventPage.Entry {
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        position = try fields.decode(EventPosition.self, forKey: .position)
+        assembly = try fields.decode(String.self, forKey: .assembly)
+        event = try AssemblyEvent(from: decoder)
     }
 }
 

@@ -15,7 +15,10 @@ public struct LaunchStore: Sendable {
     ///   - caller: the person that revisions, requests and orders name.
     ///   - isVerified: the caller has logged in.
     ///   - warn: gets a sentence for each record that cannot be read.
-    public init(client: EtcdClient, caller: String? = nil, isVerified: Bool = false, warn: @escaping @Sendable (String) -> Void = { _ in }) {
+    public init(
+        client: EtcdClient, caller: String? = nil, isVerified: Bool = false,
+        warn: @escaping @Sendable (String) -> Void = { _ in }
+    ) {
         self.client = client
         self.caller = caller
         verified = isVerified ? true : nil

@@ -12,7 +12,24 @@ import Synchronization
 /// Each place of an instance has a follower, which asks the place's agent again, from where it was, for as long as the
 /// instance is assigned there. The store tells which places there are.
 struct LogFollow: Sendable {
-    let store: LaunchStore
+    /// The source of the assembly's places.
+    enum Origin {
+        case store(LaunchStore)
+        /// Returns records from memory, so it can be asked often.
+        case copy(@Sendable () async -> Inventory)
+
+        func record(of node: String) async -> NodeRecord? {
+            switch self {
+            case .copy(let latest): await latest().nodes[node]?.value
+            case .store(let store):
+                try? await store.client.get(.key(Keys.node(node)), timeout: .seconds(2)).first.map {
+                    try NodeRecord(json: $0.value)
+                }
+            }
+        }
+    }
+
+    let origin: Origin
     let agents: AgentLogs
     let assembly: String
     /// The revision that created the specification.
@@ -56,13 +73,23 @@ struct LogFollow: Sendable {
                     do { channel.yield(try await part()) } catch { channel.yield(.failed(error)) }
                 }
             }
-            add {
-                try await watchAssembly(after: inventory.revision)
-                return .gone
-            }
-            add {
-                try await watchAssignments(after: inventory.revision, assigned) { channel.yield(.assigned($0)) }
-                return .over
+            switch origin {
+            case .copy(let latest):
+                add {
+                    try await poll(latest, assigned) { channel.yield(.assigned($0)) }
+                    return .gone
+                }
+            case .store(let store):
+                add {
+                    try await watchAssembly(in: store, after: inventory.revision)
+                    return .gone
+                }
+                add {
+                    try await watchAssignments(in: store, after: inventory.revision, assigned) {
+                        channel.yield(.assigned($0))
+                    }
+                    return .over
+                }
             }
             var ends = ends
             var followers: Set<Slot> = []
@@ -100,7 +127,21 @@ struct LogFollow: Sendable {
     }
 
     /// Returns when the assembly is gone.
-    private func watchAssembly(after revision: Int64) async throws {
+    private func poll(_ latest: @Sendable () async -> Inventory, _ assigned: Assigned, tell: (Slot) -> Void)
+        async throws
+    {
+        defer { assigned.replace(by: []) }
+        while case let inventory = await latest(), inventory.specifications[assembly]?.createRevision == launch {
+            let slots = Set(inventory.assignments.keys.filter { wants($0.instance) })
+            let new = slots.filter { !assigned.contains($0) }
+            assigned.replace(by: slots)
+            for slot in new { tell(slot) }
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    /// Returns when the assembly is gone.
+    private func watchAssembly(in store: LaunchStore, after revision: Int64) async throws {
         try await store.changes(of: .key(Keys.specification(assembly)), after: revision) { change in
             switch change {
             case .events(let events): events.contains { $0.kind == .delete }
@@ -110,7 +151,7 @@ struct LogFollow: Sendable {
     }
 
     private func watchAssignments(
-        after revision: Int64, _ assigned: Assigned, tell: @Sendable (Slot) -> Void
+        in store: LaunchStore, after revision: Int64, _ assigned: Assigned, tell: @Sendable (Slot) -> Void
     ) async throws {
         try await store.changes(of: .prefix(Keys.agents), after: revision) { change in
             switch change {
@@ -148,10 +189,7 @@ struct LogFollow: Sendable {
         while true {
             do {
                 // The agent may come back at another address. While the store is away, the old one is as good as any.
-                let read = try? await store.client.get(.key(Keys.node(slot.node)), timeout: .seconds(2))
-                if let record = read?.first {
-                    address = (try? NodeRecord(json: record.value))?.agentAddress
-                }
+                address = await origin.record(of: slot.node)?.agentAddress ?? address
                 guard let address else { throw RPCError(.unavailable, "the node has no record") }
                 let stream = try await agents.ask(address, slot.instance, cursor: position.cursor, follow: true)
                 while let response = try await stream.next() {

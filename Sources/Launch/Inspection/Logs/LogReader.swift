@@ -9,7 +9,7 @@ public struct LogReader: Sendable {
 
     /// The assembly, as the reader has found it.
     public let assembly: Assembly
-    private let store: LaunchStore
+    private let origin: LogFollow.Origin
     private let inventory: Inventory
     private let wants: @Sendable (InstanceID) -> Bool
     private let slots: [Slot]
@@ -26,9 +26,27 @@ public struct LogReader: Sendable {
     public init(
         _ store: LaunchStore, subject: String, tail: Int64? = nil, after progress: LogProgress = LogProgress()
     ) async throws {
-        let parts = subject.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
         let (assembly, inventory) = try await store.read(
-            parts[0], with: [Keys.nodes, Keys.agents, Keys.reports, Keys.kept].map { .prefix($0) })
+            String(subject.prefix { $0 != "." }),
+            with: [Keys.nodes, Keys.agents, Keys.reports, Keys.kept].map { .prefix($0) })
+        try self.init(.store(store), assembly, inventory, subject, tail, progress)
+    }
+
+    /// Makes a reader that never calls the store, for a program that keeps a copy of its records.
+    ///
+    /// - Parameter latest: returns the assembly's specification, assignments and nodes as they are now.
+    public init(
+        _ assembly: Assembly, in inventory: Inventory, subject: String, tail: Int64?,
+        after progress: LogProgress = LogProgress(), latest: @escaping @Sendable () async -> Inventory
+    ) throws {
+        try self.init(.copy(latest), assembly, inventory, subject, tail, progress)
+    }
+
+    private init(
+        _ origin: LogFollow.Origin, _ assembly: Assembly, _ inventory: Inventory, _ subject: String, _ tail: Int64?,
+        _ progress: LogProgress
+    ) throws {
+        let parts = subject.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
         guard progress.launch ?? assembly.launch == assembly.launch else {
             throw OperationError(.notFound, "\(assembly.name) was destroyed meanwhile")
         }
@@ -43,7 +61,7 @@ public struct LogReader: Sendable {
         if progress.launch == nil, slots.isEmpty, !assembly.steered.instances.contains(where: wants) {
             try Self.refuse(parts, assembly.steered)
         }
-        (self.store, self.assembly, self.inventory, self.wants) = (store, assembly, inventory, wants)
+        (self.origin, self.assembly, self.inventory, self.wants) = (origin, assembly, inventory, wants)
         (self.placed, self.tail, self.progress) = (placed, tail, progress)
     }
 
@@ -64,7 +82,7 @@ public struct LogReader: Sendable {
         guard follow else { return }
         let serial = SerialReceiver(receive)
         try await LogFollow(
-            store: store, agents: agents, assembly: assembly.name, launch: assembly.launch, wants: wants,
+            origin: origin, agents: agents, assembly: assembly.name, launch: assembly.launch, wants: wants,
             progress: progress, receive: { try await serial.pass($0) }
         ).run(from: inventory, ends)
     }

@@ -7,7 +7,7 @@ import Operations
 extension LaunchStore {
     /// Reads the recent feedback of `ASSEMBLY[.COMPONENT[.INDEX]]`, or for nil that of all instances and nodes.
     public func recording(of subject: String?, lastMilliseconds: Int64) async throws -> Recording {
-        if let subject { try await requireSubject(subject) }
+        if let subject { try await assembly(parts(of: subject)[0]).requireSubject(subject) }
         return try await recording(subjects: subject.map { [$0] } ?? [], lastMilliseconds: lastMilliseconds)
     }
 
@@ -22,11 +22,21 @@ extension LaunchStore {
         for kv in try await client.get(.prefix(Keys.agents), options: options).kvs {
             if case .alive(let node) = ParsedKey(key: kv.key) { alive.insert(node) }
         }
-        return await withTaskGroup(of: AgentAnswer.self) { group in
+        let agents = nodes.filter { alive.contains($0.key) }.mapValues(\.value.agentAddress)
+        return await Recording(asking: agents, subjects: subjects, metrics: metrics, lastMilliseconds: lastMilliseconds)
+    }
+}
+
+extension Recording {
+    /// Asks agents, whose addresses are given by node. Empty sets mean all.
+    public init(
+        asking agents: [String: String], subjects: Set<String>, metrics: Set<String> = [], lastMilliseconds: Int64
+    ) async {
+        self = await withTaskGroup(of: AgentAnswer.self) { group in
             var recording = Recording()
-            for (index, (node, record)) in nodes.filter({ alive.contains($0.key) }).enumerated() {
+            for (index, (node, address)) in agents.enumerated() {
                 if index >= 64 { await group.next()?.add(to: &recording) }
-                let agent = FeedbackClient(address: record.value.agentAddress, subjects: subjects, metrics: metrics)
+                let agent = FeedbackClient(address: address, subjects: subjects, metrics: metrics)
                 group.addTask { await AgentAnswer(of: node, agent, lastMilliseconds: lastMilliseconds) }
             }
             for await answer in group { answer.add(to: &recording) }
@@ -34,16 +44,24 @@ extension LaunchStore {
             return recording
         }
     }
+}
 
-    private func requireSubject(_ subject: String) async throws {
-        let parts = subject.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
-        guard parts.count < 3 || InstanceID(subject) != nil else { throw OperationError(noSubject: subject) }
-        let components = try await assembly(parts[0]).specification.components.map(\.name)
+extension Assembly {
+    /// Throws unless a subject that begins with this name is `ASSEMBLY[.COMPONENT[.INDEX]]` with a known component.
+    public func requireSubject(_ subject: String) throws {
+        let parts = try parts(of: subject)
+        let components = specification.components.map(\.name)
         guard parts.count == 1 || components.contains(parts[1]) else {
             throw OperationError(
                 .notFound, "\(parts[0]) has no component \"\(parts[1])\"; it has \(components.joined(separator: ", "))")
         }
     }
+}
+
+private func parts(of subject: String) throws -> [String] {
+    let parts = subject.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
+    guard parts.count < 3 || InstanceID(subject) != nil else { throw OperationError(noSubject: subject) }
+    return parts
 }
 
 private struct AgentAnswer {

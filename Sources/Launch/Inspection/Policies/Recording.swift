@@ -60,16 +60,15 @@ public struct Recording: Sendable {
             Frame(time: line.time.milliseconds, spanMilliseconds: line.spanMilliseconds, samples: samples))
     }
 
-    /// Drops the instances of all other assemblies. The nodes' own figures stay.
-    public mutating func keep(assemblies isKept: (String) -> Bool) {
-        frames = frames.mapValues { frames in
-            frames.map { frame in
-                let samples = frame.samples.filter { name, _ in
-                    name == Sample.node || isKept(String(name.prefix { $0 != "." }))
-                }
-                return Frame(time: frame.time, spanMilliseconds: frame.spanMilliseconds, samples: samples)
+    /// Returns the recording with only some samples.
+    public func keeping(_ isKept: (_ instance: String, Sample) -> Bool) -> Recording {
+        var kept = self
+        kept.frames = frames.mapValues { frames in
+            frames.map {
+                Frame(time: $0.time, spanMilliseconds: $0.spanMilliseconds, samples: $0.samples.filter(isKept))
             }
         }
+        return kept
     }
 
     /// Throws if an agent could not be asked.

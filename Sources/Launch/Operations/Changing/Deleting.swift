@@ -7,7 +7,9 @@ extension LaunchStore {
     ///
     /// - Parameter node: needed where several nodes have something of the same name.
     /// - Parameter isVisible: whether the caller may know of a row. The others are neither deleted nor suggested.
-    public func deleteData(_ names: [String], on node: String? = nil, among isVisible: (NodeData) -> Bool = { _ in true }) async throws -> [NodeData] {
+    public func deleteData(
+        _ names: [String], on node: String? = nil, among isVisible: (NodeData) -> Bool = { _ in true }
+    ) async throws -> [NodeData] {
         let inventory = try await inventory(Inventory.dataRanges + [.prefix(Keys.nodes)])
         let rows = inventory.data.filter(isVisible)
         var seen: Set<String> = []

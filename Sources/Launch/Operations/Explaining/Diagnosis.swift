@@ -210,13 +210,19 @@ extension Inventory {
     /// The findings about the engine and its brake, which hold for all assemblies.
     public var engineFindings: [Explanation.Finding] {
         guard engineLeader != nil else {
-            return [.init(topic: .engine, text: "no megamd leads, so nothing is placed, moved or updated", next: "start megamd")]
+            return [
+                .init(
+                    topic: .engine, text: "no megamd leads, so nothing is placed, moved or updated",
+                    next: "start megamd")
+            ]
         }
         let old = oldEngineComplaint.map { Explanation.Finding(topic: .engine, text: $0, next: Self.oldEngineAdvice) }
         let brake = engineStatus?.value.brake.map {
             Explanation.Finding(
                 topic: .brake, text: "nothing is moved since \($0.since): \($0.reason)",
-                next: "bring \($0.nodes.joined(separator: ", ")) back, or megam nodes forget NODE if one is gone for good")
+                next:
+                    "bring \($0.nodes.joined(separator: ", ")) back, or megam nodes forget NODE if one is gone for good"
+            )
         }
         return [old, brake].compactMap(\.self)
     }

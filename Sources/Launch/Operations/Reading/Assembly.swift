@@ -43,7 +43,8 @@ public struct Assembly: Sendable {
 
     /// Whether an update is under way that is not itself a way back.
     public var canCancelUpdate: Bool {
-        record?.rollout != nil && settledRevision != nil && ![.failure, .cancel].contains(specification.revision?.cause)
+        record?.rollout != nil && settledRevision != nil
+            && ![.failure, .cancel].contains(specification.revision?.cause)
     }
 
     var settledRevision: Int? { record?.lastRevisionThatRan }

@@ -45,7 +45,8 @@ extension LaunchStore {
     }
 
     /// Finds one of the given requests by its id, or by the beginning of it.
-    public static func request(_ id: String, among requests: [TrackedRequest]) throws(OperationError) -> TrackedRequest {
+    public static func request(_ id: String, among requests: [TrackedRequest]) throws(OperationError) -> TrackedRequest
+    {
         let found = requests.filter { $0.id.hasPrefix(id) }
         if let request = found.first(where: { $0.id == id || found.count == 1 }) { return request }
         if found.isEmpty { throw OperationError(.notFound, "there is no request \"\(id)\"; megam requests lists them") }

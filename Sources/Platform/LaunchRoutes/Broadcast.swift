@@ -1,0 +1,96 @@
+import LiveView
+import REST
+
+/// Feeds the streams of all open pages. It computes and encodes each change once for each scope.
+actor Broadcast {
+    /// The states of the parts that a page depends on.
+    struct PartStates: Codable, Equatable {
+        var store = PartHealth.State.ok
+        var database = PartHealth.State.ok
+        var analytics = PartHealth.State.none
+    }
+
+    private typealias Listener = AsyncStream<ServerEvent>.Continuation
+
+    /// Changes within this time become one event.
+    private static let pause = Duration.milliseconds(250)
+    /// A listener that lags by more events starts over with a whole overview.
+    private static let mostWaitingEvents = 32
+
+    private let view: LiveView
+    private var parts = PartStates()
+    /// The picture that all listeners were told.
+    private var told: Picture?
+    private var listeners: [Scope: [Int: Listener]] = [:]
+    private var lastNumber = 0
+
+    init(_ view: LiveView) { self.view = view }
+
+    func followPictures() async throws {
+        while true {
+            let (isThere, picture) = await (view.isStoreThere, view.latest)
+            set(\.store, to: isThere == false ? .away : .ok)
+            if let picture {
+                for scope in listeners.keys { if let event = try? news(of: scope, in: picture) { tell(scope, event) } }
+                told = picture
+            }
+            try await Task.sleep(for: Self.pause)
+        }
+    }
+
+    func follow(
+        _ part: any WritableKeyPath<PartStates, PartHealth.State> & Sendable,
+        probe: @Sendable () async -> PartHealth.State
+    ) async throws {
+        while true {
+            set(part, to: await probe())
+            try await Task.sleep(for: .seconds(1))
+        }
+    }
+
+    /// Sends the present state and then all changes, until the task is cancelled.
+    nonisolated func feed(_ scope: Scope, to send: EventFeed.Send) async throws {
+        while !Task.isCancelled {
+            let (number, events) = try await addListener(to: scope)
+            defer { Task { await removeListener(number, from: scope) } }
+            for await event in events { try await send(event) }
+        }
+    }
+
+    private func addListener(to scope: Scope) throws -> (Int, AsyncStream<ServerEvent>) {
+        let (events, listener) = AsyncStream.makeStream(
+            of: ServerEvent.self, bufferingPolicy: .bufferingOldest(Self.mostWaitingEvents))
+        listener.yield(try ServerEvent(parts, name: "parts"))
+        if let told { listener.yield(try whole(scope, in: told)) }
+        lastNumber += 1
+        listeners[scope, default: [:]][lastNumber] = listener
+        return (lastNumber, events)
+    }
+
+    private func removeListener(_ number: Int, from scope: Scope) {
+        listeners[scope]?[number] = nil
+        if listeners[scope]?.isEmpty == true { listeners[scope] = nil }
+    }
+
+    private func set(_ part: WritableKeyPath<PartStates, PartHealth.State>, to state: PartHealth.State) {
+        guard parts[keyPath: part] != state else { return }
+        parts[keyPath: part] = state
+        guard let event = try? ServerEvent(parts, name: "parts") else { return }
+        for scope in listeners.keys { tell(scope, event) }
+    }
+
+    private func tell(_ scope: Scope, _ event: ServerEvent) {
+        for listener in listeners[scope, default: [:]].values {
+            if case .dropped = listener.yield(event) { listener.finish() }
+        }
+    }
+
+    private func news(of scope: Scope, in picture: Picture) throws -> ServerEvent? {
+        guard let told else { return try whole(scope, in: picture) }
+        return try picture.change(of: scope, since: told).map { try ServerEvent($0, name: "change") }
+    }
+
+    private func whole(_ scope: Scope, in picture: Picture) throws -> ServerEvent {
+        try picture.memo.value("\(scope)") { try ServerEvent(picture.encodedOverview(of: scope), name: "overview") }
+    }
+}

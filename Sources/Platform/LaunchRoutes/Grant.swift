@@ -1,0 +1,110 @@
+import AssemblySources
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+/// A caller's checked right to one launch of an assembly.
+struct Grant: Sendable {
+    let name: String
+    let organisation: String
+    let picture: Picture
+    /// It names the caller, and refuses any other launch of the name.
+    let store: LaunchStore
+
+    func dossier() throws -> Dossier {
+        guard let dossier = Dossier(name, in: picture) else { throw LaunchStore.notFound(name, among: [name]).problem }
+        return dossier
+    }
+}
+
+extension Caller {
+    var scope: Scope { isAdmin ? .everything : .organisations(Set(roles.keys)) }
+}
+
+extension Launches {
+    func picture() async throws -> Picture { try await explaining { try await view.current() } }
+
+    func store(as caller: Caller) -> LaunchStore { LaunchStore(client: client, caller: caller.email, isVerified: true) }
+
+    /// Checks a caller's role on an assembly.
+    ///
+    /// - Parameters:
+    ///   - ifMatch: the header, whose tags begin with `LAUNCH.REVISION`.
+    ///   - evenIfDestroyed: accepts the last owner of the name, for data that outlasts an assembly.
+    func grant(
+        _ role: Role, on name: String, to caller: Caller, ifMatch: String? = nil, evenIfDestroyed: Bool = false
+    ) async throws -> Grant {
+        let picture = try await picture()
+        var owner = picture.organisation(of: name)
+        if evenIfDestroyed, Names.complaint(about: name) == nil { owner = picture.owner(of: name) ?? "" }
+        guard let owner, caller.may(.viewer, in: owner) else {
+            throw LaunchStore.notFound(name, among: picture.names(in: caller.scope)).problem
+        }
+        try caller.require(role, in: owner)
+        var revision: Int?
+        if let ifMatch, ifMatch != "*" {
+            let versions = ifMatch.split { "\", ".contains($0) }.map {
+                $0.split(separator: ".").prefix(2).joined(separator: ".")
+            }
+            guard let dossier = Dossier(name, in: picture), versions.contains(dossier.version) else {
+                throw Problem(412, "\(name) has changed since you read it; read it again, and then decide")
+            }
+            revision = dossier.assembly.specification.revisionNumber
+        }
+        var store = store(as: caller)
+        store.expectation = Expectation(name, launch: picture.entries[name]?.launch, revision: revision)
+        return Grant(name: name, organisation: owner, picture: picture, store: store)
+    }
+
+    /// Checks the caller's right to change an assembly, honours If-Match, and names the assembly in the audit.
+    func grantChange(of name: String, _ call: Call, evenIfDestroyed: Bool = false) async throws -> Grant {
+        let known = await view.latest?.owner(of: name).flatMap { call.caller.may(.viewer, in: $0) ? $0 : nil }
+        call.audit(subject: name, organisation: known)
+        let grant = try await grant(
+            .operator, on: name, to: call.caller, ifMatch: call.head.headers["if-match"],
+            evenIfDestroyed: evenIfDestroyed)
+        call.audit(organisation: grant.organisation)
+        return grant
+    }
+
+    /// Returns the assembly that the path names, for a viewer.
+    func dossier(_ call: Call) async throws -> Dossier {
+        try await grant(.viewer, on: call[Parameters.name], to: call.caller).dossier()
+    }
+
+    /// Calls the store, and redacts the result or the error.
+    ///
+    /// - Parameter inputs: the inputs of a file that is not stored yet.
+    func perform<Answer: Codable>(
+        _ grant: Grant, inputs: [String: String] = [:], _ body: (LaunchStore) async throws -> Answer
+    ) async throws -> Answer {
+        let earlier = grant.picture.redaction(of: grant.name, inputs: inputs)
+        let answer = try await explaining(hiding: earlier) { try await body(grant.store) }
+        // Somebody may have stored a new secret meanwhile. A change that is made must not fail for lack of a picture.
+        let later = try? await view.current()
+        return try (later?.redaction(of: grant.name, inputs: inputs) ?? earlier).hide(in: answer)
+    }
+
+    /// Changes the assembly that the path names.
+    func change<Answer: Codable>(_ call: Call, _ body: (LaunchStore, _ name: String) async throws -> Answer)
+        async throws -> Answer
+    {
+        let grant = try await grantChange(of: call[Parameters.name], call)
+        return try await perform(grant) { try await body($0, grant.name) }
+    }
+
+    /// Changes an assembly if the caller is one of its operators, and redacts the result.
+    public func change<Answer: Codable>(_ name: String, as caller: Caller, _ body: (LaunchStore) async throws -> Answer)
+        async throws -> Answer
+    {
+        try await perform(grant(.operator, on: name, to: caller), body)
+    }
+
+    /// Reads from the store if the caller may see the assembly, and redacts the result.
+    public func read<Answer: Codable>(_ name: String, as caller: Caller, _ body: (LaunchStore) async throws -> Answer)
+        async throws -> Answer
+    {
+        try await perform(grant(.viewer, on: name, to: caller), body)
+    }
+}

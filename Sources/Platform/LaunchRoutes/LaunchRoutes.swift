@@ -1,0 +1,54 @@
+import EtcdClient
+import Inspection
+import LiveView
+import Logging
+import REST
+
+/// # LaunchRoutes: everything that `megam` does, as REST
+///
+/// ```
+///   route ──▶ Grant (organisation, role) ──┬─ reads ───▶ LiveView, agents ─┬─▶ Redaction ──▶ answer
+///                                          └─ changes ─▶ Operations ───────┘
+/// ```
+///
+/// A route reaches an assembly only through a `Grant`. An assembly of another organisation looks like one that does not
+/// exist, except that its name cannot be launched.
+public final class Launches: Sendable {
+    let client: EtcdClient
+    let view: LiveView
+    let broadcast: Broadcast
+    let organisationExists: @Sendable (String) async throws -> Bool
+    let graphs = SharedAnswers<Encoded<FeedbackSeries>>()
+    let recordings = SharedAnswers<Recording>()
+    let outputs = SharedAnswers<[String: String]?>()
+
+    /// - Parameter organisationExists: checks the organisation of a launch.
+    public init(
+        client: EtcdClient, logger: Logger, organisationExists: @escaping @Sendable (String) async throws -> Bool
+    ) {
+        self.client = client
+        self.organisationExists = organisationExists
+        view = LiveView(client: client, logger: logger)
+        broadcast = Broadcast(view)
+    }
+
+    /// Follows the store and feeds the streams until the task is cancelled.
+    ///
+    /// - Parameter probe: tells the state of the database or of the analytics.
+    public func run(probe: @escaping @Sendable (Problem.Part) async -> PartHealth.State) async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.view.run() }
+            group.addTask { try? await self.broadcast.followPictures() }
+            group.addTask { try? await self.broadcast.follow(\.database) { await probe(.database) } }
+            group.addTask { try? await self.broadcast.follow(\.analytics) { await probe(.analytics) } }
+        }
+    }
+
+    /// The routes under `/v2`.
+    public var routes: [Route] {
+        [
+            overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
+            nodeRoutes, dataRoutes, requestRoutes,
+        ].flatMap(\.self)
+    }
+}

@@ -1,0 +1,87 @@
+import LaunchModel
+import Operations
+import REST
+
+extension Launches {
+    private struct StartOrder: Decodable { var again: [String]? }
+    private struct RollbackOrder: Decodable { var to: Int? }
+
+    private struct ScaleOrder: Decodable, Exemplified {
+        static let examples = [#"{"counts": {"web": 2}}"#]
+        var counts: [String: Int]
+    }
+
+    private struct Destination: Decodable {
+        var to: String?
+        var withoutData: Bool?
+    }
+
+    private static let instance = Parameter.path("id", "ASSEMBLY.COMPONENT.INDEX", example: "shop.web.0")
+
+    var changeRoutes: [Route] {
+        let (one, name, access) = ("/v2/assemblies/{name}", [Parameters.name], Route.Access.role(.operator))
+        let routes: [Route] = [
+            .json(.post, "\(one)/stop", "Stops an assembly.", access: access, parameters: name, handler: stop),
+            .json(
+                .post, "\(one)/start", "Starts an assembly, and retries failed instances.", access: access,
+                parameters: name, body: StartOrder.self, handler: start),
+            .json(
+                .post, "\(one)/scale", "Sets the counts of components.", access: access, parameters: name,
+                body: ScaleOrder.self, handler: scale),
+            .json(
+                .post, "\(one)/rollback", "Goes back to an earlier revision.", access: access, parameters: name,
+                body: RollbackOrder.self, handler: rollBack),
+            .json(.post, "\(one)/cancel", "Calls an update off.", access: access, parameters: name, handler: cancel),
+            .json(
+                .delete, one, "Destroys an assembly.", access: access,
+                parameters: [Parameters.name, Parameters.volumes], handler: destroy),
+            .json(
+                .post, "/v2/instances/{id}/move", "Moves an instance to another node.", access: access,
+                parameters: [Self.instance], body: Destination.self, handler: move),
+        ]
+        return routes.map { $0.conditional() }
+    }
+
+    private func stop(_ call: Call) async throws -> WantedChange { try await change(call) { try await $0.stop($1) } }
+
+    private func start(_ call: Call, _ order: StartOrder) async throws -> WantedChange {
+        try await change(call) { try await $0.start($1, again: order.again ?? []) }
+    }
+
+    private func scale(_ call: Call, _ order: ScaleOrder) async throws -> Revised {
+        guard !order.counts.isEmpty else { throw Problem.invalid("counts", #"name a component, as in {"web": 3}"#) }
+        do {
+            let revised = try await change(call) { try await $0.scale($1, to: order.counts) }
+            call.audit(detail: order.counts.map { "\($0)=\($1)" }.sorted().joined(separator: " "))
+            return revised
+        } catch var problem as Problem where problem.status == 422 {
+            problem.errors = [Problem.Detail(field: "counts", message: problem.detail)]
+            throw problem
+        }
+    }
+
+    private func rollBack(_ call: Call, _ order: RollbackOrder) async throws -> Revised {
+        let revised = try await change(call) { try await $0.rollBack($1, to: order.to) }
+        call.audit(detail: revised.restores.map { "to revision \($0)" })
+        return revised
+    }
+
+    private func cancel(_ call: Call) async throws -> Revised {
+        try await change(call) { try await $0.cancelUpdate($1) }
+    }
+
+    private func destroy(_ call: Call) async throws -> WantedChange {
+        let withVolumes = call[Parameters.volumes]
+        call.audit(detail: withVolumes ? "with its volumes" : nil)
+        return try await change(call) { try await $0.destroy($1, withVolumes: withVolumes) }
+    }
+
+    private func move(_ call: Call, _ destination: Destination) async throws -> Moving {
+        guard let instance = InstanceID(call[Self.instance]) else {
+            throw Problem.invalid("id", "must be an instance such as shop.web.0 (ASSEMBLY.COMPONENT.INDEX)")
+        }
+        return try await perform(grantChange(of: instance.assembly, call)) {
+            try await $0.move(instance, to: destination.to, withoutData: destination.withoutData ?? false)
+        }
+    }
+}

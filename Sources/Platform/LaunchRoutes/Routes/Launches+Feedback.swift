@@ -1,0 +1,80 @@
+import Feedback
+import Inspection
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+extension Launches {
+    private struct Top: Codable {
+        var items: [Recording.Line]
+        var gaps: [String]
+    }
+
+    private static let since = Parameter.parsed("since", "How far back, up to a day.", example: "15m", Parameters.span)
+    private static let metrics = Parameter.texts("metric", "Only these metrics.")
+    private static let points = Parameter.integer("points", "About this many points a series.", 1...1_000).or(120)
+    private static let subject = Parameter.text("name", "An assembly, a component or an instance.", example: "shop.web")
+
+    var feedbackRoutes: [Route] {
+        [
+            .json(
+                .get, "/v2/assemblies/{name}/feedback", "Shows each component's metrics over time.",
+                parameters: [Parameters.name, Self.since, Self.metrics, Self.points], handler: feedback),
+            .json(
+                .get, "/v2/top", "Shows what instances and nodes use.", parameters: [Self.subject, Self.since],
+                handler: top),
+        ]
+    }
+
+    /// Asks the agents that have or had instances of an assembly.
+    func recording(of dossier: Dossier, subjects: Set<String>, metrics: Set<String> = [], last span: Int64) async
+        -> Recording
+    {
+        let places = dossier.picture.places(of: dossier.assembly.name)
+        return await Recording(asking: places.liveAgents, subjects: subjects, metrics: metrics, lastMilliseconds: span)
+            .keeping { _, sample in sample.token > dossier.assembly.launch }
+    }
+
+    private func feedback(_ call: Call) async throws -> Encoded<FeedbackSeries> {
+        let dossier = try await dossier(call)
+        let (span, metrics, points) = (call[Self.since] ?? 900_000, call[Self.metrics], call[Self.points])
+        let name = dossier.assembly.name
+        return try await graphs.answer(to: "\(name) \(dossier.version) \(span) \(points) \(metrics)") {
+            let now = Timestamp.now
+            let recording = await self.recording(of: dossier, subjects: [name], metrics: Set(metrics), last: span)
+            var series = FeedbackSeries(
+                recording.frames.flatMap(\.value), until: now, spanMilliseconds: span, points: points)
+            series.gaps = recording.gaps
+            return try Encoded(series)
+        }
+    }
+
+    private func top(_ call: Call) async throws -> Top {
+        let span = call[Self.since] ?? Recording.freshMilliseconds
+        let recording: Recording
+        if let subject = call[Self.subject] {
+            let dossier = try await grant(.viewer, on: String(subject.prefix { $0 != "." }), to: call.caller).dossier()
+            try await explaining { try dossier.assembly.requireSubject(subject) }
+            recording = try await recordings.answer(to: "\(subject) \(dossier.version) \(span)") {
+                await self.recording(of: dossier, subjects: [subject], last: span)
+            }
+        } else {
+            let (picture, scope) = (try await picture(), call.caller.scope)
+            recording = try await recordings.answer(to: "\(span)") {
+                await Recording(asking: picture.inventory.liveAgents, subjects: [], lastMilliseconds: span)
+            }.keeping { name, sample in
+                name == Sample.node
+                    || scope.includes(picture.owner(of: String(name.prefix { $0 != "." }), at: sample.token))
+            }
+        }
+        return Top(items: call[Self.since] == nil ? recording.newest : recording.lines, gaps: recording.gaps)
+    }
+}
+
+extension Inventory {
+    /// The addresses of the live nodes' agents, by node.
+    fileprivate var liveAgents: [String: String] {
+        nodes.filter { presences[$0.key] != nil }.mapValues(\.value.agentAddress)
+    }
+}

@@ -1,0 +1,176 @@
+import AssemblySources
+import BundleTransfer
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+extension Upload: Exemplified {
+    public static var examples: [String] { [#"{"text": "name: shop\ncomponents:\n  web:\n    command: sleep 600\n"}"#] }
+}
+
+/// The routes that take an assembly's file.
+extension Launches {
+    /// An upload that may be the next revision of an assembly.
+    private struct NextFile: Decodable, Exemplified {
+        static var examples: [String] { Upload.examples }
+        var upload: Upload
+        var resetInputs: [String]?
+
+        private enum CodingKeys: CodingKey { case resetInputs }
+
+        init(from decoder: any Decoder) throws {
+            resetInputs = try decoder.container(keyedBy: CodingKeys.self).decodeIfPresent(
+                [String].self, forKey: .resetInputs)
+            upload = try Upload(from: decoder)
+        }
+    }
+
+    var fileRoutes: [Route] {
+        let access = Route.Access.role(.operator)
+        let routes: [Route] = [
+            .json(.post, "/v2/check", "Checks a file, and lists its inputs.", body: Upload.self, handler: check)
+                .unaudited(),
+            .json(
+                .post, "/v2/plan", "Shows what a launch or an update would do.", access: access, body: NextFile.self,
+                handler: plan
+            ).unaudited(),
+            .json(
+                .post, "/v2/assemblies", "Launches an assembly.", access: access, body: Upload.self, status: 201,
+                handler: launchUpload),
+            .json(
+                .put, "/v2/assemblies/{name}", "Updates an assembly.", access: access, parameters: [Parameters.name],
+                body: NextFile.self, handler: update
+            ).conditional(),
+        ]
+        return routes.map { $0.limitingBody(to: Upload.maximumBodyBytes) }
+    }
+
+    /// Sends an assembly's files to the agents, and stores it.
+    ///
+    /// - Parameter organisation: nil for `default`, or for the only one in which the caller operates.
+    public func launch(_ loaded: LoadedAssembly, organisation: String?, as caller: Caller) async throws -> Launched {
+        let (specification, organisation) = (loaded.specification, try await choose(organisation, for: caller))
+        try requireNotForeign(specification.name, to: caller, in: await picture())
+        return try await explaining(hiding: Redaction([specification])) {
+            var warnings = loaded.warnings
+            var launched = try await store(as: caller).launch(specification, organisation: organisation) {
+                warnings += try await BundleUpload(client).send(loaded.bundles)
+            }
+            launched.warnings = (warnings + launched.warnings).map(Redaction([specification]).hide)
+            return launched
+        }
+    }
+
+    /// Checks the right to plan a name, which may be launched or free.
+    func grantPlan(of name: String, to caller: Caller) async throws -> Grant {
+        let picture = try await picture()
+        try requireNotForeign(name, to: caller, in: picture)
+        if picture.entries[name] != nil { return try await grant(.operator, on: name, to: caller) }
+        var store = store(as: caller)
+        store.expectation = Expectation(name, launch: nil)
+        return Grant(name: name, organisation: "", picture: picture, store: store)
+    }
+
+    /// Returns the organisation of a launch, in which the caller is an operator.
+    package func choose(_ named: String?, for caller: Caller) async throws -> String {
+        let own = caller.roles.filter { $0.value >= .operator }.keys.sorted()
+        guard let named else {
+            if caller.may(.operator, in: Ownership.standard) { return Ownership.standard }
+            guard let first = own.first else { throw Problem.forbidden("a launch needs the role operator") }
+            guard own.count == 1 else {
+                throw Problem.invalid("organisation", "choose one of \(own.joined(separator: ", "))")
+            }
+            return first
+        }
+        try caller.require(.operator, in: named)
+        guard try await organisationExists(named) else {
+            throw Problem.invalid("organisation", "there is no such organisation; create it first")
+        }
+        return named
+    }
+
+    /// A launch finds the volumes that its name has left, so those keep the name for their organisation.
+    private func requireNotForeign(_ name: String, to caller: Caller, in picture: Picture) throws {
+        guard let owner = picture.owner(of: name) else { return }
+        let isForeign =
+            picture.entries[name] != nil
+            ? !caller.may(.viewer, in: owner)
+            : !caller.may(.operator, in: owner)
+                && picture.data.contains { $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting }
+        guard isForeign else { return }
+        let text = "the name \(name) is taken; launch under another name"
+        throw Problem(409, text, errors: [Problem.Detail(field: "name", message: text)])
+    }
+
+    private func check(_ call: Call, _ upload: Upload) async throws -> CheckResult {
+        try Redaction(inputs: upload.inputs ?? [:]).hide(in: await upload.check())
+    }
+
+    private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
+        let organisation = try await choose(upload.organisation, for: call.caller)
+        let loaded = try await explaining(hiding: Redaction(inputs: upload.inputs ?? [:])) { try await upload.load() }
+        call.audit(subject: loaded.specification.name, organisation: organisation)
+        let launched = try await launch(loaded, organisation: organisation, as: call.caller)
+        call.setHeader("Location", "/v2/assemblies/\(launched.name)")
+        return launched
+    }
+
+    private func plan(_ call: Call, _ file: NextFile) async throws -> Plan {
+        let (loaded, grant) = try await load(file) { try await grantPlan(of: $0, to: call.caller) }
+        return try await perform(grant, inputs: loaded.specification.inputs) { store in
+            var plan = try await store.plan(loaded.specification)
+            plan.warnings = loaded.warnings + plan.warnings + Self.warnings(aboutIdle: plan.changes)
+            return plan
+        }
+    }
+
+    private func update(_ call: Call, _ file: NextFile) async throws -> Revised {
+        let grant = try await grantChange(of: call[Parameters.name], call)
+        guard file.upload.name ?? grant.name == grant.name else {
+            throw Problem.invalid("name", "an update cannot rename \(grant.name); leave the field out")
+        }
+        guard file.upload.organisation ?? grant.organisation == grant.organisation else {
+            throw Problem.invalid("organisation", "\(grant.name) stays in \(grant.organisation); leave the field out")
+        }
+        var file = file
+        file.upload.name = grant.name
+        let (loaded, _) = try await load(file) { _ in grant }
+        return try await perform(grant, inputs: loaded.specification.inputs) { store in
+            var warnings = loaded.warnings
+            var revised = try await store.update(
+                loaded.specification, inputsFrom: grant.dossier().assembly.specification
+            ) {
+                warnings += try await BundleUpload(client).send(loaded.bundles)
+            }
+            revised.warnings = warnings + revised.warnings + Self.warnings(aboutIdle: revised.changes)
+            call.audit(detail: revised.changed ? "revision \(revised.revision)" : "no change")
+            return revised
+        }
+    }
+
+    /// Reads a file with the inputs that its assembly was given earlier.
+    private func load(_ file: NextFile, grantFor: (_ name: String) async throws -> Grant) async throws -> (
+        LoadedAssembly, Grant
+    ) {
+        let (upload, given) = (file.upload, file.upload.inputs ?? [:])
+        var grant: Grant?
+        do {
+            let (loaded, _) = try await upload.load(resetting: file.resetInputs ?? []) { name in
+                grant = try await grantFor(name)
+                return grant?.picture.inventory.specifications[name]?.value
+            }
+            if let grant { return (loaded, grant) }
+            return (loaded, try await grantFor(loaded.specification.name))
+        } catch {
+            let redaction = grant.map { $0.picture.redaction(of: $0.name, inputs: given) } ?? Redaction(inputs: given)
+            return try await explaining(hiding: redaction) { throw error }
+        }
+    }
+
+    /// The editable file has its inputs substituted, so a person may change an input and expect an effect.
+    private static func warnings(aboutIdle changes: [FieldChange]) -> [String] {
+        guard !changes.isEmpty, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) else { return [] }
+        return ["only inputs change, and no component of this file uses them; change the values in the components"]
+    }
+}

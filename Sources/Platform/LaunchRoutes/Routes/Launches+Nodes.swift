@@ -1,0 +1,73 @@
+import AssemblySources
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+extension Launches {
+    private struct NodePage: Codable {
+        var items: [NodeList.Node]
+        var next: String?
+        var brake: EngineStatus.Brake?
+        var refusals: [String: NodeRefusal]
+    }
+
+    private struct NodeDetail: Codable {
+        var node: NodeList.Node
+        var instances: [AssemblyDetail.Instance]
+    }
+
+    private struct NamedNode: Codable { var node: String }
+
+    private static let node = Parameter.path("node", "The node.", example: "m1")
+
+    var nodeRoutes: [Route] {
+        let one = "/v2/nodes/{node}"
+        return [
+            .json(.get, "/v2/nodes", "Lists the nodes with their room.", parameters: Paging.parameters, handler: nodes),
+            .json(.get, one, "Shows a node, and your instances on it.", parameters: [Self.node], handler: showNode),
+            .json(.post, "\(one)/drain", "Drains a node.", access: .admin, parameters: [Self.node], handler: drain),
+            order(.delete, "\(one)/drain", "Ends the drain of a node.") { try await $0.endDrain(of: $1) },
+            order(.delete, one, "Forgets a node that is down for good.") { try await $0.forget(node: $1) },
+            order(.post, "\(one)/adopt", "Adopts a node of another cluster.") { try await $0.adopt(node: $1) },
+        ]
+    }
+
+    private func order(
+        _ method: Route.Method, _ path: String, _ summary: String,
+        _ body: @escaping @Sendable (LaunchStore, String) async throws -> Void
+    ) -> Route {
+        .json(method, path, summary, access: .admin, parameters: [Self.node]) { call in
+            call.audit(subject: call[Self.node])
+            try await explaining { try await body(self.store(as: call.caller), call[Self.node]) }
+            return NamedNode(node: call[Self.node])
+        }
+    }
+
+    private func nodes(_ call: Call) async throws -> NodePage {
+        let list = try await picture().nodes
+        let page = try call.page(list.nodes, by: \.record.name)
+        // A refusal tells of another cluster's data, and only an admin can act on it.
+        return NodePage(
+            items: page.items, next: page.next, brake: list.brake, refusals: call.caller.isAdmin ? list.refusals : [:])
+    }
+
+    private func showNode(_ call: Call) async throws -> NodeDetail {
+        let (picture, name, scope) = (try await picture(), call[Self.node], call.caller.scope)
+        guard let node = picture.nodes.nodes.first(where: { $0.record.name == name }) else {
+            throw Problem.notFound("there is no node \"\(name)\"; megam nodes lists them")
+        }
+        let assemblies = Set(picture.inventory.assignments.keys.filter { $0.node == name }.map(\.instance.assembly))
+        let details = try assemblies.sorted().filter { scope.includes(picture.organisation(of: $0)) }
+            .compactMap { try Dossier($0, in: picture)?.detail() }
+        return NodeDetail(node: node, instances: details.flatMap(\.instances).filter { $0.node == name })
+    }
+
+    private func drain(_ call: Call) async throws -> Draining {
+        call.audit(subject: call[Self.node])
+        let picture = try await picture()
+        var drain = try await explaining { try await store(as: call.caller).drain(call[Self.node]) }
+        drain.staying = try drain.staying.map { try picture.redaction(of: $0.instance.assembly).hide(in: $0) }
+        return drain
+    }
+}

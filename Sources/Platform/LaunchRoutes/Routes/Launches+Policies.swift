@@ -1,0 +1,164 @@
+import AssemblyFile
+import AssemblySources
+import Inspection
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+extension Launches {
+    private struct ListedPolicy: Codable {
+        var policy: Policy
+        var count: Int?
+        var hindrance: String?
+        var lastDecision: Steering.Decision?
+        /// The policy as a file.
+        var text: String
+    }
+
+    private struct PolicyFile: Decodable, Exemplified {
+        static let examples = [#"{"text": "policies:\n  mend:\n    heal: {after: 10s}\n"}"#]
+        var text, base64, fileName: String?
+    }
+
+    private struct PolicyOrder: Decodable, Exemplified {
+        static let examples = PolicyFile.examples
+        var text, base64, fileName: String?
+        var remove: [String]?
+    }
+
+    private struct TrialOrder: Decodable, Exemplified {
+        static let examples = PolicyFile.examples
+        var text, base64, fileName, policy, since: String?
+        /// The output of `megam top -o json`.
+        var recording: String?
+    }
+
+    private struct TrialResult: Codable {
+        var from, until: Timestamp
+        var decisions: [Steering.Decision]
+        var warnings, gaps: [String]
+    }
+
+    private static let policy = Parameter.path("policy", "The policy.", example: "mend")
+    private static let usualFileName = "policies.yaml"
+
+    var policyRoutes: [Route] {
+        let (all, name, access) = ("/v2/assemblies/{name}/policies", Parameters.name, Route.Access.role(.operator))
+        return [
+            .json(
+                .get, all, "Lists policies with their last decisions.", parameters: Parameters.pagedName,
+                handler: policies),
+            .json(
+                .post, all, "Sets or removes several policies.", access: access, parameters: [name],
+                body: PolicyOrder.self, handler: changePolicies
+            ).conditional(),
+            .json(
+                .put, "\(all)/{policy}", "Sets a policy.", access: access, parameters: [name, Self.policy],
+                body: PolicyFile.self, handler: setPolicy
+            ).conditional(),
+            .json(
+                .delete, "\(all)/{policy}", "Removes a policy.", access: access, parameters: [name, Self.policy],
+                handler: removePolicy
+            ).conditional(),
+            .json(
+                .post, "/v2/assemblies/{name}/policy-test", "Replays policies on past feedback.", parameters: [name],
+                body: TrialOrder.self, handler: replay
+            ).unaudited().limitingBody(to: 16 << 20),
+        ]
+    }
+
+    private static func bytes(text: String?, base64: String?) throws -> [UInt8] {
+        if let text, base64 == nil { return Array(text.utf8) }
+        guard text == nil, let base64 else {
+            throw Problem.invalid("text", "give the file either as `text` or as `base64`")
+        }
+        guard let bytes = Upload.bytes(ofBase64: base64) else { throw Problem.invalid("base64", "is not valid base64") }
+        return bytes
+    }
+
+    private func policies(_ call: Call) async throws -> Listing<ListedPolicy> {
+        let dossier = try await dossier(call)
+        call.setVersion(dossier.version)
+        let listed: [ListedPolicy] = try dossier.entry.memo.value {
+            let statuses = dossier.assembly.policyStatuses
+            return zip(statuses, try dossier.redaction.hide(in: statuses)).map { stored, shown in
+                ListedPolicy(
+                    policy: shown.policy, count: shown.count, hindrance: shown.hindrance,
+                    lastDecision: shown.lastDecision,
+                    text: EditableFile.text(of: stored.policy, in: dossier.assembly.specification))
+            }
+        }
+        let page = try call.page(listed.indices) { $0 }
+        return Listing(items: page.items.map { listed[$0] }, next: page.next)
+    }
+
+    private func changePolicies(_ call: Call, _ order: PolicyOrder) async throws -> Revised {
+        guard let remove = order.remove else {
+            let bytes = try Self.bytes(text: order.text, base64: order.base64)
+            return try await change(call) {
+                try await $0.setPolicies(of: $1, bytes, file: order.fileName ?? Self.usualFileName)
+            }
+        }
+        guard order.text == nil, order.base64 == nil else {
+            throw Problem.invalid("remove", "give it or a file, not both")
+        }
+        return try await change(call) { try await $0.removePolicies(of: $1, remove) }
+    }
+
+    private func setPolicy(_ call: Call, _ file: PolicyFile) async throws -> Revised {
+        let (bytes, policy) = (try Self.bytes(text: file.text, base64: file.base64), call[Self.policy])
+        return try await change(call) { store, name in
+            try await store.revise(name, cause: .policy) {
+                guard
+                    try AssemblyFile.readPolicies(bytes, file: file.fileName ?? Self.usualFileName, into: &$0) == [
+                        policy
+                    ]
+                else {
+                    throw Problem.invalid("text", "must hold the policy \(policy), and no other")
+                }
+            }
+        }
+    }
+
+    private func removePolicy(_ call: Call) async throws -> Revised {
+        try await change(call) { try await $0.removePolicies(of: $1, [call[Self.policy]]) }
+    }
+
+    private func replay(_ call: Call, _ order: TrialOrder) async throws -> TrialResult {
+        let dossier = try await dossier(call)
+        let proposed = try (order.text ?? order.base64).map { _ in
+            try Self.bytes(text: order.text, base64: order.base64)
+        }
+        guard let span = Parameters.span(order.since ?? "1d") else {
+            throw Problem.invalid("since", "must be a duration such as 1h")
+        }
+        // A viewer could otherwise have `${password}` quoted back in any field of a policy.
+        var specification = dossier.assembly.specification
+        specification.inputs = specification.inputs.mapValues(dossier.redaction.hide)
+        return try await explaining(hiding: dossier.redaction) {
+            let trial = try PolicyTrial(
+                specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
+            let recording =
+                if let text = order.recording { try Self.parse(recording: text) } else {
+                    await recording(of: dossier, subjects: trial.subjects, metrics: trial.metrics, last: span)
+                }
+            let replayed = try trial.replay(recording)
+            return try dossier.redaction.hide(
+                in: TrialResult(
+                    from: replayed.from, until: replayed.until, decisions: replayed.decisions,
+                    warnings: trial.warnings(about: recording), gaps: recording.gaps))
+        }
+    }
+
+    private static func parse(recording text: String) throws -> Recording {
+        var recording = Recording()
+        let lines = Array(text.utf8).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+        for (number, line) in zip(1..., lines) where line.contains(where: { $0 > UInt8(ascii: " ") }) {
+            do { try recording.append(Recording.Line(json: Array(line))) } catch {
+                throw Problem.invalid("recording", "line \(number): \(error); give the output of megam top -o json")
+            }
+        }
+        return recording
+    }
+}

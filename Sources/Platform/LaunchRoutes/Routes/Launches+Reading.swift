@@ -1,0 +1,130 @@
+import AssemblySources
+import EtcdClient
+import Inspection
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+extension Launches {
+    private struct NumberedEvent: Codable {
+        var sequence: Int
+        var time: Timestamp
+        var state: AssemblyState
+        var text: String
+        var instance: InstanceID?
+        var node: String?
+    }
+
+    private static let organisation = Parameter.text("organisation", "Only this organisation.", example: "default")
+    private static let probe = Parameter.flag("probe", "Also try the declared ports from the gateway.")
+    private static let after = Parameter.integer("after", "Only the events after this sequence number.", 0...(1 << 50))
+
+    var readingRoutes: [Route] {
+        let (one, name, paged) = ("/v2/assemblies/{name}", Parameters.name, Parameters.pagedName)
+        return [
+            .json(
+                .get, "/v2/assemblies", "Lists assemblies.", parameters: [Self.organisation] + Paging.parameters,
+                handler: list),
+            .json(.get, one, "Shows an assembly and its instances.", parameters: [name], handler: show),
+            .json(
+                .get, "\(one)/file", "Writes the current revision as a file to edit.", parameters: [name], handler: file
+            ),
+            .json(
+                .get, "\(one)/why", "Explains whatever is not as wanted.", parameters: [name, Self.probe], handler: why),
+            .json(
+                .get, "\(one)/history", "Lists the revisions, the oldest first.", parameters: paged, handler: history),
+            .json(
+                .get, "\(one)/events", "Lists the events, the oldest first.", parameters: paged + [Self.after],
+                handler: events),
+            .json(
+                .get, "\(one)/timeline", "Lists all that happened, the newest first.", parameters: paged,
+                handler: timeline),
+            .json(
+                .get, "\(one)/destroy-preview", "Says what a destroy would delete.",
+                parameters: [name, Parameters.volumes], handler: preview),
+        ]
+    }
+
+    /// Lists the assemblies that a caller may see, by name.
+    public func assemblies(for caller: Caller) async throws -> [AssemblySummary] {
+        try await picture().overview(of: caller.scope).assemblies.map(\.summary)
+    }
+
+    /// Lists the names of an organisation's assemblies.
+    public func assemblyNames(of organisation: String) async throws -> [String] {
+        try await picture().names(in: .organisations([organisation]))
+    }
+
+    /// Describes an assembly that a caller may see.
+    public func detail(_ name: String, for caller: Caller) async throws -> AssemblyDetail {
+        try await detail(of: grant(.viewer, on: name, to: caller).dossier()).value
+    }
+
+    private func detail(of dossier: Dossier) async throws -> Encoded<AssemblyDetail> {
+        guard dossier.assembly.specification.outputs != nil else {
+            return try dossier.entry.memo.value { try Encoded(dossier.detail()) }
+        }
+        // The outputs of a template lie under /app/, which the view does not follow.
+        var detail = try dossier.detail()
+        detail.outputs = try await outputs.answer(to: "\(detail.name) \(dossier.picture.revision)") { [client] in
+            try await explaining { try await LaunchStore(client: client).outputs(of: dossier.assembly) }
+        }?.mapValues(dossier.redaction.hide)
+        return try Encoded(detail)
+    }
+
+    private func list(_ call: Call) async throws -> Listing<AssemblySummary> {
+        let wanted = call[Self.organisation]
+        return try call.page(
+            await assemblies(for: call.caller).filter { wanted == nil || $0.organisation == wanted }, by: \.name)
+    }
+
+    private func show(_ call: Call) async throws -> Encoded<AssemblyDetail> {
+        let dossier = try await dossier(call)
+        call.setVersion(dossier.version)
+        return try await detail(of: dossier)
+    }
+
+    private func file(_ call: Call) async throws -> EditableFile {
+        let dossier = try await dossier(call)
+        call.setVersion(dossier.version)
+        return dossier.entry.revisionsMemo.value {
+            EditableFile(dossier.assembly.specification, version: dossier.version)
+        }
+    }
+
+    private func why(_ call: Call) async throws -> Explanation {
+        let name = call[Parameters.name]
+        if call[Self.probe] {
+            let isStoreLocal = await client.endpoints.contains(where: \.isLoopback)
+            return try await read(name, as: call.caller) { try await $0.why(name, probesLoopback: isStoreLocal) }
+        }
+        let dossier = try await dossier(call)
+        return try dossier.entry.memo.value { try dossier.explanation() }
+    }
+
+    private func history(_ call: Call) async throws -> Listing<History.Entry> {
+        try call.page(await dossier(call).history(), by: \.revision)
+    }
+
+    private func events(_ call: Call) async throws -> Listing<NumberedEvent> {
+        let after = call[Self.after] ?? 0
+        let events = try await dossier(call).events().filter { $0.sequence > after }.map {
+            NumberedEvent(
+                sequence: $0, time: $1.time, state: $1.state, text: $1.text, instance: $1.instance, node: $1.node)
+        }
+        return try call.page(events, by: \.sequence)
+    }
+
+    private func timeline(_ call: Call) async throws -> Encoded<Listing<Moment>> {
+        let dossier = try await dossier(call)
+        return try dossier.entry.memo.value(call.pageKey) {
+            try Encoded(call.page(dossier.timeline(), descending: true, by: \.id))
+        }
+    }
+
+    private func preview(_ call: Call) async throws -> DestroyPreview {
+        let grant = try await grant(.viewer, on: call[Parameters.name], to: call.caller)
+        return DestroyPreview(of: grant.name, withVolumes: call[Parameters.volumes], in: grant.picture)
+    }
+}

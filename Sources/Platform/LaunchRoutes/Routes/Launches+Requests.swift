@@ -1,0 +1,79 @@
+import EventStream
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+extension EventPosition: CustomSchema {
+    public static var schema: JSONSchema { .string() }
+    public static var placeholder: Self { .start }
+}
+
+/// The routes for requests and for the events of all assemblies, which programs follow by waiting.
+extension Launches {
+    private static let id = Parameter.path("id", "The request's id, or the beginning of it.")
+    private static let wait = Parameter.integer("wait", "The most seconds to wait for an end or an event.", 0...60).or(
+        0)
+    private static let from = Parameter.text("from", "0, now, or the `next` of an earlier answer.", example: "0")
+
+    var requestRoutes: [Route] {
+        [
+            .json(
+                .get, "/v2/requests", "Lists what was asked of the engine, the oldest first.",
+                parameters: [Parameters.assembly] + Paging.parameters, handler: requests),
+            .json(
+                .get, "/v2/requests/{id}", "Shows a request, or waits for its end.", parameters: [Self.id, Self.wait],
+                handler: request),
+            .json(
+                .get, "/v2/events", "Lists the events after a position, or waits for one.",
+                parameters: [Parameters.assembly, Self.from, Self.wait], handler: eventPage),
+        ]
+    }
+
+    private func requests(_ call: Call) async throws -> Listing<TrackedRequest> {
+        let only = call[Parameters.assembly]
+        let all = try await picture().requests(in: call.caller.scope)
+        return try call.page(
+            all.filter { only == nil || ($0.value.subject == only && $0.value.action != .drain) }, by: \.position)
+    }
+
+    private func request(_ call: Call) async throws -> TrackedRequest {
+        func find(_ id: String) async throws -> TrackedRequest {
+            try await explaining { try await LaunchStore.request(id, among: picture().requests(in: call.caller.scope)) }
+        }
+        let (found, deadline) = (try await find(call[Self.id]), ContinuousClock.now + .seconds(call[Self.wait]))
+        if found.value.state.isFinal || call[Self.wait] == 0 { return found }
+        while deadline > .now, await view.latest?.inventory.requests[found.id]?.value.state.isFinal == false {
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        return try await find(found.id)
+    }
+
+    /// Reads the store's history, because the view lacks the events that were trimmed or destroyed.
+    private func eventPage(_ call: Call) async throws -> EventPage {
+        let (name, from, scope) = (call[Parameters.assembly], call[Self.from] ?? "0", call.caller.scope)
+        if let complaint = name.flatMap(Names.complaint(about:)) { throw Problem.invalid("assembly", complaint) }
+        let (stream, deadline) = (EventStream(client, assembly: name), ContinuousClock.now + .seconds(call[Self.wait]))
+        guard var position = from == "now" ? try await explaining({ try await stream.end() }) : EventPosition(from)
+        else {
+            throw Problem.invalid("from", "must be 0, now, or the position of an event, such as 1234.shop.17")
+        }
+        while true {
+            var page = try await explaining { try await stream.read(from: position, wait: deadline - .now) }
+            let picture = try await picture()
+            page.events = page.events.compactMap { entry in
+                guard scope.includes(picture.owner(of: entry.assembly, at: entry.position.revision)) else { return nil }
+                var entry = entry
+                entry.event.text = picture.hide(entry.event.text, of: entry.assembly, at: entry.position.revision)
+                return entry
+            }
+            if !scope.includes(name.flatMap(picture.organisation)) {
+                // The gap and the end of a full page may name the assemblies of others.
+                page.gap = page.gap.map { _ in "earlier events may be missing, because they were trimmed or compacted" }
+                page.next = page.next.naming(only: page.events.last?.position)
+            }
+            if !page.events.isEmpty || page.gap != nil || deadline <= .now { return page }
+            position = page.next
+        }
+    }
+}

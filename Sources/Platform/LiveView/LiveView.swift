@@ -1,0 +1,160 @@
+import EtcdClient
+import LaunchModel
+import Logging
+
+/// # LiveView: a gateway's one copy of `/megam/`, and what people are shown of it
+///
+/// ```
+///   store ──one watch──▶ LiveView ──▶ Picture ──▶ Overview, Moment, EditableFile …
+///                                        └─ Memo: results that hold until their records change
+/// ```
+///
+/// This actor is the module's only I/O. ``current()`` is linearizable: it asks the store for its revision, and waits
+/// until the watch has come that far. Callers who wait at the same time share the question, so a person reads their own
+/// writes through any gateway, and the store's load does not grow with the number of readers.
+///
+/// After a compaction, an outage or a restore, the view reads all keys again and applies those that differ.
+public actor LiveView {
+    /// The watch does not continue the picture's history.
+    private struct Diverged: Error {}
+
+    private static let patience = Duration.seconds(3)
+
+    private let client: EtcdClient
+    private let logger: Logger
+    private var picture = Picture()
+    /// A hash of each key's value and revisions.
+    private var fingerprints: [[UInt8]: Int] = [:]
+    private var newestWrite: KeyValue?
+    /// The newest write at the last question. A store that was restored since lacks it, whatever its revision is.
+    private var witness: KeyValue?
+    private var waiters: [CheckedContinuation<Picture, any Error>] = []
+    private var wakeUp: AsyncStream<Void>.Continuation?
+    private var hasEnded = false
+    /// Whether the store has answered the last question; nil before the first.
+    public private(set) var isStoreThere: Bool?
+
+    public init(client: EtcdClient, logger: Logger) {
+        self.client = client
+        self.logger = logger
+    }
+
+    /// The picture as far as the watch has come; nil until the store was read.
+    public var latest: Picture? { picture.revision == 0 ? nil : picture }
+
+    /// Returns a picture with every write that was acknowledged before the call.
+    ///
+    /// - Throws: `EtcdError` if the store is away.
+    public func current() async throws -> Picture {
+        guard !hasEnded else { throw EtcdError(.unavailable, "the gateway is stopping") }
+        return try await withCheckedThrowingContinuation {
+            waiters.append($0)
+            wakeUp?.yield()
+        }
+    }
+
+    /// Follows the store until the task is cancelled.
+    public func run() async {
+        while !Task.isCancelled {
+            do {
+                try await readAll()
+                try await follow()
+            } catch let error as EtcdError where error.reason != .compacted && !Task.isCancelled {
+                if isStoreThere == true { logger.warning("the store is away: \(error.message)") }
+                isStoreThere = false
+                failWaiters(error.message)
+            } catch {
+                logger.debug("the view of the store starts over: \(error)")
+            }
+            try? await Task.sleep(for: .milliseconds(100))
+        }
+        hasEnded = true
+        failWaiters("the gateway is stopping")
+    }
+
+    private func failWaiters(_ reason: String) {
+        while let waiter = waiters.popLast() { waiter.resume(throwing: EtcdError(.unavailable, reason)) }
+    }
+
+    private func readAll() async throws {
+        let revision = try await client.get(.key(Keys.cluster), timeout: Self.patience).header.revision
+        var (changed, gone): ([KeyValue], _) = ([], fingerprints)
+        for try await page in client.pages(of: .prefix(Keys.root), size: 2_000, revision: revision) {
+            changed += page.kvs.filter { gone.removeValue(forKey: $0.key) != $0.hashValue }
+        }
+        // Nothing is awaited from here on, so nobody sees a mixture of two states.
+        witness = nil
+        for key in gone.keys { apply(nil, at: key) }
+        for kv in changed.sorted(by: { $0.modRevision < $1.modRevision }) { apply(kv, at: kv.key) }
+        picture.revision = revision
+    }
+
+    private func apply(_ kv: KeyValue?, at key: [UInt8]) {
+        fingerprints[key] = kv?.hashValue
+        if witness?.key == key { witness = nil }
+        if kv != nil || newestWrite?.key == key { newestWrite = kv }
+        if let complaint = picture.apply(kv, at: key) { logger.warning("a record cannot be read: \(complaint)") }
+    }
+
+    private func follow() async throws {
+        let watch = client.watch(.prefix(Keys.root), from: picture.revision + 1)
+        let (questions, wakeUp) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+        self.wakeUp = wakeUp
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await self.applyChanges(of: watch) }
+            group.addTask {
+                for await _ in questions {
+                    try await self.confirm(with: watch)
+                    // The pause gathers callers, and limits the questions to 200 a second.
+                    try await Task.sleep(for: .milliseconds(5))
+                }
+            }
+            group.addTask {
+                // A watch is silent about outages, so the view also asks when nobody else does.
+                while true {
+                    wakeUp.yield()
+                    try await Task.sleep(for: .seconds(1))
+                }
+            }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    private func applyChanges(of watch: Watch) async throws {
+        for try await update in watch {
+            switch update {
+            case .events(let events):
+                for event in events { apply(event.kind == .put ? event.kv : nil, at: event.kv.key) }
+                picture.revision = max(picture.revision, events.last?.kv.modRevision ?? 0)
+            case .progress(let revision): picture.revision = max(picture.revision, revision)
+            case .compacted: throw Diverged()
+            case .started: break
+            }
+        }
+    }
+
+    /// Catches up with the store, and answers the callers who came before the question.
+    private func confirm(with watch: Watch) async throws {
+        let (callers, known) = (waiters.count, picture.revision)
+        var options = GetOptions()
+        options.keysOnly = true
+        let answer = try await client.get(
+            .key(witness?.key ?? Array(Keys.cluster.utf8)), options: options, timeout: Self.patience)
+        guard answer.header.revision >= known else { throw Diverged() }
+        var turns = 0
+        while picture.revision < answer.header.revision {
+            guard turns < 2_500 else { throw EtcdError(.deadlineExceeded, "its changes do not arrive") }
+            // Writes outside the watched keys bring no event. The request may get lost.
+            if turns % 50 == 0 { watch.requestProgress() }
+            turns += 1
+            try await Task.sleep(for: .milliseconds(2))
+        }
+        if let witness, witness.modRevision != answer.first?.modRevision { throw Diverged() }
+        witness = newestWrite
+        if isStoreThere == false { logger.info("the store answers") }
+        isStoreThere = true
+        for waiter in waiters.prefix(callers) { waiter.resume(returning: picture) }
+        waiters.removeFirst(callers)
+    }
+}

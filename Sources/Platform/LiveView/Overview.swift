@@ -1,0 +1,96 @@
+import AssemblySources
+import LaunchModel
+import Operations
+
+/// The first page of a cluster: the things that need a person, then the present state, then recent history.
+public struct Overview: Codable, Sendable {
+    public struct Counts: Codable, Hashable, Sendable {
+        public var assemblies, troubled, instances, running, nodes, nodesUp: Int
+    }
+
+    /// An assembly. In JSON, `tone` and `latest` stand beside the summary's own fields.
+    public struct Row: Hashable, Sendable {
+        public enum Tone: String, Codable, Sendable, CaseIterable { case good, busy, warn, bad, idle }
+        public var summary: AssemblySummary
+        public var tone: Tone
+        public var latest: Moment?
+    }
+
+    static let mostRecent = 30
+
+    /// The worst first.
+    public var problems: [Trouble]
+    public var counts: Counts
+    public var assemblies: [Row]
+    public var nodes: [NodeList.Node]
+    /// The newest first.
+    public var recent: [Moment]
+}
+
+extension Overview.Row: Codable {
+    private enum CodingKeys: CodingKey { case tone, latest }
+
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        tone = try fields.decode(Tone.self, forKey: .tone)
+        latest = try fields.decodeIfPresent(Moment.self, forKey: .latest)
+        summary = try AssemblySummary(from: decoder)
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        try summary.encode(to: encoder)
+        var fields = encoder.container(keyedBy: CodingKeys.self)
+        try fields.encode(tone, forKey: .tone)
+        try fields.encodeIfPresent(latest, forKey: .latest)
+    }
+}
+
+extension Picture {
+    /// The nodes, which everybody sees. They name no instance.
+    public var nodes: NodeList { memo.value { NodeList(inventory) } }
+
+    /// Returns the overview of a scope. Only assemblies that have changed are looked at again.
+    public func overview(of scope: Scope) -> Overview {
+        memo.value("\(scope)") {
+            let standings = names(in: scope).compactMap { name in entries[name]?.memo.value { standing(of: name) } }
+            let (rows, own) = (standings.compactMap(\.row), standings.compactMap(\.trouble))
+            let troubles = Trouble.ofCluster(inventory, nodes, withRefusals: scope == .everything) + own
+            let counts = Overview.Counts(
+                assemblies: standings.count, troubled: own.count, instances: rows.map(\.summary.instances).reduce(0, +),
+                running: rows.map(\.summary.running).reduce(0, +), nodes: nodes.nodes.count,
+                nodesUp: nodes.nodes.count(where: \.up))
+            return Overview(
+                problems: troubles.filter { $0.severity == .bad } + troubles.filter { $0.severity != .bad },
+                counts: counts, assemblies: rows, nodes: nodes.nodes, recent: recent(among: rows))
+        }
+    }
+
+    private func standing(of name: String) -> (row: Overview.Row?, trouble: Trouble?) {
+        guard let dossier = Dossier(name, in: self), let findings = try? dossier.explanation().findings,
+            var summary = try? dossier.redaction.hide(in: dossier.survey.summary(of: dossier.assembly))
+        else { return (nil, Trouble(unreadable: name)) }
+        summary.organisation = organisation(of: name)
+        let trouble = Trouble(of: dossier.assembly, findings)
+        let tone: Overview.Row.Tone =
+            switch (trouble?.severity, summary.state?.state, summary.wanted?.state ?? .running) {
+            case (.bad, _, _): .bad
+            case (.warn, _, _): .warn
+            case (_, .running, .running) where summary.state?.rollout == nil: .good
+            case (_, .stopped, .stopped): .idle
+            default: .busy
+            }
+        return (Overview.Row(summary: summary, tone: tone, latest: dossier.moments(last: 1).first), trouble)
+    }
+
+    /// The newest moments lie in the assemblies whose latest moments are the newest.
+    private func recent(among rows: [Overview.Row]) -> [Moment] {
+        func newest(_ moments: [Moment]) -> [Moment] {
+            Array(moments.sorted { $0.id > $1.id }.prefix(Overview.mostRecent))
+        }
+        let dossiers = newest(rows.compactMap(\.latest)).compactMap { Dossier($0.assembly, in: self) }
+        return newest(
+            dossiers.flatMap { dossier -> [Moment] in
+                dossier.entry.memo.value("recent") { dossier.moments(last: Overview.mostRecent) }
+            })
+    }
+}
