@@ -361,7 +361,7 @@ addWing(
             name: "megam-gateway",
             dependencies: [
                 "Page",
-                "AccountModel", "Accounts", "SQL",
+                "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),

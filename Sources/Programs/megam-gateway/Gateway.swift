@@ -1,6 +1,7 @@
 import Accounts
 import EtcdClient
 import LaunchModel
+import LaunchRoutes
 import Logging
 import Page
 import REST
@@ -13,9 +14,10 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     // People and their credentials.
     let accounts = try await settings.openAccounts(logger)
     parts.add(accounts)
-    parts.routes += accounts.routes { _ in [] }
 
     // Assemblies and nodes.
+    let launches = Launches(client: client, logger: logger, organisationExists: accounts.organisationExists)
+    parts.routes += accounts.routes(assemblies: launches.assemblyNames) + launches.routes
     parts.probes[.store] = { PartHealth((try? await client.get(.key(Keys.cluster))) == nil ? .away : .ok) }
 
     // CAMP.
@@ -25,5 +27,11 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     // The page.
     parts.routes += try Page.routes(directory: settings.pageDirectory)
 
+    // This comes last, because the streams tell what all probes find.
+    parts.tasks.append { [probes = parts.probes] in
+        await launches.run { part in
+            await HealthReport(probes.filter { $0.key == part }).parts[part.rawValue]?.state ?? .none
+        }
+    }
     return parts
 }
