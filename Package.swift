@@ -304,6 +304,9 @@ addWing(
                 "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
                 logging,
             ]),
+        .testTarget(
+            name: "LiveViewTests",
+            dependencies: ["AssemblyFile", "AssemblySources", "Feedback", "LaunchModel", "LiveView", "SeededRandom"]),
         .target(
             name: "LaunchRoutes",
             dependencies: [

@@ -126,10 +126,12 @@ public struct Upload: Codable, Sendable {
 }
 
 /// The value of an input. Programs write `3` and `true` without quotes.
-private struct InputValue: Decodable {
-    var text: String
+package struct InputValue: Decodable {
+    var text = ""
 
-    init(from decoder: any Decoder) throws {
+    package init() {}
+
+    package init(from decoder: any Decoder) throws {
         let value = try decoder.singleValueContainer()
         if let number = try? value.decode(Int64.self) {
             text = String(number)

@@ -19,15 +19,17 @@ public actor LiveView {
     private struct Diverged: Error {}
 
     private static let patience = Duration.seconds(3)
+    /// A transaction has at most 128 operations.
+    private static let witnessesAtOnce = 100
 
     private let client: EtcdClient
     private let logger: Logger
     private var picture = Picture()
     /// A hash of each key's value and revisions.
     private var fingerprints: [[UInt8]: Int] = [:]
-    private var newestWrite: KeyValue?
-    /// The newest write at the last question. A store that was restored since lacks it, whatever its revision is.
-    private var witness: KeyValue?
+    /// The keys of the newest change and of those since the last question, as the watch told them. A store that was
+    /// restored meanwhile has them otherwise, whatever its revision is.
+    private var witnesses: [[UInt8]: KeyValue] = [:]
     private var waiters: [CheckedContinuation<Picture, any Error>] = []
     private var wakeUp: AsyncStream<Void>.Continuation?
     private var hasEnded = false
@@ -79,11 +81,13 @@ public actor LiveView {
     private func readAll() async throws {
         let revision = try await client.get(.key(Keys.cluster), timeout: Self.patience).header.revision
         var (changed, gone): ([KeyValue], _) = ([], fingerprints)
+        var newest: KeyValue?
         for try await page in client.pages(of: .prefix(Keys.root), size: 2_000, revision: revision) {
             changed += page.kvs.filter { gone.removeValue(forKey: $0.key) != $0.hashValue }
+            for kv in page.kvs where kv.modRevision > newest?.modRevision ?? 0 { newest = kv }
         }
         // Nothing is awaited from here on, so nobody sees a mixture of two states.
-        witness = nil
+        witnesses = newest.map { [$0.key: $0] } ?? [:]
         for key in gone.keys { apply(nil, at: key) }
         for kv in changed.sorted(by: { $0.modRevision < $1.modRevision }) { apply(kv, at: kv.key) }
         picture.revision = revision
@@ -91,8 +95,6 @@ public actor LiveView {
 
     private func apply(_ kv: KeyValue?, at key: [UInt8]) {
         fingerprints[key] = kv?.hashValue
-        if witness?.key == key { witness = nil }
-        if kv != nil || newestWrite?.key == key { newestWrite = kv }
         if let complaint = picture.apply(kv, at: key) { logger.warning("a record cannot be read: \(complaint)") }
     }
 
@@ -125,7 +127,12 @@ public actor LiveView {
         for try await update in watch {
             switch update {
             case .events(let events):
-                for event in events { apply(event.kind == .put ? event.kv : nil, at: event.kv.key) }
+                for event in events {
+                    apply(event.kind == .put ? event.kv : nil, at: event.kv.key)
+                    witnesses[event.kv.key]? = event.kv
+                }
+                if let last = events.last?.kv { witnesses[last.key] = last }
+                if witnesses.count > Self.witnessesAtOnce { wakeUp?.yield() }
                 picture.revision = max(picture.revision, events.last?.kv.modRevision ?? 0)
             case .progress(let revision): picture.revision = max(picture.revision, revision)
             case .compacted: throw Diverged()
@@ -139,8 +146,10 @@ public actor LiveView {
         let (callers, known) = (waiters.count, picture.revision)
         var options = GetOptions()
         options.keysOnly = true
-        let answer = try await client.get(
-            .key(witness?.key ?? Array(Keys.cluster.utf8)), options: options, timeout: Self.patience)
+        let asked = witnesses.values.sorted { $0.modRevision < $1.modRevision }.prefix(Self.witnessesAtOnce)
+        let keys = asked.isEmpty ? [Array(Keys.cluster.utf8)] : asked.map(\.key)
+        let answer = try await client.commit(
+            Transaction().then(keys.map { .get(.key($0), options: options) }), timeout: Self.patience)
         guard answer.header.revision >= known else { throw Diverged() }
         var turns = 0
         while picture.revision < answer.header.revision {
@@ -150,8 +159,14 @@ public actor LiveView {
             turns += 1
             try await Task.sleep(for: .milliseconds(2))
         }
-        if let witness, witness.modRevision != answer.first?.modRevision { throw Diverged() }
-        witness = newestWrite
+        // A witness that has changed during the question stays for the next one.
+        for (index, told) in asked.enumerated() where witnesses[told.key]?.modRevision == told.modRevision {
+            // A deletion has the version 0.
+            let stored = answer.get(index)?.first
+            guard stored?.version ?? 0 == told.version, stored?.modRevision ?? told.modRevision == told.modRevision
+            else { throw Diverged() }
+            if witnesses.count > 1 { witnesses[told.key] = nil }
+        }
         if isStoreThere == false { logger.info("the store answers") }
         isStoreThere = true
         for waiter in waiters.prefix(callers) { waiter.resume(returning: picture) }

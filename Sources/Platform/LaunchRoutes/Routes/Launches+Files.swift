@@ -9,6 +9,11 @@ extension Upload: Exemplified {
     public static var examples: [String] { [#"{"text": "name: shop\ncomponents:\n  web:\n    command: sleep 600\n"}"#] }
 }
 
+extension InputValue: CustomSchema {
+    package static var schema: JSONSchema { .anyOf([.string(), .number, .boolean]) }
+    package static var placeholder: Self { Self() }
+}
+
 /// The routes that take an assembly's file.
 extension Launches {
     /// An upload that may be the next revision of an assembly.

@@ -1,0 +1,311 @@
+"""The gateway's routes for assemblies and nodes, as people of different organisations and roles use them."""
+
+import base64
+import io
+import json
+import re
+import tarfile
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+import pytest
+from harness import Processes, Server, free_ports
+from launch_harness import Programs, running_site, wait_for
+from platform_harness import Client, Platform
+from requests import Response
+
+SECRETS = ["first-Zq7x", "second-Zq7x", "usual-Zq7x"]
+VAULT = """
+inputs: {password: , api-token: usual-Zq7x, port: }
+components:
+  web:
+    command: [sh, -c, 'echo "uses ${password}"; echo "URL=db://${password}@h" > "$MEGAM_OUTPUTS"; exec sleep 1000']
+    env: {TOKEN: "${api-token}"}
+    ports: {http: "${port}"}
+    volumes: [data]
+    ready-after: 10ms
+  job:
+    command:
+      - sh
+      - -c
+      - |
+        Q=$MEGAM_QUEUES/jobs; curl -fsS -o /dev/null -d "for ${password}" $Q
+        R=$(curl -fsS -X POST "$Q/claim?tries=1" | sed 's/.*"receipt":"\\([^"]*\\)".*/\\1/')
+        curl -fsS -d no "$Q/fail?receipt=$R"; echo "wrong | ${password}"; exit 3
+    restart: never
+policies:
+  mend: {components: web, heal: {}}
+"""
+PLAIN = "components:\n  web:\n    command: [sh, -c, 'echo Hello; echo other; exec sleep 1000']\n    ready-after: 10ms\n"
+GROW = "policies:\n  mend: {components: web, scale: {metric: memory, target: 1, maximum: 3, window: 2s, grace: 0}}"
+ROOTS = "overview|stream|engine|check|plan|assemblies|instances|nodes|volumes|queues|requests|events|top"
+
+
+@dataclass
+class World:
+    platform: Platform
+    operator: Client
+    viewer: Client
+    outsider: Client
+    vault: str
+    port: int
+
+
+def wait(client: Client, path: str, holds: Callable[[Any], Any]) -> Any:
+    """Returns the first answer for which a condition holds."""
+    seen = []
+
+    def complaint() -> str:
+        seen.append(client.ok("GET", path))
+        return "" if holds(seen[-1]) else str(seen[-1])
+
+    wait_for(complaint, 60, path)
+    return seen[-1]
+
+
+def done(client: Client, method: str, path: str, **options: Any) -> Any:
+    """Makes a change, and waits until the engine has carried it out."""
+    answer = client.ok(method, path, **options)
+    request = client.ok("GET", f"/v2/requests/{answer['request']['id']}?wait=60")
+    assert request["state"] == "done", request
+    return answer
+
+
+def launch(world: World, word: str, **file: Any) -> tuple[str, str]:
+    name = world.platform.site.name(word)
+    done(world.operator, "POST", "/v2/assemblies", json={"name": name} | file)
+    return name, f"/v2/assemblies/{name}"
+
+
+def archive(files: dict[str, str]) -> str:
+    packed = io.BytesIO()
+    with tarfile.open(fileobj=packed, mode="w") as tar:
+        for path, text in files.items():
+            info = tarfile.TarInfo(path)
+            info.size = len(text)
+            tar.addfile(info, io.BytesIO(text.encode()))
+    return base64.b64encode(packed.getvalue()).decode()
+
+
+@pytest.fixture(scope="module")
+def world(server: Server, programs: Programs, module_processes: Processes) -> Iterator[World]:
+    with running_site(server, programs, module_processes, agents=2, engines=1, lease=60) as site, Platform(site) as p:
+        for name in ("acme", "other"):
+            p.admin.ok("POST", "/v2/organisations", json={"name": name})
+        people = []
+        for role, organisation in (("operator", "acme"), ("viewer", "acme"), ("owner", "other")):
+            p.admin.ok("POST", "/v2/people", json={"email": f"{role}@x.org", "organisation": organisation, "role": role})
+            people.append(p.client(f"{role}@x.org"))
+        # With a role elsewhere the viewer passes the server's own check, and reaches each handler's.
+        p.admin.ok("PUT", "/v2/organisations/other/members/viewer@x.org", json={"role": "operator"})
+        world = World(p, *people, site.name("vault"), *free_ports(1))
+        path = f"/v2/assemblies/{world.vault}"
+        for revision, method, to in ((1, "POST", "/v2/assemblies"), (2, "PUT", path)):
+            inputs = {"password": SECRETS[revision - 1], "port": world.port}
+            answer = world.operator.ok(method, to, json={"text": VAULT, "name": world.vault, "inputs": inputs})
+            assert "Zq7x" not in str(answer)
+            wanted = ("failed", revision)
+            wait(world.operator, path, lambda a, w=wanted: w in [(i["state"], i.get("revision")) for i in a["instances"]])
+        wait(world.operator, "/v2/top", lambda top: world.vault in str(top))
+        yield world
+
+
+def every_call(world: World, client: Client, name: str, changes: bool) -> Iterator[tuple[str, Response, str]]:
+    """Aims each served operation that reads, or each that changes, at an assembly. Yields it, the answer and its text."""
+    admin = world.platform.admin
+    node = admin.items("/v2/volumes", assembly=world.vault)[0]["node"]
+    request = admin.items("/v2/requests", assembly=world.vault)[0]["id"]
+    file = {"text": VAULT, "name": name, "organisation": "acme", "inputs": {"port": world.port}}
+    bodies = {
+        "check": file, "plan": file, "assemblies": file, "{name}": file, "scale": {"counts": {"web": 2}},
+        "policies": {"text": GROW}, "{policy}": {"text": GROW}, "delete": {"directories": [f"{name}.web.0:data"]},
+        "retry": {"all": True}, "discard": {"all": True},
+    }  # fmt: skip
+    for template, methods in admin.ok("GET", "/v2/openapi.json")["paths"].items():
+        for method, operation in methods.items() if re.match(f"/v2/({ROOTS})\\b", template) else ():
+            last = template.rpartition("/")[2]
+            if changes == (method == "get" or last in ("check", "policy-test")):
+                continue
+            identifier = request if "requests" in template else f"{name}.web.0"
+            path = template.format(name=name, node=node, id=identifier, policy="mend", queue="jobs")
+            known = {each["name"] for each in operation.get("parameters", []) if each["in"] == "query"}
+            filters = [{key: name} for key in known & {"assembly", "name"}] + [{"probe": 1}] * ("probe" in known)
+            for query in [{"follow": "false"} if "follow" in known else {}, *filters]:
+                if path == "/v2/stream":
+                    with client.events(path) as stream:
+                        yield path, stream.response, json.dumps(stream.until(lambda e: e.name == "overview").data)
+                    continue
+                body = bodies.get(last, {}) if "requestBody" in operation else None
+                answer = client.request(method, path, params=query, json=body)
+                yield f"{method} {template} {query}", answer, answer.text
+
+
+def orders(world: World) -> dict[str, int]:
+    """Returns the keys that only people's changes write."""
+    pattern = r"/(spec|wanted|adoption)$|/(drains|deletions)/"
+    return {key: entry.mod_revision for key, entry in world.platform.site.keys().items() if re.search(pattern, key)}
+
+
+def test_a_viewer_reads_everything_but_secrets(world: World) -> None:
+    masked = set()
+    for what, answer, text in every_call(world, world.viewer, world.vault, changes=False):
+        assert answer.ok and "Zq7x" not in text, f"{what}: {text}"
+        if "(secret)" in text:
+            masked.add(answer.url.partition("?")[0].rpartition("/")[2])
+    assert masked >= {world.vault, *"overview stream why history events timeline logs download queues".split()}
+    assert world.viewer.ok("GET", f"/v2/assemblies/{world.vault}/logs?text=Zq7x")["items"] == []
+    wrong = {"text": VAULT.replace("10ms", '"${password}"'), "name": world.vault}
+    answer = world.operator.post("/v2/plan", json=wrong)
+    assert answer.json()["errors"][0]["line"] == 9 and "(secret)" in answer.text and "Zq7x" not in answer.text
+
+
+def test_a_viewer_changes_nothing(world: World) -> None:
+    before = orders(world)
+    statuses = {what: answer.status_code for what, answer, _ in every_call(world, world.viewer, world.vault, True)}
+    assert len(statuses) >= 20 and statuses == dict.fromkeys(statuses, 403)
+    assert orders(world) == before
+
+
+@pytest.mark.parametrize("changes", [False, True])
+def test_an_outsider_cannot_tell_an_assembly_from_a_typing_error(world: World, changes: bool) -> None:
+    before, near = orders(world), world.vault.replace("vault", "vaulx")
+    calls = [every_call(world, world.outsider, name, changes) for name in (world.vault, near)]
+    for (what, answer, text), (_, other, other_text) in zip(*calls, strict=True):
+        assert world.vault not in other_text and "operator@" not in text + other_text, what
+        if "/v2/plan" in what:
+            assert answer.json()["detail"] == f"the name {world.vault} is taken; launch under another name"
+        elif answer.ok:
+            assert other.ok and not changes and ("/check" in what or world.vault not in text), f"{what}: {text}"
+        else:
+            assert answer.status_code in (403, 404) and text.replace(world.vault, near) == other_text, what
+    assert orders(world) == before
+    assert f"did you mean {world.vault}" in world.viewer.get(f"/v2/assemblies/{near}").text
+
+
+def test_a_taken_port_does_not_name_the_instance_of_others(world: World) -> None:
+    file = {"text": PLAIN + f"    ports: {{http: {world.port}}}", "name": world.platform.site.name("rival")}
+    world.outsider.ok("POST", "/v2/assemblies", json=file)
+    path = f"/v2/assemblies/{file['name']}"
+    why = world.outsider.ok("GET", f"{path}/why")
+    assert why["findings"][0]["nodes"]["n1"] == f"has another instance on port {world.port}"
+    done(world.outsider, "DELETE", path)
+
+
+def test_a_failure_leads_the_overview_and_stands_in_the_timeline(world: World) -> None:
+    problem = world.viewer.ok("GET", "/v2/overview")["problems"][0]
+    assert (problem["severity"], problem["instance"]) == ("bad", f"{world.vault}.job.0") and "logs" in problem["next"]
+    timeline = world.viewer.items(f"/v2/assemblies/{world.vault}/timeline", limit=3)
+    assert [m["id"] for m in timeline] == sorted({m["id"] for m in timeline}, reverse=True)
+    assert next(m for m in timeline if m["kind"] == "end")["lastLines"][-1] == "wrong | (secret)"
+    revisions = [(m["revision"], m["by"], m["verified"]) for m in timeline if m["kind"] == "revision"]
+    assert revisions == [(2, "operator@x.org", True), (1, "operator@x.org", True)]
+
+
+def test_given_up_messages_are_retried_and_queues_deleted(world: World) -> None:
+    path = f"/v2/queues/{world.vault}/jobs"
+    assert world.operator.post(f"{path}/discard").json()["errors"][0]["field"] == "position"
+    assert world.operator.ok("POST", f"{path}/retry", json={"position": 1}) == {"retried": 1}
+    assert world.operator.ok("POST", f"{path}/discard", json={"all": True}) == {"discarded": 1}
+    world.operator.ok("DELETE", path)
+    assert world.operator.items("/v2/queues") == []
+
+
+def test_the_editable_file_keeps_secrets_and_bundles(world: World) -> None:
+    client = world.operator
+    text = "inputs: {token: usual-Zq7x, word: a}\n" + PLAIN + "    files: app\n    env: {A: 'x ${token} ${word}'}"
+    name, path = launch(world, "edited", base64=archive({"a.yaml": text, "app/page": "hi"}))
+    for each in (f"/v2/assemblies/{world.vault}", path):
+        file = client.ok("GET", f"{each}/file")
+        assert not client.ok("PUT", each, json={"text": file["text"]})["changed"]
+    plan = client.ok("POST", "/v2/plan", json={"text": file["text"], "inputs": {"word": "b"}})
+    assert "only inputs change" in plan["warnings"][-1]
+
+    def update(count: int) -> Response:
+        body = {"text": file["text"].replace("count: 1", f"count: {count}")}
+        return Client(client.url, client.token).put(path, json=body, headers={"If-Match": file["etag"]})
+
+    with ThreadPoolExecutor() as pool:
+        answers = sorted(pool.map(update, (2, 3, 4)), key=lambda answer: answer.status_code)
+    assert [answer.status_code for answer in answers] == [200, 412, 412]
+    assert [change["field"] for change in answers[0].json()["changes"]] == ["components.web.count"]
+    assert client.delete(path, headers={"If-Match": file["etag"]}).status_code == 412
+    done(client, "DELETE", path, headers={"If-Match": client.get(path).headers["ETag"]})
+    assert not world.platform.site.keys(f"/megam/assemblies/{name}/")
+
+
+def test_a_template_shows_outputs_and_says_why_it_has_no_file(world: World) -> None:
+    template = """
+tosca_definitions_version: tosca_simple_yaml_1_3
+topology_template:
+  inputs: {db_password: {type: string}}
+  node_templates: {host: {type: tosca.nodes.Compute}}
+  outputs: {url: {value: {concat: [{get_input: db_password}, "@", {get_attribute: [host, private_address]}]}}}
+"""
+    _, path = launch(world, "tosca", text=template, inputs={"db_password": 'a"b\\Zq7x'})
+    detail = wait(world.viewer, path, lambda detail: detail["outputs"])
+    assert detail["outputs"] == {"url": "(secret)@127.0.0.1"} and "Zq7x" not in str(detail)
+    file = world.viewer.ok("GET", f"{path}/file")
+    assert not file["editable"] and "TOSCA" in file["reason"] and "text" not in file
+    done(world.operator, "DELETE", path)
+
+
+def test_an_assembly_through_its_life(world: World) -> None:
+    client, admin = world.operator, world.platform.admin
+    name, path = launch(world, "life", text=PLAIN)
+    with client.events(f"{path}/logs/stream?text=hello") as log:
+        assert [line["text"] for line in log.next().data] == ["Hello"]
+        done(client, "POST", f"{path}/scale", json={"counts": {"web": 2}})
+        log.until(lambda event: event.name == "lines" and event.data[0]["instance"] == f"{name}.web.1")
+        graphs = wait(client, f"{path}/feedback?metric=healthy&since=1m", lambda f: "2]]" in str(f["series"]))
+        assert graphs["latest"][f"{name}.web.1"] == {"healthy": 1}
+        trial = {"text": GROW}
+        wait_for(lambda: not client.ok("POST", f"{path}/policy-test", json=trial)["decisions"], 60, "a decision")
+        assert client.ok("GET", path)["rollbackTo"] == done(client, "POST", f"{path}/rollback")["restores"] == 1
+
+        move = done(client, "POST", f"/v2/instances/{name}.web.0/move")
+        (instance,) = wait(client, path, lambda detail: len(detail["instances"]) == 1)["instances"]
+        assert instance["node"] == move["to"] and move["from"] in instance["placement"]
+        assert admin.ok("POST", f"/v2/nodes/{move['to']}/drain")["moving"] == [f"{name}.web.0"]
+        assert client.ok("GET", f"/v2/nodes/{move['to']}")["node"]["drain"]["verified"]
+        assert "drain" not in [request["action"] for request in client.items("/v2/requests")]
+        admin.ok("DELETE", f"/v2/nodes/{move['to']}/drain")
+
+        client.ok("PUT", path, json={"text": PLAIN.replace("10ms", "1m")})
+        wait(client, path, lambda detail: detail.get("canCancel"))
+        done(client, "POST", f"{path}/cancel")
+        assert client.put(f"{path}/policies/another", json=trial).status_code == 400
+        client.ok("PUT", f"{path}/policies/mend", json=trial)
+        (policy,) = client.items(f"{path}/policies")
+        assert not client.ok("POST", f"{path}/policies", json={"text": policy["text"]})["changed"]
+        wait(client, f"{path}/timeline", lambda page: "decision" in [m["kind"] for m in page["items"]])
+        client.ok("DELETE", f"{path}/policies/mend")
+
+        world.platform.site.megam("stop", name, "--wait")
+        done(client, "POST", f"{path}/start")
+        asked = [m for m in client.items(f"{path}/timeline") if m["kind"] == "request"]
+        assert [m["verified"] for m in asked[:2]] == [True, False] and asked[0]["by"] == "operator@x.org"
+        assert client.get(f"{path}/logs/download?instance=web.0").text.count(" stdout Hello\n") >= 2
+        done(client, "DELETE", path)
+        log.until(lambda event: event.name == "end")
+
+
+def test_volumes_and_requests_stay_with_their_organisation_after_a_destroy(world: World) -> None:
+    client, outsider = world.operator, world.outsider
+    start = client.ok("GET", "/v2/events?from=now")["next"]
+    name, path = launch(world, "keeper", text=PLAIN + "    volumes: [data]")
+    volume, again = f"{name}.web.0:data", {"text": PLAIN, "name": name}
+    assert volume in client.ok("GET", f"{path}/destroy-preview")["keeps"][0]
+    assert volume in str(client.ok("GET", f"{path}/destroy-preview?volumes")["deletes"])
+    world.platform.site.megam("destroy", name, "--wait")
+    assert outsider.items("/v2/volumes") == [] and outsider.post("/v2/assemblies", json=again).status_code == 409
+    client.ok("POST", "/v2/volumes/delete", json={"directories": [volume]})
+    wait(client, f"/v2/volumes?assembly={name}", lambda page: not page["items"])
+
+    done(outsider, "POST", "/v2/assemblies", json=again)
+    for person, actions, other in ((client, ["launch", "destroy"], "owner@"), (outsider, ["launch"], "operator@")):
+        assert [request["action"] for request in person.items("/v2/requests", assembly=name)] == actions
+        events = person.get(f"/v2/events?from={start}").text
+        assert "it was launched" in events and other not in events
+    done(outsider, "DELETE", path)
