@@ -32,7 +32,7 @@ final class ComponentPort: Sendable {
     init(_ context: NodeContext, firstChoice: Int = .random(in: ComponentPort.range)) {
         self.context = context
         host = context.configuration.listenHost
-        path = "\(context.data.path)/messaging"
+        path = Self.path(in: context.data)
         let saved = Self.read(path)
         note = Mutex(saved ?? Note(ports: [firstChoice]))
         isNamed = Atomic(saved != nil)
@@ -112,8 +112,16 @@ final class ComponentPort: Sendable {
     }
 
     /// Returns half of an HMAC of the assembly's name.
-    private func key(of assembly: String) -> String {
-        let (secret, name) = (Array(note.withLock { $0.secret }.utf8), Array(assembly.utf8))
+    private func key(of assembly: String) -> String { Self.key(of: assembly, secret: note.withLock { $0.secret }) }
+
+    static func savedKey(of assembly: String, in data: DataDirectory) -> String? {
+        read(path(in: data)).map { key(of: assembly, secret: $0.secret) }
+    }
+
+    private static func path(in data: DataDirectory) -> String { "\(data.path)/messaging" }
+
+    private static func key(of assembly: String, secret: String) -> String {
+        let (secret, name) = (Array(secret.utf8), Array(assembly.utf8))
         var code = [UInt8](repeating: 0, count: 32)
         let result = HMAC(EVP_sha256(), secret, Int32(secret.count), name, name.count, &code, nil)
         precondition(result != nil, "OpenSSL refused to compute an HMAC")

@@ -20,6 +20,11 @@ package struct NodeMessaging: AgentPart {
         port = ComponentPort(context)
     }
 
+    /// Returns the key in an assembly's URLs on this node, so that reports can hide it.
+    package static func key(of assembly: String, in data: DataDirectory) -> String? {
+        ComponentPort.savedKey(of: assembly, in: data)
+    }
+
     package func amend(_ run: inout PreparedRun) throws(AgentError) {
         var host = context.configuration.listenHost
         if let loopback = ["0.0.0.0": "127.0.0.1", "::": "::1"][host] {

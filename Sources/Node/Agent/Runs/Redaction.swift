@@ -1,5 +1,6 @@
 import LaunchModel
 import NodeKit
+import NodeMessaging
 
 /// Makes a component's words fit for a report: short, on one line, and without its secrets.
 struct Redaction: Sendable {
@@ -15,10 +16,11 @@ struct Redaction: Sendable {
         secrets = Set(values + lines).filter { !$0.isEmpty }.map { Array($0.utf8) }.sorted { $0.count > $1.count }
     }
 
-    /// Reads the secrets of an instance's latest run. Their sources may have changed since.
+    /// Reads the secrets of an instance's latest run, and the key to its queues. Their sources may have changed since.
     init(of instance: InstanceID, in data: DataDirectory) {
         let bytes = (try? readSmallFile(Self.path(instance, data))) ?? []
-        self.init(bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) })
+        let key = NodeMessaging.key(of: instance.assembly, in: data) ?? ""
+        self.init(bytes.split(separator: 0).map { String(decoding: $0, as: UTF8.self) } + [key])
     }
 
     static func save(_ values: [String], of instance: InstanceID, in data: DataDirectory) throws(AgentError) {
