@@ -47,4 +47,12 @@ package enum Event: Sendable {
     case reported([InstanceID: Int64])
     /// The moment of ``NodePlan/nextWake(after:)`` has come.
     case tick
+
+    /// Whether the event also comes while nothing happens on the node.
+    var isPeriodic: Bool {
+        switch self {
+        case .tick, .leaseCertain: true
+        default: false
+        }
+    }
 }

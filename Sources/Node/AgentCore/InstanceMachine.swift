@@ -110,6 +110,11 @@ struct InstanceMachine: Sendable {
     /// Whether the machine can be dropped, because the instance has no assignment, run or directory.
     var isOver: Bool { store.wish == .absent && state.run == nil && !hasDirectory && state != .clearing }
 
+    /// Whether a settled machine stays as it is until an event concerns it.
+    func isAtRest(_ now: BootTime) -> Bool {
+        if case .up = state { nextWake(after: now) == nil } else { false }
+    }
+
     /// The next moment at which ``settle(_:_:_:_:)`` is due without an event.
     func nextWake(after now: BootTime) -> BootTime? {
         let moment: BootTime? =

@@ -12,6 +12,12 @@ package struct NodePlan: Sendable {
     /// From this moment on, `on-disconnect: keep` instances start even if only the files know their assignments. The
     /// delay lets the store say first whether these still exist.
     private var trustsFilesFrom: BootTime
+    /// The instances that time or the lease alone may move, in order. An idle node looks at no others.
+    private var restless: [InstanceID] = []
+    /// The instances whose runs have deadlines, in order.
+    private var timed: [InstanceID] = []
+    /// False if the last events have left the reports, runs, directories, volumes and orders as they were.
+    package private(set) var hasChanged = true
 
     /// How long a new agent waits for the store before it starts instances that only its files know.
     static let patience: Duration = .seconds(30)
@@ -33,13 +39,13 @@ package struct NodePlan: Sendable {
         self.volumes.onDisk = volumes
         for one in found { machines[one.instance] = InstanceMachine(adopting: one, now) }
         let watches = machines.values.compactMap(\.state.run?.key).sorted().map(Effect.watch)
-        return watches + settle(now)
+        return watches + settle(now, hasNews: true)
     }
 
     package mutating func handle(_ events: [Event], _ now: Now) -> [Effect] {
         var effects: [Effect] = []
         for event in events { effects += apply(event, now) }
-        return effects + settle(now)
+        return effects + settle(now, hasNews: !events.allSatisfy(\.isPeriodic))
     }
 
     /// The reports that the store should have.
@@ -75,7 +81,7 @@ package struct NodePlan: Sendable {
     }
 
     package func nextWake(after now: BootTime) -> BootTime? {
-        var next = machines.values.compactMap { $0.nextWake(after: now) }.min()
+        var next = restless.compactMap { machines[$0]?.nextWake(after: now) }.min()
         if let due = volumes.nextWake(after: now) { next = min(next ?? due, due) }
         if let again = leftovers.removeAgainAt, again > now { next = min(next ?? again, again) }
         if !authority.trustsFiles, trustsFilesFrom > now { next = min(next ?? trustsFilesFrom, trustsFilesFrom) }
@@ -111,7 +117,7 @@ package struct NodePlan: Sendable {
         case .leaseCertain(let moment):
             guard isRegistered else { return [] }
             authority.runsUntil = max(authority.runsUntil ?? moment, moment)
-            return machines.keys.sorted().compactMap { machines[$0]?.renewal(until: moment) }
+            return timed.compactMap { machines[$0]?.renewal(until: moment) }
         case .storedVolumes(let records): volumes.stored = records
         case .volumeOpened(let key, let record): volumes.onDisk[key] = record
         case .volumeMeasured(let key, let bytes): volumes.measured(key, bytes, now.boot)
@@ -148,15 +154,25 @@ package struct NodePlan: Sendable {
         machines[instance] = machine
     }
 
-    private mutating func settle(_ now: Now) -> [Effect] {
+    private mutating func settle(_ now: Now, hasNews: Bool) -> [Effect] {
         if trustsFilesFrom <= now.boot { authority.trustsFiles = true }
         volumes.orders = leftovers.orders
         var effects = leftovers.retire(now) + leftovers.remove(now)
-        for instance in machines.keys.sorted() {
+        let due = hasNews ? machines.keys.sorted() : restless
+        restless = []
+        for instance in due {
             guard let fate = machines[instance].map({ leftovers.fate(of: $0, now) }) else { continue }
-            effects += machines[instance]?.settle(now, authority, volumes, fate) ?? []
+            let own = machines[instance]?.settle(now, authority, volumes, fate) ?? []
+            effects += own
+            if !own.isEmpty || machines[instance]?.isAtRest(now.boot) == false { restless.append(instance) }
             if machines[instance]?.isOver ?? false { machines[instance] = nil }
         }
-        return effects + volumes.settle(machines, now.boot)
+        effects += volumes.settle(machines, now.boot)
+        // A changed record is always saved, so time changes nothing without an effect.
+        hasChanged = hasNews || !effects.isEmpty
+        if hasChanged {
+            timed = machines.values.compactMap { $0.state.run?.deadline == nil ? nil : $0.instance }.sorted()
+        }
+        return effects
     }
 }

@@ -233,7 +233,17 @@ struct World {
     }
 
     mutating func think() {
-        guard !inbox.isEmpty, let effects = plan?.handle(inbox, now) else { return }
+        guard !inbox.isEmpty, var thorough = plan, let effects = plan?.handle(inbox, now), let plan else { return }
+        if !plan.hasChanged {
+            let hasSameRuns = plan.reports == thorough.reports && plan.awaitedTokens == thorough.awaitedTokens
+            let hasSameData = plan.kept == thorough.kept && plan.volumeRecords == thorough.volumeRecords
+            #expect(hasSameRuns && hasSameData && plan.carriedOut == thorough.carriedOut)
+        }
+        if inbox.allSatisfy(\.isPeriodic) {
+            // Any other event makes the plan look at the resting instances too, which must make no difference.
+            let all = thorough.handle(inbox + [.changed([:])], now)
+            #expect(all == effects && thorough.nextWake(after: now.boot) == plan.nextWake(after: now.boot))
+        }
         inbox = []
         enqueue(effects)
     }
