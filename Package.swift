@@ -135,6 +135,7 @@ addWing(
         .target(name: "GzipCoding", dependencies: ["CZlib", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire"] + nio),
         .target(name: "TLS", dependencies: ["COpenSSL", .product(name: "NIOCore", package: "swift-nio")]),
+        .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus"] + nio),
         .target(name: "WebClient", dependencies: ["TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
         .testTarget(name: "HTTPWireTests", dependencies: ["HTTPWire"]),
@@ -164,12 +165,13 @@ addWing(
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
         .target(
-            name: "MemberMetrics", dependencies: ["Discovery", "Replica", "GRPC", "Transport"], swiftSettings: hot),
+            name: "MemberMetrics", dependencies: ["Discovery", "Replica", "GRPC", "Prometheus", "Transport"],
+            swiftSettings: hot),
         .target(
             name: "MemberRuntime",
             dependencies: [
                 "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "GulpdFlags", "StoreWire",
-                "MemberMetrics", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
+                "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
         .target(name: "Autopilot", dependencies: ["Discovery", "EtcdClient", logging]),
         .testTarget(name: "AutopilotTests", dependencies: ["Autopilot", "SeededRandom"]),
@@ -192,12 +194,15 @@ addWing(
             name: "Server",
             dependencies: [
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "Discovery", "DiscoveryService", "EtcdAPI",
-                "Backups", logging,
+                "Backups", "MemberMetrics", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(
             name: "DiscoveryService", dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
-        .target(name: "Proxy", dependencies: ["Server", "EtcdClient", "EtcdAPI", "GRPC", "Retry", logging] + nio),
+        .target(
+            name: "Proxy",
+            dependencies: ["Server", "EtcdClient", "EtcdAPI", "GRPC", "Prometheus", "Retry", "StatusPages", logging]
+                + nio),
         .testTarget(name: "ProxyTests", dependencies: ["Proxy", "SeededRandom"] + nio),
         .testTarget(name: "ServerTests", dependencies: ["FreePorts", "SeededRandom", "Server", "EtcdAPI"] + nio),
     ])
@@ -242,7 +247,8 @@ addWing(
         .target(name: "ClusterState", dependencies: ["LaunchModel", "Retry"]),
         .target(name: "Planning", dependencies: ["ClusterState", "LaunchModel", "Placement"]),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
-        .target(name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Retry", logging]),
+        .target(
+            name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", logging]),
         .testTarget(name: "BundlesTests", dependencies: ["Bundles", "SeededRandom"]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
@@ -282,7 +288,7 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
-                "NodeFiles", "NodeMessaging",
+                "NodeFiles", "NodeMessaging", "Prometheus", "StatusPages",
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
                 "NodeKit", "Containers", "LifecycleRunner", "Telemetry",
             ] + nio),
@@ -324,6 +330,11 @@ addWing(
             name: "Accounts",
             dependencies: ["AccountModel", "AssemblySources", "CArgon2", "LaunchModel", "REST", "SQL", logging]),
         .testTarget(name: "AccountModelTests", dependencies: ["AccountModel", "LaunchModel", "SeededRandom"]),
+
+        .target(name: "HealthExport", dependencies: ["Feedback", "LaunchModel", "Prometheus", logging] + nio),
+        .testTarget(
+            name: "HealthExportTests", dependencies: ["Feedback", "HealthExport", "LaunchModel", "Prometheus"]),
+
     ])
 
 addWing(
@@ -358,7 +369,8 @@ addWing(
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
         .executableTarget(
-            name: "megamd", dependencies: ["GoValues", "Engine", "PolicyManager", "StandardLog", argumentParser],
+            name: "megamd",
+            dependencies: ["GoValues", "Engine", "PolicyManager", "StandardLog", "StatusPages", argumentParser],
             linkerSettings: staticSwift),
         .executableTarget(
             name: "megam-gateway",

@@ -47,8 +47,8 @@ final class ProxyPages: RPCLoopService {
             var page = MetricsPage()
             for source in sources { source.addMetrics(to: &page) }
             metrics.addCalls(to: &page)
-            metrics.addProcess(to: &page)
-            exchange.respond(200, "text/plain; version=0.0.4; charset=utf-8", page.text)
+            page.addProcess()
+            exchange.respond(200, MetricsPage.contentType, page.text)
         }
     }
 

@@ -2,6 +2,7 @@ import EtcdClient
 import LaunchModel
 import Logging
 import Retry
+import Synchronization
 
 /// # Engine: launches become assignments
 ///
@@ -31,6 +32,8 @@ public final class Engine: Sendable {
     private let logger: Logger
     private let companion: (@Sendable (Leading) async -> Void)?
     private let counters = CounterBoard()
+    /// The lease of the present candidacy, and the loop once it has won.
+    private let candidacy = Mutex<(keeper: LeaseKeeper, loop: LeaderLoop?)?>(nil)
 
     /// - Parameter companion: runs once for each leadership, and is cancelled when that ends.
     public init(
@@ -43,6 +46,12 @@ public final class Engine: Sendable {
 
     /// The engine's counters at this moment.
     public var snapshot: EngineCounters { counters.snapshot }
+
+    /// Whether the engine leads or could take over, because the store renews its lease.
+    public var hasLease: Bool { candidacy.withLock { $0?.keeper }.map { $0.loss == nil } ?? false }
+
+    /// The loop of the present leadership; nil while the engine stands by.
+    var leaderLoop: LeaderLoop? { hasLease ? candidacy.withLock { $0?.loop } : nil }
 
     /// Stands by, leads when elected, and stands by again when the leadership is lost, until its task is cancelled. Then it
     /// resigns, so that another takes over at once, and returns.
@@ -70,6 +79,7 @@ public final class Engine: Sendable {
     /// Campaigns once, and leads until the leadership ends.
     private func campaignAndLead(_ client: EtcdClient, elected: () -> Void) async throws {
         let keeper = try await client.keepLease(timeToLive: configuration.leaseTTL)
+        candidacy.withLock { $0 = (keeper, nil) }
         do {
             let leader = try await client.leader(of: Keys.engineElection)
             logger.info("standing by", metadata: ["leader": "\(leader?.valueText ?? "none")"])
@@ -82,6 +92,7 @@ public final class Engine: Sendable {
             let loop = LeaderLoop(
                 client: client, leadership: leadership, configuration: configuration, counters: counters,
                 logger: logger)
+            candidacy.withLock { $0 = (keeper, loop) }
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask {
                     // Leaving this scope cancels the companion and waits for it.
@@ -103,6 +114,7 @@ public final class Engine: Sendable {
 
     /// Ends the lease, and with it the candidacy, so that another need not wait for it to expire.
     private func resign(_ keeper: LeaseKeeper) async {
+        candidacy.withLock { $0 = nil }
         // An overdue lease is revoked too: it may still live, and would block this engine's next candidacy.
         guard keeper.loss != .ended else { return }
         // Use a new task, because this one may be cancelled.

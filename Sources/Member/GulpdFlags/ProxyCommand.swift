@@ -58,6 +58,7 @@ public struct ProxyCommand: Hashable, Sendable {
         srvName = settings.nonEmpty("discovery-srv-name")
         try refuseUnserved(given)
         if srvDomain == nil || given["endpoints"] != nil { try readEndpoints(settings.text("endpoints")) }
+        if settings.nonEmpty("metrics-addr") != nil { metricsURL = try settings.listenURL("metrics-addr") }
         switch kind {
         case .gateway: retryDelay = .nanoseconds(max(0, settings.duration("retry-delay")))
         case .grpcProxy:
@@ -105,7 +106,6 @@ public struct ProxyCommand: Hashable, Sendable {
         server.clientPings.minimumInterval = settings.duration("grpc-keepalive-min-time")
         server.clientPings.interval = settings.duration("grpc-keepalive-interval")
         server.clientPings.timeout = settings.duration("grpc-keepalive-timeout")
-        if settings.nonEmpty("metrics-addr") != nil { metricsURL = try settings.listenURL("metrics-addr") }
         namespace = SystemText.bytes(of: settings.text("namespace"))
         followsMembers = settings.duration("endpoints-auto-sync-interval") > 0
         ordersReads = settings.isOn("experimental-serializable-ordering")

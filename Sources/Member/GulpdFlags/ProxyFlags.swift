@@ -31,7 +31,8 @@ extension ProxyCommand.Kind {
     ]
 
     private static let gatewayFlags = [
-        Flag("retry-delay", .duration, "1m0s", "How long an endpoint that has failed is tried only after all others.")
+        Flag("retry-delay", .duration, "1m0s", "How long an endpoint that has failed is tried only after all others."),
+        Flag("metrics-addr", .text, "", "A HOST:PORT for the gateway's own /metrics and /health."),
     ]
 
     private static let alwaysChecked = "the proxy always checks its member, every 5 s and whenever an answer is late"

@@ -3,13 +3,8 @@ import Replica
 import Synchronization
 import Transport
 
-#if canImport(Glibc)
-    import Glibc
-#endif
-
 /// Counters that the threads bump and `/metrics` prints, under etcd's names.
 package final class Metrics: Sendable {
-    package let startTime = Double(time(nil))
     /// `etcd_disk_wal_fsync_duration_seconds`: one observation per synced write of the log.
     package let logSyncs = DurationHistogram()
     /// `etcd_disk_backend_commit_duration_seconds`: one observation per batch written to the state. Flushes run in the

@@ -87,6 +87,7 @@ public final class Agent: Sendable {
         let parts = try Parts.all(context)
         let runs = RunSupervisor(context, runtimes: runtimes, parts: parts) { inbox.post(.plan($0)) }
         let loop = NodeLoop(context, runs: runs, inbox: inbox)
+        let metrics = MetricsPart(loop: loop, dataDirectory: data.path)
         do {
             // Adoption comes first, because it must not depend on an answer from the store.
             await loop.adopt(
@@ -94,7 +95,7 @@ public final class Agent: Sendable {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await loop.run() }
                 for part in parts { group.addTask { await part.run() } }
-                group.addTask { try await self.listenAndRegister(inbox, context, runtimes, parts) }
+                group.addTask { try await self.listenAndRegister(inbox, context, runtimes, parts + [metrics]) }
             }
             throw CancellationError()
         } catch {

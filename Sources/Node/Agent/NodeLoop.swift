@@ -44,6 +44,12 @@ actor NodeLoop {
     private var renewAt: BootTime?
     private var outputsAt = BootTime(nanoseconds: 0)
     private var alarm: Task<Void, Never>?
+    private var counters = AgentFigures()
+    /// The files of outputs of the runs that are up; nil if the plan has changed since they were listed.
+    private var outputFiles: [Outputs.File]?
+    /// These are false while the store is known to have all that it should, so that an idle node compares nothing.
+    private var mayOweReports = true
+    private var mayOweKept = true
 
     /// How often the components' outputs are polled.
     private static let outputsInterval: Duration = .seconds(1)
@@ -68,6 +74,13 @@ actor NodeLoop {
         keptBook = KeptBook(node: node)
     }
 
+    var figures: AgentFigures {
+        var figures = counters
+        figures.isRegistered = registration != nil
+        figures.reports = Array(plan.reports.values)
+        return figures
+    }
+
     /// Adopts the instances that were found on disk.
     func adopt(_ found: [FoundInstance], kept: [KeptDirectory.ID: KeptDirectory], volumes: [VolumeKey: VolumeRecord]) {
         runs.perform(plan.adopt(found, kept: kept, volumes: volumes, .current))
@@ -82,10 +95,16 @@ actor NodeLoop {
             let now = Now.current
             events += renewals(now)
             runs.perform(plan.handle(events, now))
-            context.liveRuns = plan.liveRuns
+            for event in events { counters.count(event) }
+            if plan.hasChanged {
+                context.liveRuns = plan.liveRuns
+                (outputFiles, mayOweReports, mayOweKept) = (nil, true, true)
+            }
             if outputsAt <= now.boot {
                 outputsAt = now.boot + Self.outputsInterval
-                runs.lookAtOutputs(plan.runsUp)
+                let files = outputFiles ?? plan.runsUp.map { ($0, context.data.outputs(of: $0)) }
+                outputFiles = files
+                runs.lookAtOutputs(files)
             }
             let asks = [writeReports(now), tidy(now)]
             setAlarm(now, bookAsksAt: asks.compactMap { $0 }.min())
@@ -141,6 +160,7 @@ actor NodeLoop {
                 book.begin(StoredReport.read(result.get(1)?.kvs ?? [], lease: registration.keeper.lease))
                 events.append(.reported(book.tokens))
             case .failure(let error):
+                counters.failedWrites += 1
                 if writeFailures.add() {
                     logger.warning(
                         "cannot write reports",
@@ -216,9 +236,10 @@ actor NodeLoop {
 
     /// Writes the reports that are due, and returns when to call again if no event comes.
     private func writeReports(_ now: Now) -> BootTime? {
-        guard let registration, writing == nil else { return nil }
+        guard let registration, mayOweReports, writing == nil else { return nil }
         guard writeNotBefore <= now.boot else { return writeNotBefore }
         var (writes, askAgain) = book.due(plan.reports, awaited: plan.awaitedTokens, now.boot)
+        mayOweReports = !writes.isEmpty || askAgain != nil
         guard !writes.isEmpty else { return askAgain }
         // If reports keep conflicting, send one alone so that the others can go on.
         if mismatches > 1, let one = writes.randomElement() { writes = [one] }
@@ -258,9 +279,10 @@ actor NodeLoop {
 
     /// Tells the store which directories and volumes are here, and deletes the orders that have been carried out.
     private func tidy(_ now: Now) -> BootTime? {
-        guard let registration, tidying == nil else { return nil }
+        guard let registration, mayOweKept, tidying == nil else { return nil }
         let writes = keptBook.due(plan.kept, volumes: plan.volumeRecords, carriedOut: plan.carriedOut)
-        guard !writes.isEmpty else { return nil }
+        mayOweKept = !writes.isEmpty
+        guard mayOweKept else { return nil }
         guard tidyNotBefore <= now.boot else { return tidyNotBefore }
         let transaction = registration.condition
             .and(writes.map { .modRevision(.key($0.key), .equal, $0.knownRevision) })
@@ -281,7 +303,7 @@ actor NodeLoop {
     private func setAlarm(_ now: Now, bookAsksAt: BootTime?) {
         alarm?.cancel()
         var moments = [plan.nextWake(after: now.boot), renewAt, bookAsksAt]
-        if !plan.runsUp.isEmpty { moments.append(outputsAt) }
+        if outputFiles?.isEmpty != true { moments.append(outputsAt) }
         guard let next = moments.compactMap({ $0 }).min() else { return }
         let pause = max(.milliseconds(1), next - now.boot)
         alarm = Task { [inbox] in

@@ -32,6 +32,10 @@ struct Megamd: ParsableCommand {
             valueName: "duration"))
     var nodeGrace = "5s"
 
+    @Option(
+        help: ArgumentHelp("Serve /metrics and /health here. Without it no port is opened.", valueName: "host:port"))
+    var metricsListen: String?
+
     @Option(help: ArgumentHelp("debug, info, warn or error.", valueName: "level"))
     var logLevel = LogLevel.info
 
@@ -52,6 +56,14 @@ struct Megamd: ParsableCommand {
         configuration.leaseTTL = try duration("--lease-ttl", leaseTTL, .seconds(1) ... .seconds(3_600))
         configuration.nodeGrace = try duration("--node-grace", nodeGrace, .zero ... .seconds(3_600))
         return configuration
+    }
+
+    func metricsAddress() throws -> EtcdEndpoint? {
+        guard let metricsListen else { return nil }
+        guard !metricsListen.hasPrefix(":"), let address = try? EtcdEndpoint(metricsListen) else {
+            throw ValidationError("--metrics-listen \(metricsListen): write a host and a port, as 127.0.0.1:9020")
+        }
+        return address
     }
 
     /// Reads a duration as Go writes it (`500ms`, `1m30s`), or a bare number of seconds.

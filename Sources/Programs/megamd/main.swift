@@ -6,15 +6,24 @@ import Foundation
 import Logging
 import PolicyManager
 import StandardLog
+import StatusPages
 
 #if canImport(Glibc)
     import Glibc
 #endif
 
 /// Runs the engine until a signal.
-func run(_ configuration: EngineConfiguration, _ level: Logger.Level) async -> Int32 {
+func run(_ configuration: EngineConfiguration, _ level: Logger.Level, metricsAddress: EtcdEndpoint?) async -> Int32 {
     let logger = StandardLog.logger(label: "megamd", level: level)
     let engine = Engine(configuration: configuration, logger: logger) { await PolicyManager.run($0, logger: logger) }
+    if let address = metricsAddress {
+        let pages = StatusPages(
+            trouble: { engine.hasLease ? nil : "the store gives this engine no lease" }, metrics: engine.metrics)
+        do { try await pages.listen(host: address.host, port: address.port) } catch {
+            StandardLog.print("megamd: --metrics-listen: cannot listen on \(address): \(error); choose another address")
+            return 1
+        }
+    }
     let running = Task { try await engine.run() }
     let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in
         // The default action would end the process before the source is told.
@@ -47,9 +56,11 @@ func run(_ configuration: EngineConfiguration, _ level: Logger.Level) async -> I
 ServiceProcess.prepare()
 let configuration: EngineConfiguration
 let level: Logger.Level
+let metricsAddress: EtcdEndpoint?
 do {
     let command = try Megamd.parse()
     configuration = try command.engineConfiguration()
+    metricsAddress = try command.metricsAddress()
     level =
         switch command.logLevel {
         case .debug: .debug
@@ -64,4 +75,4 @@ do {
     StandardLog.print(text)
     exit(2)
 }
-exit(await run(configuration, level))
+exit(await run(configuration, level, metricsAddress: metricsAddress))

@@ -2,6 +2,7 @@ import Discovery
 import Logging
 import NIOCore
 import NIOPosix
+import StatusPages
 import Synchronization
 import Transport
 
@@ -10,11 +11,15 @@ public final class TCPGateway: Sendable {
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let rotation: Mutex<EndpointRotation>
     private let logger: Logger
+    private let connections = Atomic(0)
+    private let refusals = Atomic(0)
+    private let failures: Mutex<[String: Int]>
 
     /// Listens on the command's address.
     /// - Throws: `ConfigurationError` if the address cannot be bound.
     public init(_ command: ProxyCommand, endpoints: [MemberURL], logger: Logger) async throws {
         rotation = Mutex(EndpointRotation(endpoints, retryDelay: command.retryDelay))
+        failures = Mutex(Dictionary(endpoints.map { ("\($0)", 0) }, uniquingKeysWith: +))
         self.logger = logger
         let url = command.listenURL
         do {
@@ -30,13 +35,34 @@ public final class TCPGateway: Sendable {
             await stop()
             throw ConfigurationError("--listen-addr: cannot listen on \(url): \(describeNetworkError(error))")
         }
+        guard let pages = command.metricsURL else { return }
+        do { try await StatusPages(metrics: metrics).listen(host: pages.host, port: pages.port) } catch {
+            await stop()
+            throw ConfigurationError("--metrics-addr: cannot listen on \(pages): \(describeNetworkError(error))")
+        }
+    }
+
+    private func metrics() -> MetricsPage {
+        var page = MetricsPage()
+        page.add(
+            "gulpd_gateway_connections", .gauge, "Open connections of clients.", connections.load(ordering: .relaxed))
+        page.add(
+            "gulpd_gateway_refusals_total", .counter, "Connections that were closed because no endpoint answered.",
+            refusals.load(ordering: .relaxed))
+        page.add(
+            "gulpd_gateway_endpoint_failures_total", .counter, "Failed attempts to reach an endpoint.",
+            failures.withLock { $0 }.sorted(by: <).map { ([("endpoint", $0.key)], $0.value) })
+        return page
     }
 
     /// Closes the port and all connections.
     public func stop() async { try? await group.shutdownGracefully() }
 
     private func connect(_ client: any Channel, to endpoints: ArraySlice<MemberURL>) -> EventLoopFuture<Void> {
-        guard let endpoint = endpoints.first else { return client.eventLoop.makeFailedFuture(ChannelError.eof) }
+        guard let endpoint = endpoints.first else {
+            refusals.add(1, ordering: .relaxed)
+            return client.eventLoop.makeFailedFuture(ChannelError.eof)
+        }
         return ClientBootstrap(group: client.eventLoop)
             .connectTimeout(.seconds(2))
             .channelOption(.autoRead, value: false)
@@ -44,8 +70,11 @@ public final class TCPGateway: Sendable {
             .flatMapThrowing { member in
                 self.rotation.withLock { $0.recordSuccess(of: endpoint) }
                 try Splice.join(client, member)
+                self.connections.add(1, ordering: .relaxed)
+                client.closeFuture.whenComplete { _ in self.connections.subtract(1, ordering: .relaxed) }
             }
             .flatMapError { error in
+                self.failures.withLock { $0["\(endpoint)", default: 0] += 1 }
                 if self.rotation.withLock({ $0.recordFailure(of: endpoint, at: .now) }) {
                     self.logger.warning(
                         "the gateway cannot reach an endpoint",

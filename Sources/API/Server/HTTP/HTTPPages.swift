@@ -29,7 +29,7 @@ extension CallRouter {
             calls.member.measureSize()
             let text = calls.member.metrics.page(
                 calls.member.status, memberID: calls.member.memberID.hexText, quota: calls.member.quota)
-            exchange.respond(200, "text/plain; version=0.0.4; charset=utf-8", text)
+            exchange.respond(200, MetricsPage.contentType, text)
         default:
             let query = QueryItems(parts.count > 1 ? parts[1] : "")
             if !healthPages.handle(exchange, path: path, query: query) { notFound(exchange) }

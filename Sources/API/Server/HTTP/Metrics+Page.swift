@@ -11,7 +11,7 @@ extension Metrics {
         addSnapshots(to: &page)
         addNetwork(to: &page)
         addCalls(to: &page)
-        addProcess(to: &page)
+        page.addProcess()
         return page.text
     }
 
@@ -243,30 +243,5 @@ extension Metrics {
         page.add(
             "etcd_server_client_requests_total", .counter,
             "The total number of client requests per client version.", samples)
-    }
-
-    package func addProcess(to page: inout MetricsPage) {
-        page.add(
-            "process_cpu_seconds_total", .counter, "Total user and system CPU time spent in seconds.",
-            ProcessFacts.processorSeconds)
-        if let memory = ProcessFacts.memory {
-            page.add("process_resident_memory_bytes", .gauge, "Resident memory size in bytes.", memory.resident)
-            page.add("process_virtual_memory_bytes", .gauge, "Virtual memory size in bytes.", memory.virtual)
-        }
-        if let limit = ProcessFacts.virtualMemoryLimit {
-            page.add(
-                "process_virtual_memory_max_bytes", .gauge, "Maximum amount of virtual memory available in bytes.",
-                limit)
-        }
-        if let files = ProcessFacts.openFiles {
-            page.add("process_open_fds", .gauge, "Number of open file descriptors.", files)
-            page.add("os_fd_used", .gauge, "The number of used file descriptors.", files)
-        }
-        if let limit = ProcessFacts.openFilesLimit {
-            page.add("process_max_fds", .gauge, "Maximum number of open file descriptors.", limit)
-            page.add("os_fd_limit", .gauge, "The file descriptor limit.", limit)
-        }
-        page.add(
-            "process_start_time_seconds", .gauge, "Start time of the process since unix epoch in seconds.", startTime)
     }
 }

@@ -1,3 +1,4 @@
+import AgentCore
 import Glibc
 import NodeKit
 
@@ -6,6 +7,8 @@ import NodeKit
 /// The file is untrusted, so malformed lines and everything past the limits are ignored. Only a regular file without
 /// links is read, because a link could expose files that the agent may read and the component may not.
 enum Outputs {
+    typealias File = (run: RunKey, path: String)
+
     static let mostBytes = 4 << 10
     static let mostNames = 32
 
@@ -18,7 +21,9 @@ enum Outputs {
     }
 
     /// Reads the outputs. Returns nil if there is no such regular file, or if it still has the stamp `known`.
-    static func read(_ path: String, unless known: Stamp?) -> (outputs: [String: String], stamp: Stamp)? {
+    static func read(_ path: String, unless known: @autoclosure () -> Stamp?) -> (
+        outputs: [String: String], stamp: Stamp
+    )? {
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
         guard file >= 0 else { return nil }
         defer { close(file) }
@@ -27,7 +32,7 @@ enum Outputs {
         let stamp = Stamp(
             inode: UInt64(status.st_ino), size: Int64(status.st_size), changedSeconds: status.st_mtim.tv_sec,
             changedNanoseconds: status.st_mtim.tv_nsec)
-        guard stamp != known, let bytes = readAll(file, limitBytes: mostBytes + 1) else { return nil }
+        guard stamp != known(), let bytes = readAll(file, limitBytes: mostBytes + 1) else { return nil }
         return (parse(bytes), stamp)
     }
 

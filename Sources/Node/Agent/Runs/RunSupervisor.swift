@@ -186,12 +186,13 @@ final class RunSupervisor: Sendable {
     }
 
     /// Reads the outputs of runs and emits those that have changed.
-    func lookAtOutputs(_ keys: [RunKey]) {
-        guard !keys.isEmpty else { return }
+    func lookAtOutputs(_ files: [Outputs.File]) {
+        guard !files.isEmpty else { return }
         queue.async { [self] in
-            for key in keys {
-                let known = outputStamps.withLock { $0[key] }
-                guard let (outputs, stamp) = Outputs.read(data.outputs(of: key), unless: known) else { continue }
+            for (key, path) in files {
+                guard let (outputs, stamp) = Outputs.read(path, unless: outputStamps.withLock { $0[key] }) else {
+                    continue
+                }
                 outputStamps.withLock { $0[key] = stamp }
                 emit(.outputs(key, outputs))
             }

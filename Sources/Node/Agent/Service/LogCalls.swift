@@ -194,7 +194,7 @@ final class LogService: RPCLoopService {
         let parts = request.uri.split(separator: "?", maxSplits: 1)
         if parts.first == "/health" { return answer(200, #"{"health":"true"}"# + "\n", "application/json") }
         guard let path = parts.first, path.hasPrefix("/logs/"), let instance = InstanceID(path.dropFirst(6)) else {
-            return answer(404, "there are /health and /logs/ASSEMBLY.COMPONENT.INDEX?tail=LINES\n")
+            return answer(404, "there are /health, /metrics and /logs/ASSEMBLY.COMPONENT.INDEX?tail=LINES\n")
         }
         let tail = parts.dropFirst().first?.split(separator: "&").first { $0.hasPrefix("tail=") }?.dropFirst(5)
         guard let count = tail.map({ Int64($0) }) ?? 1_000, count >= 0 else {
