@@ -302,6 +302,12 @@ addWing(
 addWing(
     "Platform",
     [
+        .target(
+            name: "CAMP",
+            dependencies: [
+                "Archives", "AssemblyFile", "AssemblySources", "Bundles", "EtcdClient", "LaunchModel", "LaunchRoutes",
+                "Operations", "REST", "TOSCAModel", "TextFile", yams,
+            ]),
         .target(name: "CPage"),
         .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
         .target(
@@ -375,7 +381,7 @@ addWing(
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
-                "Page",
+                "CAMP", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 argumentParser, logging,

@@ -1,4 +1,5 @@
 import Accounts
+import CAMP
 import EtcdClient
 import LaunchModel
 import LaunchRoutes
@@ -17,10 +18,18 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
 
     // Assemblies and nodes.
     let launches = Launches(client: client, logger: logger, organisationExists: accounts.organisationExists)
-    parts.routes += accounts.routes(assemblies: launches.assemblyNames) + launches.routes
+    parts.routes += launches.routes
     parts.probes[.store] = { PartHealth((try? await client.get(.key(Keys.cluster))) == nil ? .away : .ok) }
 
     // CAMP.
+    let camp = CAMP(launches: launches, client: client)
+    parts.routes += camp.routes
+
+    // An organisation stays while it owns something, which a later one of its name would inherit.
+    parts.routes += accounts.routes { organisation in
+        try await camp.requireNoPlans(of: organisation)
+        return try await launches.assemblyNames(of: organisation)
+    }
 
     // The search in the analytics.
 

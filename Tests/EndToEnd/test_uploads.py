@@ -1,0 +1,130 @@
+"""Files that are sent to a gateway: their forms, their errors, and the limits that protect the server."""
+
+import base64
+import gzip
+import json
+import os
+import random
+import subprocess
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import pytest
+from archives import mutated, tar, zipped
+from harness import Processes, Server
+from launch_harness import Programs, running_site, wait_for
+from platform_harness import Platform
+
+pytestmark = pytest.mark.gulpd_only("etcd has no agents")
+
+VERSION = "tosca_definitions_version: tosca_simple_yaml_1_3\n"
+TEMPLATE = f"""{VERSION}topology_template:
+  inputs:
+    size: {{type: integer, default: 2, description: How many.}}
+    dbPassword: {{type: string, default: hunter2}}
+    keyboard: {{type: string}}
+  node_templates:
+    vm: {{type: Compute}}
+    app: {{type: SoftwareComponent, requirements: [host: vm], interfaces: {{Standard: {{create: make.sh}}}}}}
+"""
+
+
+@pytest.fixture(scope="module")
+def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
+    with running_site(server, programs, module_processes, agents=1, engines=1, lease=60) as site, Platform(site) as platform:
+        yield platform
+
+
+def assembly(*paths: str | Path) -> str:
+    return "name: shop\ncomponents:\n" + "".join(f"  c{n}: {{command: sleep 999, files: '{path}'}}\n" for n, path in enumerate(paths))
+
+
+def upload(file: str | bytes, **fields: Any) -> dict:
+    return ({"text": file} if isinstance(file, str) else {"base64": base64.b64encode(file).decode()}) | fields
+
+
+def check(platform: Platform, file: str | bytes, **fields: Any) -> dict:
+    return platform.admin.ok("POST", "/v2/check", json=upload(file, **fields))
+
+
+def test_a_check_lists_the_inputs_and_all_errors(platform: Platform) -> None:
+    package = zipped({"top/main.yaml": TEMPLATE, "top/make.sh": "true"})
+    result = check(platform, package, fileName="My Shop.csar", inputs={"size": 5})
+    assert (result["valid"], result["name"], result["warnings"]) == (True, "my-shop", [])
+    inputs = {each["name"]: [each.get(key) for key in ("type", "default", "required", "secret", "description")] for each in result["inputs"]}
+    assert inputs == {
+        "size": ["integer", "2", False, False, "How many."],
+        "dbPassword": ["string", None, False, True, None],
+        "keyboard": ["string", None, True, False, None],
+    }
+    wrong = TEMPLATE.replace("integer", "intger").replace("Compute", "Compte").encode("utf-16")
+    errors = check(platform, wrong, fileName="t.yaml")["errors"]
+    assert [(error["file"], error["line"], error["column"]) for error in errors] == [("t.yaml", 4, 18), ("t.yaml", 8, 16)]
+
+
+def test_an_archive_gives_the_same_bundles_as_its_folder(platform: Platform, tmp_path: Path) -> None:
+    files = {
+        "deploy/shop.yaml": assembly("../app", "../app/a", "../inner.zip", "current"),
+        "app/a": "a", "app/deep/b": "b", "app/link": Path("a"), "apple": "no part of app",
+        "inner.zip": zipped({"top/c": "c"}), "deploy/current": Path("../app/deep"),
+    }  # fmt: skip
+    subprocess.run(["tar", "-xC", tmp_path], input=tar(files), check=True)
+    platform.site.megam("launch", tmp_path / "deploy/shop.yaml")
+
+    def plan(file: str | bytes) -> dict:
+        return platform.admin.post("/v2/plan", json=upload(file, entry="deploy/shop.yaml")).json()
+
+    for compression in ("", "gz", "xz", "bz2"):
+        assert plan(tar(files, compression))["changed"] is False
+    assert plan(tar(files | {"app/deep/b": "new"}))["changed"]
+    components = platform.admin.ok("GET", "/v2/assemblies/shop")["specification"]["components"]
+    assert plan(assembly(*(f"bundle:{each['files']['digest']}" for each in components)))["changed"] is False
+    assert plan(assembly("bundle:" + "0" * 64))["errors"][0]["line"] == 3
+
+
+def test_an_upload_does_not_see_the_servers_files(platform: Platform, tmp_path: Path) -> None:
+    (tmp_path / "types.yaml").write_text(VERSION)
+    (tmp_path / "make.sh").write_text("true")
+    for folder in (str(tmp_path), "../" * 20 + str(tmp_path)[1:], "."):
+        texts = [assembly(f"{folder}/make.sh"), f"{TEMPLATE.replace('create: make.sh', '')}imports: [{folder}/types.yaml]"]
+        for text in [*texts, TEMPLATE.replace("make.sh", f"{folder}/make.sh")]:
+            for file in (text, tar({"main.yaml": text})):
+                result = check(platform, file, fileName=f"{tmp_path}/main.yaml")
+                remarks = json.dumps(result["errors"] + result["warnings"])
+                assert "not in the upload" in remarks or "there is no" in remarks, (text, result)
+    for files, entry, words in [
+        ({"a.yaml": assembly("out"), "out": tmp_path}, "a.yaml", "may lead outside"),
+        ({"../a.yaml": VERSION}, "a.yaml", "leads outside"),
+        ({"a.yaml": VERSION}, f"{tmp_path}/types.yaml", "has no file"),
+    ]:
+        assert words in check(platform, tar(files), entry=entry)["errors"][0]["text"]
+
+
+def test_files_that_grow_or_are_unclear_are_refused(platform: Platform) -> None:
+    aliases = "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n},' * 9}]\n" for n in range(12))
+    many = range(300)
+    unknown = "name: a\ninputs:\n" + "".join(f"  i{n}:\n" for n in many) + "components: {a: {command: x, count: '${i99}x'}}\n#" + "-" * 60_000
+    cases = [
+        (aliases, "anchors"), (VERSION + aliases, "million values"),
+        ("a: " + "[" * 900 + "]" * 900, "24 levels"), (VERSION + "a: " + "[" * 9000, "nested"),
+        (zipped({"a.yaml": bytes(65 << 20)}), "64 MiB"), ("#" * (1 << 20) + "\n", "1 MiB"),
+        (gzip.compress(tar({"a.yaml": VERSION}, "gz")), "no tar or zip"),
+        (tar({"a.yaml": assembly(*(f"f{n}" for n in many))} | {f"f{n}": "" for n in many}), "512 MiB"),
+        (tar({"a.yaml": assembly("loop"), "loop": Path("loop")}), "not in the upload"),
+        (tar({"a.yaml": "", "b.yml": ""}), "a.yaml, b.yml"),
+        (unknown, "needs the input i1"),
+    ]  # fmt: skip
+    with ThreadPoolExecutor(6) as pool:
+        for result, (_, words) in zip(pool.map(lambda case: check(platform, case[0]), cases), cases, strict=True):
+            assert words in json.dumps(result["errors"] + result["warnings"])
+    descriptors = Path(f"/proc/{platform.gateway.pid}/fd")
+    wait_for(lambda: [path for path in descriptors.iterdir() if "(deleted)" in os.path.realpath(path)], 30, "scratch files to be closed")
+
+
+def test_damaged_uploads_get_an_answer(platform: Platform) -> None:
+    chance, files = random.Random(1), {"a.yaml": assembly("f"), "f/g": "g"}
+    for sound in [TEMPLATE.encode(), zipped(files), *(tar(files, compression) for compression in ("gz", "xz", "bz2"))]:
+        verdicts = [check(platform, mutated(sound, chance))["valid"] for _ in range(25)]
+        assert not all(verdicts)
