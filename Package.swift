@@ -224,7 +224,8 @@ addWing(
     [
         .target(name: "Bundles", dependencies: ["ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
-        .target(name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC"] + nio),
+        .target(
+            name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC", "LaunchModel"] + nio),
         .target(
             name: "AssemblySources",
             dependencies: [
@@ -308,6 +309,13 @@ addWing(
                 "Archives", "AssemblyFile", "AssemblySources", "Bundles", "EtcdClient", "LaunchModel", "LaunchRoutes",
                 "Operations", "REST", "TOSCAModel", "TextFile", yams,
             ]),
+        .target(
+            name: "ClusterAccess",
+            dependencies: [
+                "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream",
+                "GatewayClient", "Inspection", "LaunchModel", "Operations",
+            ]),
+
         .target(name: "CPage"),
         .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
         .target(
@@ -391,7 +399,7 @@ addWing(
             name: "MegamCommands",
             dependencies: [
                 "AssemblySources", "Bundles",
-                "Feedback", "GatewayClient", "Inspection", "Policy",
+                "ClusterAccess", "Feedback", "GatewayClient", "Inspection", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
                 yams,

@@ -9,6 +9,8 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     public private(set) var part: String?
     /// Says what happened and what to do, in one line.
     public private(set) var description: String
+    /// A line for each fault of the request, with its place.
+    public private(set) var faults: [String] = []
     /// Whether the gateway, its store or its database is away, so that a later call may succeed.
     public private(set) var isOutage = false
     private(set) var mayHaveBeenDone = false
@@ -32,10 +34,12 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
             var status: Int
             var detail: String
             var part: String?
+            var errors: [Fault]?
         }
         if let problem = try? JSONDecoder().decode(Problem.self, from: Data(body)) {
             self.init(problem.detail, status: problem.status)
             part = problem.part
+            faults = (problem.errors ?? []).map(\.text)
             isOutage = problem.status == 503 && [nil, "store", "database"].contains(part)
         } else if (502...504).contains(status) {
             self.init(away: address, "HTTP \(status)")
@@ -43,6 +47,17 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
             self.init("\(address) redirects to \(location); log in with the gateway's own URL")
         } else {
             self.init("\(address) answers HTTP \(status), and not as a megam-gateway; check the URL and any proxy")
+        }
+    }
+
+    private struct Fault: Decodable {
+        var field, message: String
+        var file: String?
+        var line, column: Int?
+
+        var text: String {
+            let place = [line, column].compactMap { $0.map { ":\($0)" } }.joined()
+            return (file.map { "\($0)\(place): " } ?? "") + "\(field): \(message)"
         }
     }
 

@@ -16,5 +16,7 @@ public struct LoadedAssembly: Sendable {
     public var specification: AssemblySpecification
     /// The agents must have these before the specification is stored.
     public var bundles: [PackedBundle] = []
+    /// The sender of an ``Excerpt`` says that the agents have these already.
+    public var sentAhead: Set<FileBundle> = []
     public var warnings: [String] = []
 }

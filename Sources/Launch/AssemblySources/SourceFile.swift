@@ -25,6 +25,10 @@ public struct SourceFile: Sendable {
     var isUpload = true
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.
     var storedBundle: @Sendable (_ digest: String) -> FileBundle? = { _ in nil }
+    /// Set while an excerpt is made.
+    var recorder: ExcerptRecorder?
+    /// The excerpt that stands in for the files around it.
+    var received: Excerpt?
 
     /// The bytes of a FILE argument, which is read only once because it may be a pipe. A folder has none.
     public static func contents(of path: String, limit: Int = 4 << 20) throws -> [UInt8] {
@@ -57,11 +61,15 @@ public struct SourceFile: Sendable {
 
     private var template: TemplateSource? {
         guard case .template(let root, let folder, let entry) = form else { return nil }
-        let around = tree?.templateFiles(in: folder) ?? Disk.files(in: folder.isEmpty ? "." : folder)
+        let found =
+            received?.template?.templateFiles ?? tree?.templateFiles(in: folder)
+            ?? Disk.files(in: folder.isEmpty ? "." : folder)
+        let around = recorder?.recording(found) ?? found
         let files = TemplateFiles(
             read: { $0 == entry ? bytes : try around.read($0) }, exists: around.exists, list: around.list)
         return TemplateSource(
-            root: root, entry: entry, files: files, isOnDisk: tree == nil, allowance: Allowance(isUpload: isUpload))
+            root: root, entry: entry, files: files, isOnDisk: tree == nil, allowance: Allowance(isUpload: isUpload),
+            knownFolders: Set((received?.template?.folders ?? [:]).keys))
     }
 
     private func componentFiles() -> ComponentFiles {
@@ -72,8 +80,12 @@ public struct SourceFile: Sendable {
     private func loadAssembly(name: String?, inputs: [String: String]) throws -> LoadedAssembly {
         let files = componentFiles()
         do {
-            let read = try AssemblyFile.read(bytes, file: shownName, name: name, inputs: inputs, packFiles: files.pack)
-            return LoadedAssembly(specification: read, bundles: files.bundles)
+            let read = try AssemblyFile.read(bytes, file: shownName, name: name, inputs: inputs) {
+                try bundle(at: $0, among: files)
+            }
+            return LoadedAssembly(
+                specification: read, bundles: files.bundles,
+                sentAhead: received == nil ? [] : Set(read.components.compactMap(\.files)))
         } catch { throw SourceError([Remark(error)]) }
     }
 
@@ -92,7 +104,8 @@ public struct SourceFile: Sendable {
             standIns in
             StandIns.Outcome { () throws(AssemblyFileError) in
                 try AssemblyFile.read(
-                    bytes, file: shownName, name: name, inputs: standIns.merging(given) { $1 }, packFiles: files.pack)
+                    bytes, file: shownName, name: name, inputs: standIns.merging(given) { $1 }
+                ) { try bundle(at: $0, among: files) }
             }
         }
         if case .failure(var error) = outcome, let blamed {

@@ -66,7 +66,7 @@ extension TemplateSource {
 
     /// Whether the path is a folder on disk. A stranger's template must not send the user's own files to the cluster.
     private func isOwnFolder(_ path: String) throws -> Bool {
-        guard isOnDisk else { return false }
+        guard isOnDisk else { return knownFolders.contains(path) }
         let base = URL(fileURLWithPath: root.isEmpty ? "." : root).resolvingSymlinksInPath()
         let real = base.appendingPathComponent(path).resolvingSymlinksInPath()
         guard real.pathComponents.starts(with: base.pathComponents) else {

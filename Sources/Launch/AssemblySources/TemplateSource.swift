@@ -11,6 +11,8 @@ struct TemplateSource {
     /// If false, `root` is only a name for messages.
     let isOnDisk: Bool
     let allowance: Allowance
+    /// The folders of an excerpt, with the empty ones that `files` cannot tell from missing files.
+    var knownFolders: Set<String> = []
 
     func read(inputs: [String: String], requiresInputs: Bool) -> Reading {
         TOSCA.read(entry: entry, in: files, inputs: inputs, requiresInputs: requiresInputs)

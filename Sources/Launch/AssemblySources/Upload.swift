@@ -13,6 +13,8 @@ public struct Upload: Codable, Sendable {
     public var text: String?
     /// The file in any encoding, or an archive.
     public var base64: String?
+    /// The file as `megam` sends it, in place of `text` and `base64`.
+    public var excerpt: Excerpt?
     /// Names the file in messages, and a template that has no other name.
     public var fileName: String?
     /// The file to read within an archive.
@@ -42,6 +44,7 @@ public struct Upload: Codable, Sendable {
             text: string(.text), base64: string(.base64), fileName: string(.fileName), entry: string(.entry),
             inputs: fields.decodeIfPresent([String: InputValue].self, forKey: .inputs)?.mapValues(\.text),
             name: string(.name), organisation: string(.organisation))
+        excerpt = try fields.decodeIfPresent(Excerpt.self, forKey: .excerpt)
     }
 
     /// Finds errors, warnings and the declared inputs. A required input without a value is no error.
@@ -110,13 +113,16 @@ public struct Upload: Codable, Sendable {
         func require(_ holds: Bool, _ field: String, _ text: String) throws {
             guard holds else { throw SourceError(file: shownName, field: field, text) }
         }
-        try require((text == nil) != (base64 == nil), "text", "give the file either as `text` or as `base64`")
+        try require(
+            [text != nil, base64 != nil, excerpt != nil].count(where: \.self) == 1, "text",
+            "give the file either as `text` or as `base64`")
         for (field, path) in [("fileName", fileName), ("entry", entry), ("name", name)] {
             try require(path.map(Self.isPath) ?? true, field, "`\(field)` has 1 to 1,024 bytes and no NUL; correct it")
         }
         let inputBytes = (inputs ?? [:]).reduce(0) { $0 + 64 + $1.key.utf8.count + $1.value.utf8.count }
         try require(
             inputBytes <= AssemblyFile.maximumBytes, "inputs", "the inputs pass 1 MiB; put large data into files")
+        if let excerpt { return try SourceFile(excerpt) }
         guard let bytes = text.map({ Array($0.utf8) }) ?? base64.flatMap(Self.bytes(ofBase64:)) else {
             throw SourceError(file: shownName, field: "base64", "`base64` is not valid base64; encode the file again")
         }

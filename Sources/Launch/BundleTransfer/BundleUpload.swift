@@ -16,22 +16,28 @@ public struct BundleUpload: Sendable {
     public func send(_ bundles: [PackedBundle]) async throws -> [String] {
         guard !bundles.isEmpty else { return [] }
         let peers = try await Peer.all(in: client)
-        guard !peers.isEmpty else {
-            throw BundleError("no node that can hold files is up; start or upgrade a gulpd with --agent (megam nodes)")
-        }
         var warnings: [String] = []
         var sent: Set<String> = []
         for packed in bundles where sent.insert(packed.bundle.digest).inserted {
             let (copies, failures) = await spread(packed, over: peers)
-            let causes = failures.sorted().prefix(5).joined(separator: "; ")
-            guard copies > 0 else {
-                throw BundleError("no node took the files (\(causes)); megam must reach an agent that has room")
-            }
-            if copies < min(BundleTransfer.copies, peers.count) {
-                warnings.append("only \(copies) of \(peers.count) nodes took the files so far (\(causes))")
+            if let warning = try Self.warning(copies: copies, peers: peers.count, failures: failures) {
+                warnings.append(warning)
             }
         }
         return warnings
+    }
+
+    /// Judges the upload of a bundle: it throws without a copy, and warns of too few.
+    static func warning(copies: Int, peers: Int, failures: [String]) throws -> String? {
+        guard peers > 0 else {
+            throw BundleError("no node that can hold files is up; start or upgrade a gulpd with --agent (megam nodes)")
+        }
+        let causes = failures.sorted().prefix(5).joined(separator: "; ")
+        guard copies > 0 else {
+            throw BundleError("no node took the files (\(causes)); megam must reach an agent that has room")
+        }
+        return copies < min(BundleTransfer.copies, peers)
+            ? "only \(copies) of \(peers) nodes took the files so far (\(causes))" : nil
     }
 
     private func spread(_ packed: PackedBundle, over peers: [Peer]) async -> (copies: Int, failures: [String]) {

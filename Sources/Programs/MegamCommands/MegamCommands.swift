@@ -1,21 +1,15 @@
 import ArgumentParser
-import AssemblyFile
-import AssemblySources
 import EtcdClient
 import Foundation
-import GatewayClient
 import Operations
 
 /// # MegamCommands: the user's command line
 ///
 /// ```
-///   megam launch, plan, update FILE ──▶ AssemblySource ──▶ Operations ──▶ the store
-///   megam list, show, why, nodes …  ◀── Operations ◀── records of the engine and the agents
-///   megam … --wait, events -w       ◀── watches, from the revision that was read or written
-///   megam logs                      ◀── the agents' own service, on the nodes that have the runs (AgentLogs)
+///   flags, environment, saved login ──▶ Destination ──▶ Session ──▶ a command ──▶ Cluster ──▶ the store, or a gateway
 /// ```
 ///
-/// A command has its flags and what it prints. The module Operations reads and changes the store for it.
+/// A command has its flags and what it prints. It asks a `Cluster`, and does not know which way that goes.
 ///
 /// Everything goes through a ``Console``, so that tests run the commands in their own process. What a command has to
 /// say goes to standard output: a table for people, or a document (`-o json`, `-o yaml`) whose shape is part of the
@@ -53,37 +47,17 @@ public enum MegamCommands {
             let session = try Session(command.global, environment, console)
             let result: Result<Void, any Error>
             do { result = .success(try await command.run(in: session)) } catch { result = .failure(error) }
-            await session.client.close()
+            await session.directStore?.client.close()
             try result.get()
             try session.losses.check()
             return .done
         } catch is OutputClosed {
             // The reader has closed the output, which is not an error.
             return .done
-        } catch let failure as CommandFailure {
-            for line in failure.details + [failure.text] { console.complain(line) }
-            return failure.status
-        } catch let error as SourceError {
-            let failure = CommandFailure(error)
-            for line in failure.details + [failure.text] { console.complain(line) }
-            return failure.status
-        } catch let error as OperationError {
-            let failure = CommandFailure(error)
-            console.complain(failure.text)
-            return failure.status
-        } catch let error as AssemblyFileError {
-            console.complain(error.description)
-            return .usage
-        } catch let error as GatewayError {
-            let failure = CommandFailure(error)
-            console.complain(failure.text)
-            return failure.status
-        } catch let error as EtcdError {
-            let failure = CommandFailure(error)
-            console.complain(failure.text)
-            return failure.status
         } catch {
-            return answer(parserError: error, console)
+            guard let failure = CommandFailure(known: error) else { return answer(parserError: error, console) }
+            for line in failure.details + [failure.text] { console.complain(line) }
+            return failure.status
         }
     }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAccess
 import EtcdClient
 import Foundation
 import GatewayClient
@@ -11,29 +12,33 @@ protocol StoreCommand: ParsableCommand {
     func run(in session: Session) async throws
 }
 
-/// The store, console and options of a running command.
+/// The cluster, console and options of a running command.
 struct Session: Sendable {
-    let client: EtcdClient
     let console: any Console
     let format: OutputFormat
     let timeout: Duration
     let destination: Destination
     let losses = Losses()
-    let store: LaunchStore
+    let cluster: any Cluster
     /// Whether the store was named by a loopback address.
     let isStoreLocal: Bool
 
     init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) throws {
         destination = try Destination(options, environment)
-        var clientOptions = EtcdClientOptions.followingMembers
-        clientOptions.requestTimeout = options.timeout
-        clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
-        let endpoints = if case .store(let endpoints) = destination { endpoints } else { ["127.0.0.1:2379"] }
-        do {
-            client = try EtcdClient(endpoints: endpoints, options: clientOptions)
-        } catch { throw CommandFailure(.usage, error.message) }
-        store = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
-        isStoreLocal = endpoints.contains { (try? EtcdEndpoint($0))?.isLoopback == true }
+        switch destination {
+        case .gateway(let gateway):
+            cluster = gateway.cluster { console.complain(printable($0)) }
+            isStoreLocal = false
+        case .store(let endpoints):
+            var clientOptions = EtcdClientOptions.followingMembers
+            clientOptions.requestTimeout = options.timeout
+            clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
+            do {
+                let client = try EtcdClient(endpoints: endpoints, options: clientOptions)
+                cluster = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
+            } catch { throw CommandFailure(.usage, error.message) }
+            isStoreLocal = endpoints.contains { (try? EtcdEndpoint($0))?.isLoopback == true }
+        }
         self.console = console
         format = options.output
         timeout = options.timeout
@@ -41,7 +46,7 @@ struct Session: Sendable {
 
     var gateway: GatewayClient? { if case .gateway(let gateway) = destination { gateway } else { nil } }
     /// nil if the commands go through a gateway.
-    var directStore: LaunchStore? { gateway == nil ? store : nil }
+    var directStore: LaunchStore? { cluster as? LaunchStore }
 
     /// Returns the gateway, for a command that the store alone cannot serve.
     func requireGateway() throws -> GatewayClient {

@@ -14,6 +14,35 @@ public enum LogNews: Sendable {
     case caughtUp(isWhole: Bool)
 }
 
+extension LogNews: Codable {
+    /// The JSON of news, in which one field is set.
+    public struct Document: Codable {
+        var sources: LogSources?
+        var batch: LogBatch?
+        var notice: String?
+        var isWhole: Bool?
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let read = try Document(from: decoder)
+        let cases: [LogNews?] = [
+            read.sources.map(Self.sources), read.batch.map(Self.lines), read.isWhole.map(Self.caughtUp),
+        ]
+        self =
+            cases.compactMap(\.self).first
+            ?? .notice(read.notice ?? "the gateway has sent news that this megam does not know")
+    }
+
+    public func encode(to encoder: any Encoder) throws {
+        switch self {
+        case .sources(let sources): try Document(sources: sources).encode(to: encoder)
+        case .lines(let batch): try Document(batch: batch).encode(to: encoder)
+        case .notice(let text): try Document(notice: text).encode(to: encoder)
+        case .caughtUp(let isWhole): try Document(isWhole: isWhole).encode(to: encoder)
+        }
+    }
+}
+
 /// The instances that a reader begins with.
 public struct LogSources: Codable, Sendable {
     /// The store's revision that created the specification.

@@ -45,7 +45,7 @@ public struct PolicyTrial: Sendable {
     public func replay(_ recording: Recording) throws -> Replayed {
         let frames = ownFrames(in: recording)
         guard let start = frames.map(\.start).min(), let end = frames.map(\.time).max() else {
-            try recording.requireWhole()
+            try Recording.requireWhole(gaps: recording.gaps)
             throw OperationError(.refused, "no feedback of \(name) is recorded; let it run for a while")
         }
         return Replayed(

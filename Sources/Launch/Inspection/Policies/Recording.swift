@@ -72,7 +72,7 @@ public struct Recording: Sendable {
     }
 
     /// Throws if an agent could not be asked.
-    public func requireWhole() throws {
+    public static func requireWhole(gaps: [String]) throws {
         if !gaps.isEmpty { throw OperationError(.refused, "this is incomplete: \(gaps.joined(separator: "; "))") }
     }
 }

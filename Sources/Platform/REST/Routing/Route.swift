@@ -82,11 +82,25 @@ public struct Route: Sendable {
         of event: Event.Type, handler: @escaping @Sendable (Call) async throws -> EventFeed
     ) -> Route {
         raw(.get, path, summary, access: access, parameters: parameters, produces: [eventsType], schema: .of(event)) {
-            // Without this header nginx holds the events back.
-            var reply = Reply(contentType: eventsType, headers: ["x-accel-buffering": "no"])
-            reply.body = .events(try await handler($0))
-            return reply
+            reply(streaming: try await handler($0))
         }
+    }
+
+    /// Declares such a stream as a POST, for arguments that are too long for a query. It must change nothing.
+    public static func events<Body: Decodable & SendableMetatype, Event: Codable & SendableMetatype>(
+        posting path: String, _ summary: String, body: Body.Type, of event: Event.Type,
+        handler: @escaping @Sendable (Call, Body) async throws -> EventFeed
+    ) -> Route {
+        raw(.post, path, summary, accepts: [jsonType], produces: [eventsType], schema: .of(event)) {
+            reply(streaming: try await handler($0, JSONBody.decode(Body.self, from: $0.body)))
+        }.with(\.bodySchema, .of(Body.self)).unaudited()
+    }
+
+    private static func reply(streaming feed: EventFeed) -> Reply {
+        // Without this header nginx holds the events back.
+        var reply = Reply(contentType: eventsType, headers: ["x-accel-buffering": "no"])
+        reply.body = .events(feed)
+        return reply
     }
 
     /// Replaces the limit of 1 MiB.

@@ -11,7 +11,7 @@ extension Session {
     func announce(_ text: String, warnings: [String] = []) async {
         if format == .table { tell { try console.write(text) } }
         warn(warnings)
-        if let warning = await store.engineWarning() { warn([warning]) }
+        if let warning = await cluster.engineWarning() { warn([warning]) }
     }
 
     /// Progress is for people: beside a document it goes to standard error.

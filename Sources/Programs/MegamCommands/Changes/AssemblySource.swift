@@ -1,22 +1,8 @@
 import ArgumentParser
 import AssemblySources
-import BundleTransfer
-import Bundles
-import LaunchModel
-import Operations
+import ClusterAccess
 
-extension LoadedAssembly {
-    /// Sends the bundles to the agents, which must succeed before the specification is stored.
-    func prepare(in session: Session) async throws {
-        do {
-            for warning in try await BundleUpload(session.client).send(bundles) {
-                session.console.complain("warning: \(warning)")
-            }
-        } catch let error as BundleError { throw CommandFailure(.failed, error.description) }
-    }
-}
-
-/// Turns FILE, `--name` and `--input` into a specification, for every command that takes a file.
+/// FILE, `--name` and `--input`, for every command that takes a file.
 struct AssemblySource: ParsableArguments {
     @Argument(help: "The assembly's file; - reads standard input.")
     var file: String
@@ -32,28 +18,11 @@ struct AssemblySource: ParsableArguments {
 
     func validate() throws { _ = try givenInputs() }
 
-    /// Reads the file as a new assembly.
-    func load() throws -> LoadedAssembly { try SourceFile(path: file).load(name: name, inputs: givenInputs()) }
-
-    /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
-    ///
-    /// - Returns: also the current specification; nil if the assembly is not launched.
-    func load(
-        in session: Session, resetting reset: [String]
-    ) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
-        let source = try SourceFile(path: file)
-        let outline = try source.outline()
-        var earlier: AssemblySpecification?
-        if let name = name ?? outline.name {
-            earlier = try await session.store.inventory([.key(Keys.specification(name))]).specifications[name]?.value
-        }
-        let inputs = try CarriedInputs(given: givenInputs(), reset: reset, outline: outline, earlier: earlier)
-        var loaded = try source.load(name: name, inputs: inputs.values)
-        loaded.warnings += inputs.warnings
-        return (loaded, earlier)
+    func open(resetting reset: [String] = []) throws -> GivenFile {
+        try GivenFile(SourceFile(path: file), name: name, inputs: givenInputs(), reset: reset)
     }
 
-    var shownName: String { file == "-" ? "standard input" : file }
+    var shownName: String { Words.file(file) }
 
     func givenInputs() throws -> [String: String] {
         var given: [String: String] = [:]

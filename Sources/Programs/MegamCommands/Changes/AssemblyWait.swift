@@ -1,7 +1,6 @@
-import EtcdClient
+import ClusterAccess
 import Inspection
 import LaunchModel
-import Operations
 
 /// Follows one launch of an assembly until it is where it should be, and shows its events meanwhile.
 struct AssemblyWait: Sendable {
@@ -42,9 +41,9 @@ struct AssemblyWait: Sendable {
 
     /// Returns when the goal is reached, which it may be already.
     func runFromNow(limit: Duration) async throws {
-        let (assembly, inventory) = try await session.store.read(name, with: [])
-        if try isReached(assembly.record, isGone: assembly.launch != launch) { return }
-        try await run(after: inventory.revision, limit: limit)
+        let now = try await session.cluster.progress(of: name)
+        if try isReached(now.record, isGone: now.launch != launch) { return }
+        try await run(after: now.position, limit: limit)
     }
 
     private struct View: Sendable {
@@ -57,8 +56,9 @@ struct AssemblyWait: Sendable {
     /// How long to keep watching a running assembly, because a component may end right after its ready-after.
     private func proofTime() async throws -> Duration {
         guard case .running = goal else { return .zero }
-        let specification = try await session.store.inventory([.key(Keys.specification(name))]).specifications[name]?
-            .value
+        var specification: AssemblySpecification?
+        do { specification = try await session.cluster.specification(of: name) } catch let error where error.isNotFound
+        {}
         let longest = specification?.components.map(\.readyAfterMilliseconds).max() ?? 0
         return min(.milliseconds(longest), .seconds(5))
     }
@@ -77,23 +77,21 @@ struct AssemblyWait: Sendable {
     /// Takes in what happens, from where the view stands, until `isDone`.
     private func follow(_ view: View, until isDone: @Sendable (View) throws -> Bool) async throws -> View {
         var view = view
-        try await session.store.changes(of: .prefix(Keys.assembly(name)), after: view.revision) { change in
-            try apply(change, &view)
+        try await session.cluster.followProgress(of: name, launch: launch, after: view.revision) { progress in
+            apply(progress, &view)
             return try isDone(view)
         }
         return view
     }
 
-    private func apply(_ change: LaunchStore.Change, _ view: inout View) throws {
-        let (inventory, isGone) = change.read(of: name, launch: launch)
-        for (sequence, event) in (inventory.events[name] ?? [:]).sorted(by: { $0.key < $1.key })
-        where sequence > view.lastEvent {
-            view.lastEvent = sequence
-            session.progress(EventsCommand.line(event))
+    private func apply(_ progress: AssemblyProgress, _ view: inout View) {
+        for entry in progress.events where entry.sequence > view.lastEvent {
+            view.lastEvent = entry.sequence
+            session.progress(EventsCommand.line(entry.event))
         }
-        if let record = inventory.states[name]?.value, record.launch == launch { view.record = record }
-        view.isGone = isGone
-        view.revision = max(view.revision, change.revision)
+        view.record = progress.record ?? view.record
+        view.isGone = progress.isGone
+        view.revision = max(view.revision, progress.position)
     }
 
     private func isReached(_ record: AssemblyRecord?, isGone: Bool) throws -> Bool {

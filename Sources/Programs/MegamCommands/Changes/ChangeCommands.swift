@@ -14,7 +14,7 @@ struct StopCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let change = try await session.store.stop(name)
+        let change = try await session.cluster.stop(name)
         try await session.finish(
             change, change.formerState == .stopped ? nil : .stopped, waiting, said: "stopping \(name)\n")
     }
@@ -42,7 +42,7 @@ struct StartCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let change = try await session.store.start(name, again: again)
+        let change = try await session.cluster.start(name, again: again)
         try await session.finish(
             change, .running(generation: change.wanted.generation), waiting, said: "starting \(name)\n")
     }
@@ -69,7 +69,7 @@ struct DestroyCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let change = try await session.store.destroy(name, withVolumes: volumes)
+        let change = try await session.cluster.destroy(name, withVolumes: volumes)
         let fates = (change.volumes ?? []).map {
             $0.state == .deleting
                 ? "deleting volume \($0.directory) on \($0.node)\n"

@@ -1,4 +1,5 @@
 import ArgumentParser
+import LaunchModel
 import Operations
 
 struct LaunchCommand: StoreCommand {
@@ -13,13 +14,23 @@ struct LaunchCommand: StoreCommand {
             """)
 
     @OptionGroup var source: AssemblySource
+
+    @Option(help: "The organisation that it belongs to (default: \"default\", or else your only one).")
+    var organisation: String?
+
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws {
+        if let complaint = organisation.flatMap(Names.complaint(about:)) {
+            throw ValidationError("--organisation: \(complaint)")
+        }
+    }
+
     func run(in session: Session) async throws {
-        let loaded = try source.load()
-        session.warn(loaded.warnings)
-        let launched = try await session.store.launch(loaded.specification) { try await loaded.prepare(in: session) }
+        let launched = try await session.cluster.launch(source.open(), organisation: organisation) {
+            session.warn([$0])
+        }
         await session.announce(
             "launched \(launched.name) (\(Words.count(launched.instances.count, "instance")))\n",
             warnings: launched.warnings)

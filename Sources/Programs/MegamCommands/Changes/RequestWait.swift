@@ -1,4 +1,3 @@
-import EtcdClient
 import Inspection
 import LaunchModel
 import Operations
@@ -38,40 +37,36 @@ private actor RequestWait {
     private var isAboutNode: Bool { request.value.action == .drain }
 
     func run() async throws -> TrackedRequest {
-        if isAboutNode || request.value.state.isFinal { return try await session.store.end(of: request) }
-        let events = KeyRange.prefix(Keys.events(request.value.subject))
+        if isAboutNode || request.value.state.isFinal { return try await session.cluster.end(of: request) }
+        let (cluster, name) = (session.cluster, request.value.subject)
         let ended = try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { [session, request] in
-                try await session.store.changes(of: events, after: request.position) { change in
-                    switch change {
-                    case .events(let events): await self.show(events.filter { $0.kind == .put }.map(\.kv))
-                    case .everything(let kvs, _): await self.show(kvs)
-                    }
+            group.addTask {
+                let now = try await cluster.progress(of: name)
+                await self.show(now)
+                try await cluster.followProgress(of: name, launch: now.launch, after: now.position) { progress in
+                    await self.show(progress)
                     return false
                 }
             }
             defer { group.cancelAll() }
-            return try await session.store.end(of: request)
+            return try await session.cluster.end(of: request)
         }
         // The two watches keep no order between them, so the last events may not have come yet.
-        if let rest = try? await session.client.get(events) { show(rest.kvs) }
+        if let rest = try? await cluster.progress(of: name) { show(rest) }
         return ended
     }
 
-    private func show(_ kvs: [KeyValue]) {
-        var inventory = Inventory()
-        inventory.add(kvs.filter { $0.modRevision > request.position })
-        for (sequence, event) in inventory.events.values.joined().sorted(by: { $0.key < $1.key })
-        where sequence > lastEvent {
-            lastEvent = sequence
-            session.progress(EventsCommand.line(event))
+    private func show(_ progress: AssemblyProgress) {
+        for entry in progress.events where entry.position > request.position && entry.sequence > lastEvent {
+            lastEvent = entry.sequence
+            session.progress(EventsCommand.line(entry.event))
         }
     }
 
     /// Says what the request waits for, to be put behind a sentence.
     func complaint() async -> String {
         let state = isAboutNode ? "" : await WaitComplaint(session: session, name: request.value.subject).text
-        guard let reason = try? await session.store.request(request.id).value.reason, !state.contains(reason) else {
+        guard let reason = try? await session.cluster.request(request.id).value.reason, !state.contains(reason) else {
             return state
         }
         return "; \(reason)\(state)"

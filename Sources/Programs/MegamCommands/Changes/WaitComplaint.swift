@@ -1,7 +1,7 @@
-import EtcdClient
 import Inspection
 import LaunchModel
 import Operations
+import Synchronization
 
 /// Why an assembly is not where it should be when the time to wait for it is over: how its instances ended, and what they wrote last.
 struct WaitComplaint: Sendable {
@@ -13,45 +13,43 @@ struct WaitComplaint: Sendable {
     /// To be put behind a sentence; empty if nothing is known.
     var text: String {
         get async {
-            let ranges: [KeyRange] = [
-                .key(Keys.state(name)), .prefix(Keys.agents), .prefix(Keys.reports), .prefix(Keys.nodes),
-            ]
-            guard let inventory = try? await session.store.inventory(ranges) else { return "" }
-            let state = inventory.states[name]?.value
+            guard let detail = try? await session.cluster.show(name) else { return "" }
+            let state = detail.state
             var text = state.map { "; it is \($0.state)\($0.reason.map { ": \($0)" } ?? "")" } ?? ""
             if let rollout = state?.rollout { text += "; \(rollout)" }
-            guard let (slot, report) = trouble(inventory) else { return text }
+            guard let (slot, report) = trouble(detail) else { return text }
             let why = report.unhealthy.map { "is unhealthy: \($0)" } ?? report.lastEnd?.text ?? report.reason
             if let why, !text.contains(why) { text += "; \(slot.instance) on \(slot.node) \(why)" }
-            let lines = await lastLines(slot, inventory)
+            let lines = await lastLines(slot)
             if !lines.isEmpty { text += "; it wrote: \(lines.joined(separator: " / "))" }
             return text
         }
     }
 
     /// The first instance that ended by itself or is unhealthy.
-    private func trouble(_ inventory: Inventory) -> (Slot, Report)? {
-        inventory.slots(of: name).lazy.compactMap { slot -> (Slot, Report)? in
-            guard let report = inventory.reports[slot], report.state != .running, report.state != .completed,
+    private func trouble(_ detail: AssemblyDetail) -> (Slot, Report)? {
+        detail.instances.lazy.compactMap { place -> (Slot, Report)? in
+            guard let node = place.node, let report = place.report, report.state != .running,
+                report.state != .completed,
                 report.lastEnd != nil || report.reason != nil || report.unhealthy != nil
             else { return nil }
-            return (slot, report)
+            return (Slot(instance: place.instance, node: node), report)
         }.first
     }
 
-    private func lastLines(_ slot: Slot, _ inventory: Inventory) async -> [String] {
-        guard let address = inventory.nodes[slot.node]?.value.agentAddress else { return [] }
-        let agents = AgentLogs(connectTimeout: .seconds(2))
-        let lines = try? await within(.seconds(3)) {
-            let stream = try await agents.ask(address, slot.instance, tail: Self.lastLines, follow: false)
-            var lines: [String] = []
-            while let response = try await stream.next() {
+    private func lastLines(_ slot: Slot) async -> [String] {
+        let lines = Mutex<[LogLine]>([])
+        _ = try? await within(.seconds(3)) {
+            try await session.cluster.logs(
+                of: "\(slot.instance)", tail: Self.lastLines, follow: false, connectTimeout: .seconds(2)
+            ) { news in
+                guard case .lines(let batch) = news, batch.node == slot.node else { return }
                 // Skip the agent's own lines, because they repeat the report.
-                lines += response.lines.filter { $0.stream != .agent }.map { String(decoding: $0.text, as: UTF8.self) }
+                lines.withLock { $0 += batch.lines.filter { $0.stream != .agent } }
             }
-            return lines
         }
-        await agents.close()
-        return (lines ?? nil)?.suffix(Int(Self.lastLines)).map { Words.shortened(printable($0), to: 200) } ?? []
+        return lines.withLock { $0 }.suffix(Int(Self.lastLines)).map {
+            Words.shortened(printable(String(decoding: $0.text, as: UTF8.self)), to: 200)
+        }
     }
 }

@@ -34,8 +34,8 @@ struct LogsCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let printer = Mutex<LogPrinter?>(nil)
-        try await LogReader(session.store, subject: name, tail: tail).read(
-            follow: follow, connectTimeout: min(session.timeout, .seconds(5))
+        try await session.cluster.logs(
+            of: name, tail: tail, follow: follow, connectTimeout: min(session.timeout, .seconds(5))
         ) { [name, follow] news in
             switch news {
             case .sources(let sources): printer.withLock { $0 = $0 ?? LogPrinter(session, sources) }

@@ -1,8 +1,9 @@
 import ArgumentParser
-import EtcdClient
+import ClusterAccess
 import EventStream
+import Foundation
+import Inspection
 import LaunchModel
-import Operations
 
 struct EventsCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -42,39 +43,37 @@ struct EventsCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         guard let name, from == nil else { return try await stream(in: session) }
-        let read = try await session.store.inventory([
-            .key(Keys.specification(name)), .prefix(Keys.events(name)),
-        ])
-        guard let launch = read.specifications[name]?.createRevision else {
-            throw try await session.store.notFound(name)
-        }
-        let past = (read.events[name] ?? [:]).sorted { $0.key < $1.key }
+        let past = try await session.cluster.progress(of: name)
         guard watch else {
-            return try session.print(past.map(\.value)) { past.map { Self.line($0.value) + "\n" }.joined() }
-        }
-        for (_, event) in past { try session.printNext(event) { Self.line(event) } }
-        var last = past.last?.key ?? 0
-        try await session.store.changes(of: .prefix(Keys.assembly(name)), after: read.revision) { change in
-            let (inventory, isGone) = change.read(of: name, launch: launch)
-            // The keys that were just read belong to another launch.
-            if isGone, case .everything = change { return true }
-            for (sequence, event) in (inventory.events[name] ?? [:]).sorted(by: { $0.key < $1.key })
-            where sequence > last {
-                last = sequence
-                try session.printNext(event) { Self.line(event) }
+            return try session.print(past.events.map(\.event)) {
+                past.events.map { Self.line($0.event) + "\n" }.joined()
             }
-            return isGone
+        }
+        var last = Int.min
+        func print(_ progress: AssemblyProgress) throws {
+            for entry in progress.events where entry.sequence > last {
+                last = entry.sequence
+                try session.printNext(entry.event) { Self.line(entry.event) }
+            }
+        }
+        try print(past)
+        try await session.cluster.followProgress(of: name, launch: past.launch, after: past.position) { progress in
+            try print(progress)
+            return false
         }
     }
 
     private func stream(in session: Session) async throws {
-        let stream = EventStream(session.client, assembly: name)
-        let end = try await stream.end()
-        var page = try await stream.read(from: from == "now" ? end : from.flatMap { EventPosition($0) } ?? .start)
+        let cluster = session.cluster
+        let present = try await cluster.events(of: name, from: nil)
+        var page =
+            from == "now"
+            ? present : try await cluster.events(of: name, from: from.flatMap { EventPosition($0) } ?? .start)
         // A destroyed assembly still has events in the history, and a follower may wait for the next launch.
-        if let name, page.events.isEmpty, try await session.client.get(.key(Keys.specification(name))).first == nil {
-            guard watch else { throw try await session.store.notFound(name) }
-            session.console.complain("warning: there is no assembly \"\(name)\" at present")
+        if let name, page.events.isEmpty {
+            do { _ = try await cluster.specification(of: name) } catch let error where watch && error.isNotFound {
+                session.console.complain("warning: there is no assembly \"\(name)\" at present")
+            }
         }
         while watch {
             if let gap = page.gap {
@@ -82,26 +81,15 @@ struct EventsCommand: StoreCommand {
                 if session.format != .table { try session.printNext(["gap": gap]) { gap } }
             }
             for entry in page.events { try session.printNext(entry) { Self.line(of: entry) } }
-            page = try await Self.waitForPage(of: stream, from: page.next)
+            page = try await cluster.nextEvents(of: name, from: page.next)
         }
-        while page.next < end {
-            let more = try await stream.read(from: page.next)
+        while page.next < present.next {
+            let more = try await cluster.events(of: name, from: page.next)
             page.events += more.events
             (page.next, page.gap) = (more.next, page.gap ?? more.gap)
         }
         if let gap = page.gap { session.console.complain("warning: \(gap)") }
         try session.print(page) { page.events.map { Self.line(of: $0) + "\n" }.joined() }
-    }
-
-    /// Reads the next page, through outages of the store.
-    private static func waitForPage(of stream: EventStream, from position: EventPosition) async throws -> EventPage {
-        while true {
-            do { return try await stream.read(from: position, wait: .seconds(60)) } catch let error as EtcdError
-                where error.code == .unavailable || error.code == .deadlineExceeded || error.reason == .compacted
-            {
-                try await Task.sleep(for: .milliseconds(200))
-            }
-        }
     }
 
     private static func line(of entry: EventPage.Entry) -> String { "\(entry.position)  \(line(entry.event))" }

@@ -50,16 +50,16 @@ struct QueuesCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         if let assembly, let queue, delete {
-            try await session.store.deleteQueue(of: assembly, named: queue, group: group)
+            try await session.cluster.deleteQueue(of: assembly, named: queue, group: group)
             let subject = (group.map { "the group \($0) of " } ?? "") + "the queue \(queue)"
             try session.print(["deleted": group ?? queue]) { "deleted \(subject)\n" }
         } else if let assembly, let queue, let which = retry ?? discard {
-            let count = try await session.store.releaseGivenUp(
+            let count = try await session.cluster.releaseGivenUp(
                 of: assembly, queue: queue, group: group, position: Int64(which), retry: retry != nil)
             let verb = retry == nil ? "discarded" : "retried"
             try session.print([verb: count]) { "\(verb) \(Words.count(count, "message"))\n" }
         } else {
-            let found = try await session.store.queues(of: assembly, named: queue, group: group)
+            let found = try await session.cluster.queues(of: assembly, named: queue, group: group)
             try session.print(found) { found.isEmpty ? "no queues\n" : Self.table(found).text() }
         }
     }

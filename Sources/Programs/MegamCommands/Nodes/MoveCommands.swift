@@ -23,10 +23,10 @@ struct DrainCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         if cancel {
-            try await session.store.endDrain(of: node)
+            try await session.cluster.endDrain(of: node)
             return session.tell { try session.print(["node": node]) { "\(node) takes instances again\n" } }
         }
-        var drain = try await session.store.drain(node)
+        var drain = try await session.cluster.drain(node)
         await session.announce(
             "draining \(node): \(Words.count(drain.moving.count, "instance")) to move (request \(drain.request.id))\n"
                 + drain.staying.map { "    \($0.instance) stays: \(printable($0.reason))\n" }.joined())
@@ -61,7 +61,7 @@ struct MoveCommand: StoreCommand {
             throw CommandFailure(
                 .usage, "\"\(instance)\" is no instance such as hello.web.0 (ASSEMBLY.COMPONENT.INDEX)")
         }
-        var move = try await session.store.move(id, to: to, withoutData: withoutData)
+        var move = try await session.cluster.move(id, to: to, withoutData: withoutData)
         await session.announce(
             "moving \(id) from \(move.from)\(to == nil ? ", likely" : "") to \(move.to) (request \(move.request.id))\n",
             warnings: move.warnings)

@@ -17,7 +17,7 @@ struct NodesListCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let list = try await session.store.nodes()
+        let list = try await session.cluster.nodes()
         try session.print(list) {
             var table = Table("NAME", "STATE", "ZONE", "ADDRESS", "CORES", "MEMORY", "INSTANCES")
             for node in list.nodes {
@@ -53,7 +53,7 @@ struct NodesForgetCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        try await session.store.forget(node: name)
+        try await session.cluster.forget(node: name)
         session.tell { try session.print(["node": name]) { "forgot \(name)\n" } }
     }
 }
@@ -73,7 +73,7 @@ struct NodesAdoptCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        try await session.store.adopt(node: name)
+        try await session.cluster.adopt(node: name)
         session.tell { try session.print(["node": name]) { "adopted \(name)\n" } }
     }
 }

@@ -24,7 +24,7 @@ struct VolumesListCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let rows = try await session.store.data()
+        let rows = try await session.cluster.data()
         try session.print(rows) {
             var table = Table("DIRECTORY", "NODE", "SIZE", "KEPT FOR", "STATE")
             for row in rows {
@@ -55,7 +55,7 @@ struct VolumesRemoveCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let rows = try await session.store.deleteData(directories, on: node)
+        let rows = try await session.cluster.deleteData(named: directories, on: node)
         session.tell { try session.print(rows) { rows.map { "deleting \($0.directory) on \($0.node)\n" }.joined() } }
     }
 }

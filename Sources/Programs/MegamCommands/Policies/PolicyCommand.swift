@@ -32,7 +32,7 @@ struct PolicySetCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let bytes = try SourceFile.contents(of: file)
-        let outcome = try await session.store.setPolicies(of: name, bytes, file: Words.file(file))
+        let outcome = try await session.cluster.setPolicies(of: name, bytes, file: Words.file(file))
         try await session.finish(outcome, waiting)
     }
 }
@@ -52,7 +52,7 @@ struct PolicyRemoveCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let outcome = try await session.store.removePolicies(of: name, policies)
+        let outcome = try await session.cluster.removePolicies(of: name, policies)
         try await session.finish(outcome, waiting)
     }
 }
@@ -67,8 +67,8 @@ struct PolicyListCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let entries = try await session.store.assembly(name).policyStatuses
-        let specification = try await session.store.assembly(name).specification
+        let entries = try await session.cluster.policies(of: name)
+        let specification = try await session.cluster.specification(of: name)
         var table = Table("POLICY", "COMPONENTS", "RULE")
         for entry in entries {
             let policy = entry.policy

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AssemblySources
+import ClusterAccess
 import Inspection
 import LaunchModel
 import Operations
@@ -38,12 +39,9 @@ struct PolicyTestCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        let trial = try await PolicyTrial(
-            session.store.assembly(name).specification, proposed: file.map { try SourceFile.contents(of: $0) },
-            file: Words.file(file ?? ""), only: policy)
-        let recording = try await recording(for: trial, session)
-        let document = try trial.replay(recording)
-        for warning in trial.warnings(about: recording) { session.console.complain(warning) }
+        let outcome = try await replay(in: session.cluster)
+        let document = outcome.replayed
+        for warning in outcome.warnings { session.console.complain(warning) }
         try session.print(document) {
             let span = "from \(Words.time(document.from)) until \(Words.time(document.until))"
             var table = Table("TIME", "POLICY", "DECISION")
@@ -51,13 +49,19 @@ struct PolicyTestCommand: StoreCommand {
             return document.decisions.isEmpty
                 ? "no policy would have acted \(span)\n" : table.text() + "replayed \(span); nothing was changed\n"
         }
-        try recording.requireWhole()
+        try Recording.requireWhole(gaps: outcome.gaps)
     }
 
-    private func recording(for trial: PolicyTrial, _ session: Session) async throws -> Recording {
-        if let from { return try Self.recording(in: from) }
-        return try await session.store.recording(
-            subjects: trial.subjects, metrics: trial.metrics, lastMilliseconds: since?.milliseconds ?? 86_400_000)
+    private func replay(in cluster: any Cluster) async throws -> ReplayOutcome {
+        let (proposed, shown) = (try file.map { try SourceFile.contents(of: $0) }, Words.file(file ?? ""))
+        guard let from else {
+            return try await cluster.replay(
+                name, proposed: proposed, file: shown, only: policy, lastMilliseconds: since?.milliseconds ?? 86_400_000
+            )
+        }
+        let trial = try await PolicyTrial(
+            cluster.specification(of: name), proposed: proposed, file: shown, only: policy)
+        return try ReplayOutcome(trial, Self.recording(in: from))
     }
 
     /// Reads the output of `megam top -o json`.

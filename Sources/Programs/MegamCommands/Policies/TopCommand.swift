@@ -36,10 +36,7 @@ struct TopCommand: StoreCommand {
         let showsAll = since != nil || (watch && session.format != .table)
         while true {
             let asked = ContinuousClock.now
-            let recording =
-                isFirst
-                ? try await session.store.recording(of: name, lastMilliseconds: past)
-                : try await session.store.recording(subjects: name.map { [$0] } ?? [], lastMilliseconds: past)
+            let recording = try await session.cluster.feedback(of: name, lastMilliseconds: past, isRepeated: !isFirst)
             isFirst = false
             var shown: [Shown] = []
             for (node, frames) in recording.frames {
@@ -49,7 +46,7 @@ struct TopCommand: StoreCommand {
                 if let last = frames.last { shownUntil[node] = last.time + 500 }
             }
             try print(shown.sorted { ($0.frame.time, $0.node) < ($1.frame.time, $1.node) }, session)
-            guard watch else { return try recording.requireWhole() }
+            guard watch else { return try Recording.requireWhole(gaps: recording.gaps) }
             for gap in recording.gaps { session.console.complain(gap) }
             try await Task.sleep(for: .seconds(2))
             past = Recording.freshMilliseconds + (showsAll ? asked.duration(to: .now).milliseconds : 0)

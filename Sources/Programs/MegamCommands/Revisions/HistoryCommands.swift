@@ -13,14 +13,15 @@ struct HistoryCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let entries = try await session.store.history(of: session.store.assembly(name)).entries
+        let entries = try await session.cluster.revisions(of: name)
         try session.print(entries) {
-            var table = Table("REVISION", "STATUS", "TIME", "CAUSE", "BY (UNVERIFIED)")
+            let authors = AuthorColumn(hasVerified: entries.contains { $0.note?.verified == true })
+            var table = Table("REVISION", "STATUS", "TIME", "CAUSE", authors.title)
             for entry in entries {
                 let note = entry.note
                 table.add(
                     "\(entry.revision)", entry.status.rawValue, note.map { Words.time($0.time) } ?? "-",
-                    note?.summary ?? "launch", note?.by ?? "-",
+                    note?.summary ?? "launch", authors.cell(note?.by, isVerified: note?.verified),
                     notes: (note?.reason.map { ["reason: \($0)"] } ?? []) + entry.changes.map(\.line))
             }
             return table.text(within: session.console.width)
@@ -50,7 +51,7 @@ struct RollbackCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        try await session.finish(session.store.rollBack(name, to: to), waiting)
+        try await session.finish(session.cluster.rollBack(name, to: to), waiting)
     }
 }
 

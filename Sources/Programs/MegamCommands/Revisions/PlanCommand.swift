@@ -13,9 +13,7 @@ struct PlanCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let loaded = try await next.load(in: session).loaded
-        var plan = try await session.store.plan(loaded.specification)
-        plan.warnings = loaded.warnings + plan.warnings
+        let plan = try await session.cluster.plan(next.open())
         try session.print(plan) {
             var table = Table("INSTANCE", "ACTION", "NODE", "FIELDS")
             for step in plan.instances {

@@ -26,6 +26,6 @@ struct ScaleCommand: StoreCommand {
                 throw CommandFailure(.usage, "the count of \(parts[0]) is given twice")
             }
         }
-        try await session.finish(session.store.scale(name, to: wanted), waiting)
+        try await session.finish(session.cluster.scale(name, to: wanted), waiting)
     }
 }

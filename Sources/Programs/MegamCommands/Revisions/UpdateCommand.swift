@@ -1,5 +1,5 @@
 import ArgumentParser
-import AssemblySources
+import ClusterAccess
 import LaunchModel
 import Operations
 
@@ -12,9 +12,7 @@ struct UpdateSource: ParsableArguments {
             "An input that returns to the file's default; may be given several times.", valueName: "name"))
     var resetInput: [String] = []
 
-    func load(in session: Session) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
-        try await source.load(in: session, resetting: resetInput)
-    }
+    func open() throws -> GivenFile { try source.open(resetting: resetInput) }
 }
 
 struct UpdateCommand: StoreCommand {
@@ -46,12 +44,8 @@ struct UpdateCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        if cancel { return try await session.finish(session.store.cancelUpdate(next.source.file), waiting) }
-        let (loaded, earlier) = try await next.load(in: session)
-        var revised = try await session.store.update(loaded.specification, inputsFrom: earlier) {
-            try await loaded.prepare(in: session)
-        }
-        revised.warnings = loaded.warnings + revised.warnings
+        if cancel { return try await session.finish(session.cluster.cancelUpdate(next.source.file), waiting) }
+        let revised = try await session.cluster.update(next.open()) { session.warn([$0]) }
         try await session.finish(revised, waiting)
     }
 }

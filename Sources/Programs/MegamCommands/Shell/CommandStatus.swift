@@ -1,6 +1,9 @@
+import AssemblyFile
 import AssemblySources
+import Bundles
 import EtcdClient
 import GatewayClient
+import LaunchModel
 import Operations
 
 /// How a command went, for scripts.
@@ -40,6 +43,20 @@ struct CommandFailure: Error {
         self.text = text
     }
 
+    /// Returns nil for an error that none of the libraries has thrown.
+    init?(known error: any Error) {
+        switch error {
+        case let failure as CommandFailure: self = failure
+        case let error as SourceError: self.init(error)
+        case let error as OperationError: self.init(error)
+        case let error as GatewayError: self.init(error)
+        case let error as EtcdError: self.init(error)
+        case is AssemblyFileError: self.init(.usage, "\(error)")
+        case is BundleError, is RecordError: self.init(.failed, "\(error)")
+        default: return nil
+        }
+    }
+
     init(_ error: OperationError) {
         switch error.kind {
         case .invalid: self.init(.usage, error.description)
@@ -60,6 +77,7 @@ struct CommandFailure: Error {
         case 401: self.init(.failed, "\(text) (megam login URL, or MEGAM_KEY)")
         default: self.init(error.isOutage ? .storeUnreachable : .failed, text)
         }
+        if error.faults.count > 1 { details = error.faults.map(printable) }
     }
 
     init(_ error: EtcdError, isChange: Bool = false) { self.init(OperationError(error, isChange: isChange)) }

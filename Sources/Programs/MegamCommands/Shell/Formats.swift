@@ -89,6 +89,17 @@ struct Table {
     }
 }
 
+/// The column that names people. Only a gateway verifies them.
+struct AuthorColumn {
+    let hasVerified: Bool
+
+    var title: String { hasVerified ? "BY" : "BY (UNVERIFIED)" }
+
+    func cell(_ name: String?, isVerified: Bool?) -> String {
+        name.map { hasVerified && isVerified != true ? "\($0) (unverified)" : $0 } ?? "-"
+    }
+}
+
 /// The text in one line, without control characters.
 func printable(_ text: String) -> String {
     String(String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))

@@ -24,23 +24,25 @@ struct RequestsCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         guard let id else {
-            let requests = try await session.store.requests()
+            let requests = try await session.cluster.requests()
             return try session.print(requests) { table(requests).text(within: session.console.width) }
         }
-        let found = try await session.store.request(id)
+        let found = try await session.cluster.request(id)
         if !found.value.state.isFinal { await session.announce("") }
         let request = try await session.follow(found, waiting)
         try session.print(request) { table([request]).text(within: session.console.width) }
     }
 
     private func table(_ requests: [TrackedRequest]) -> Table {
-        var table = Table("ID", "ACTION", "SUBJECT", "STATE", "TRIES", "AGE", "BY (UNVERIFIED)")
+        let authors = AuthorColumn(hasVerified: requests.contains { $0.value.verified == true })
+        var table = Table("ID", "ACTION", "SUBJECT", "STATE", "TRIES", "AGE", authors.title)
         for request in requests {
             let value = request.value
             let retry = value.state.isFinal ? nil : value.retryAt.map { "next try at \(Words.time($0))" }
             table.add(
                 request.id, value.action.rawValue, request.target, value.state.rawValue, "\(value.attempts)",
-                Words.age(since: value.time), value.by ?? "-", notes: [value.reason, retry].compactMap(\.self))
+                Words.age(since: value.time), authors.cell(value.by, isVerified: value.verified),
+                notes: [value.reason, retry].compactMap(\.self))
         }
         return table
     }

@@ -12,7 +12,7 @@ struct ShowCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let detail = try await session.store.show(name)
+        let detail = try await session.cluster.show(name)
         try session.print(detail) { detail.text(within: session.console.width) }
     }
 }
@@ -20,6 +20,7 @@ struct ShowCommand: StoreCommand {
 extension AssemblyDetail {
     fileprivate func text(within width: Int?) -> String {
         var lines = ["name      \(name)"]
+        if let organisation, organisation != Ownership.standard { lines.append("owner     \(printable(organisation))") }
         if let state {
             lines.append("state     \(state.state) for \(Words.age(since: state.since))")
             if let reason = state.reason { lines.append("reason    \(printable(reason))") }

@@ -18,7 +18,7 @@ struct WhyCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let explanation = try await session.store.why(name, probesLoopback: session.isStoreLocal)
+        let explanation = try await session.cluster.why(name, probesLoopback: session.isStoreLocal)
         try session.print(explanation) {
             explanation.findings.isEmpty
                 ? "\(name) runs as wanted, at revision \(explanation.revision)\n"

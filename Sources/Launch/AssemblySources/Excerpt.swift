@@ -1,0 +1,129 @@
+import AssemblyFile
+import Bundles
+import Foundation
+import LaunchModel
+import Synchronization
+import TOSCA
+
+/// A file with all that its reading has touched on a person's machine, so that a gateway can read it the same way.
+public struct Excerpt: Codable, Sendable {
+    /// The answers that the reader of a template has got, by path.
+    struct Template: Codable {
+        var root: String
+        var entry: String?
+        var files: [String: Data] = [:]
+        var folders: [String: [String]] = [:]
+        var existing: Set<String> = []
+    }
+
+    /// An excerpt, with the results of the reading that made it.
+    public struct Reading: Sendable {
+        public var excerpt: Excerpt
+        /// The assembly's name.
+        public var name: String
+        /// The agents must get these before the excerpt is launched.
+        public var bundles: [PackedBundle]
+        public var warnings: [String]
+    }
+
+    var fileName: String
+    /// Empty for a CSAR.
+    var content: Data
+    /// nil for our own form.
+    var template: Template?
+    /// The bundle for each value of a field `files`. The content travels apart, because it may have 512 MiB.
+    var bundles: [String: FileBundle] = [:]
+}
+
+extension Excerpt.Template {
+    var templateFiles: TemplateFiles {
+        TemplateFiles(
+            read: { files[$0].map { Array($0) } }, exists: { existing.contains($0) }, list: { folders[$0] ?? [] })
+    }
+}
+
+/// Notes what a reading touches.
+final class ExcerptRecorder: Sendable {
+    fileprivate let template = Mutex(Excerpt.Template(root: ""))
+    let packed = Mutex<[String: PackedBundle]>([:])
+
+    func recording(_ around: TemplateFiles) -> TemplateFiles {
+        TemplateFiles(
+            read: { path in
+                let bytes = try around.read(path)
+                self.template.withLock { $0.files[path] = bytes.map { Data($0) } }
+                return bytes
+            },
+            exists: { path in
+                guard around.exists(path) else { return false }
+                self.template.withLock { _ = $0.existing.insert(path) }
+                return true
+            },
+            list: { path in
+                let names = around.list(path)
+                self.template.withLock { $0.folders[path] = names }
+                return names
+            })
+    }
+}
+
+extension SourceFile {
+    /// Reads the file, and keeps what another machine needs to do the same. It throws the errors that it finds.
+    ///
+    /// - Parameter lacksInputs: the other machine knows further inputs, so a missing one is no error here.
+    public func excerpt(name: String?, inputs: [String: String], lacksInputs: Bool) throws -> Excerpt.Reading {
+        let recorder = ExcerptRecorder()
+        var source = self
+        source.recorder = recorder
+        let loaded = lacksInputs ? nil : try source.load(name: name, inputs: inputs)
+        let errors = lacksInputs ? source.check(name: name, inputs: inputs).errors : []
+        guard errors.isEmpty else { throw SourceError(errors) }
+
+        let packed = recorder.packed.withLock { $0 }
+        var excerpt = Excerpt(fileName: shownName, content: Data(bytes), bundles: packed.mapValues(\.bundle))
+        if case .template(let root, let folder, let entry) = form {
+            var template = recorder.template.withLock { $0 }
+            (template.root, template.entry) = (root, entry)
+            template.folders = template.folders.filter { path, names in
+                !names.isEmpty || (tree == nil && Disk.isFolder("\(folder.isEmpty ? "." : folder)/\(path)"))
+            }
+            guard template.files.values.reduce(0, { $0 + $1.count }) <= Self.maximumBytes else {
+                throw SourceError(
+                    file: shownName,
+                    "a gateway takes 64 MiB of a template's files; let its scripts fetch the large ones")
+            }
+            excerpt.template = template
+            if entry == nil { excerpt.content = Data() }
+        }
+        return try Excerpt.Reading(
+            excerpt: excerpt, name: loaded?.specification.name ?? name ?? outline().name ?? "",
+            bundles: packed.sorted { $0.key < $1.key }.map(\.value), warnings: loaded?.warnings ?? [])
+    }
+
+    /// Opens an excerpt as an upload. Its empty tree keeps it from the disk.
+    init(_ excerpt: Excerpt) throws {
+        let names = [excerpt.fileName, excerpt.template?.root ?? "", excerpt.template?.entry ?? ""]
+        guard names.allSatisfy({ $0.utf8.count <= 4_096 }) else {
+            throw SourceError(
+                file: Upload.usualFileName, field: "excerpt", "a path has at most 4,096 bytes; shorten it")
+        }
+        let bytes = Array(excerpt.content)
+        if excerpt.template == nil { try YAMLDepth.check(bytes, file: excerpt.fileName) }
+        let form = excerpt.template.map { Form.template(root: $0.root, folder: "", entry: $0.entry) }
+        self.init(bytes: bytes, shownName: excerpt.fileName, form: form ?? .assembly(path: ""), tree: FileTree())
+        received = excerpt
+    }
+
+    /// Returns the bundle for the value of a field `files`.
+    func bundle(at path: String, among files: ComponentFiles) throws -> FileBundle {
+        guard let received else {
+            let bundle = try files.pack(path)
+            recorder?.packed.withLock { $0[path] = files.bundles.first { $0.bundle == bundle } }
+            return bundle
+        }
+        guard let bundle = received.bundles[path] else {
+            throw BundleError("megam could not find these files without the secret inputs; give those again by --input")
+        }
+        return bundle
+    }
+}

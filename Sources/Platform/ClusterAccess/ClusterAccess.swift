@@ -1,0 +1,126 @@
+import AssemblySources
+import EventStream
+import GatewayClient
+import Inspection
+import LaunchModel
+import Operations
+
+/// # ClusterAccess: one way to a cluster, with or without a gateway
+///
+/// ```
+///                         ┌─ LaunchStore ───────────────────────────────────────────┐
+///   megam ──▶ Cluster ────┤                                                         ├──▶ the store, the agents
+///                         └─ RemoteCluster ──REST──▶ megam-gateway ──▶ LaunchStore ─┘
+/// ```
+///
+/// Each command is written once against this protocol. The methods mean what those of `LaunchStore` mean. Through a
+/// gateway they throw `GatewayError`, see only the caller's organisations, and hide secret inputs. Methods that wait
+/// or follow go on through outages of the store and of the gateway, and lose and repeat nothing.
+public protocol Cluster: Sendable {
+    /// Takes a warning as soon as it is known.
+    typealias Warn = @Sendable (String) -> Void
+
+    // MARK: Assemblies
+
+    func list() async throws -> [AssemblySummary]
+    func show(_ name: String) async throws -> AssemblyDetail
+    func specification(of name: String) async throws -> AssemblySpecification
+    func revisions(of name: String) async throws -> [History.Entry]
+    /// A gateway decides by itself about loopback addresses.
+    func why(_ name: String, probesLoopback: Bool) async throws -> Explanation
+    func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched
+    func plan(_ file: GivenFile) async throws -> Plan
+    func update(_ file: GivenFile, warn: Warn) async throws -> Revised
+    func cancelUpdate(_ name: String) async throws -> Revised
+    func rollBack(_ name: String, to number: Int?) async throws -> Revised
+    func scale(_ name: String, to counts: [String: Int]) async throws -> Revised
+    func stop(_ name: String) async throws -> WantedChange
+    func start(_ name: String, again: [String]) async throws -> WantedChange
+    func destroy(_ name: String, withVolumes: Bool) async throws -> WantedChange
+
+    // MARK: Following
+
+    func engineWarning() async -> String?
+    func requests() async throws -> [TrackedRequest]
+    func request(_ id: String) async throws -> TrackedRequest
+    func end(of request: TrackedRequest) async throws -> TrackedRequest
+    func progress(of name: String) async throws -> AssemblyProgress
+    func followProgress(
+        of name: String, launch: Int64, after position: Int64, until isDone: (AssemblyProgress) async throws -> Bool
+    ) async throws
+    /// Reads a page of the events of one assembly or of all. The position nil is the present.
+    func events(of name: String?, from position: EventPosition?) async throws -> EventPage
+    /// Waits a while for the next page.
+    func nextEvents(of name: String?, from position: EventPosition) async throws -> EventPage
+    func logs(
+        of subject: String, tail: Int64?, follow: Bool, connectTimeout: Duration, receive: @escaping LogReader.Receiver)
+        async throws
+
+    // MARK: Feedback and policies
+
+    /// - Parameter isRepeated: the caller watches, so a subject that has gone since the first call is no error.
+    func feedback(of subject: String?, lastMilliseconds: Int64, isRepeated: Bool) async throws -> Recording
+    func policies(of name: String) async throws -> [PolicyStatus]
+    func setPolicies(of name: String, _ bytes: [UInt8], file: String) async throws -> Revised
+    func removePolicies(of name: String, _ policies: [String]) async throws -> Revised
+    /// Replays stored or proposed policies on the recent feedback.
+    func replay(_ name: String, proposed: [UInt8]?, file: String, only: String?, lastMilliseconds: Int64) async throws
+        -> ReplayOutcome
+
+    // MARK: Nodes, volumes and queues
+
+    func nodes() async throws -> NodeList
+    func drain(_ node: String) async throws -> Draining
+    func endDrain(of node: String) async throws
+    func forget(node: String) async throws
+    func adopt(node: String) async throws
+    func move(_ instance: InstanceID, to node: String?, withoutData: Bool) async throws -> Moving
+    func data() async throws -> [NodeData]
+    func deleteData(named names: [String], on node: String?) async throws -> [NodeData]
+    func queues(of assembly: String?, named name: String?, group: String?) async throws -> [ListedQueue]
+    func deleteQueue(of assembly: String, named name: String, group: String?) async throws
+    func releaseGivenUp(of assembly: String, queue name: String, group: String?, position: Int64?, retry: Bool)
+        async throws -> Int
+}
+
+/// A file on this machine, with the name and the inputs that a person has given beside it.
+public struct GivenFile: Sendable {
+    let source: SourceFile
+    let name: String?
+    let inputs: [String: String]
+    let reset: [String]
+
+    /// - Parameter reset: inputs that return to the file's default in an update.
+    public init(_ source: SourceFile, name: String?, inputs: [String: String], reset: [String]) {
+        (self.source, self.name, self.inputs, self.reset) = (source, name, inputs, reset)
+    }
+}
+
+/// A replay, and the reasons to doubt it.
+public struct ReplayOutcome: Decodable, Sendable {
+    public let replayed: Replayed
+    public let warnings: [String]
+    /// A sentence for each agent that could not be asked.
+    public let gaps: [String]
+
+    /// Runs the replay.
+    public init(_ trial: PolicyTrial, _ recording: Recording) throws {
+        (replayed, warnings, gaps) = (try trial.replay(recording), trial.warnings(about: recording), recording.gaps)
+    }
+
+    private enum CodingKeys: CodingKey { case warnings, gaps }
+
+    public init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        replayed = try Replayed(from: decoder)
+        warnings = try fields.decode([String].self, forKey: .warnings)
+        gaps = try fields.decode([String].self, forKey: .gaps)
+    }
+}
+
+extension Error {
+    /// Whether a ``Cluster`` of either kind says that there is no such thing.
+    public var isNotFound: Bool {
+        (self as? OperationError)?.kind == .notFound || (self as? GatewayError)?.status == 404
+    }
+}

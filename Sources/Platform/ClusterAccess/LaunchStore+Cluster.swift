@@ -1,0 +1,101 @@
+import AssemblyFile
+import AssemblySources
+import BundleTransfer
+import EtcdClient
+import EventStream
+import Inspection
+import LaunchModel
+import Operations
+
+/// The direct way. Operations and Inspection have the other methods already.
+extension LaunchStore: Cluster {
+    public func specification(of name: String) async throws -> AssemblySpecification {
+        try await assembly(name).specification
+    }
+
+    public func revisions(of name: String) async throws -> [History.Entry] {
+        try await history(of: assembly(name)).entries
+    }
+
+    public func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
+        let loaded = try file.source.load(name: file.name, inputs: file.inputs)
+        loaded.warnings.forEach(warn)
+        return try await launch(loaded.specification, organisation: organisation) {
+            try await BundleUpload(client).send(loaded.bundles).forEach(warn)
+        }
+    }
+
+    public func plan(_ file: GivenFile) async throws -> Plan {
+        let loaded = try await loadNext(file).loaded
+        var plan = try await plan(loaded.specification)
+        plan.warnings = loaded.warnings + plan.warnings
+        return plan
+    }
+
+    public func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
+        let (loaded, earlier) = try await loadNext(file)
+        var revised = try await update(loaded.specification, inputsFrom: earlier) {
+            try await BundleUpload(client).send(loaded.bundles).forEach(warn)
+        }
+        revised.warnings = loaded.warnings + revised.warnings
+        return revised
+    }
+
+    /// Reads the file with the inputs that were given earlier. `earlier` is nil if the assembly is not launched.
+    private func loadNext(_ file: GivenFile) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
+        let outline = try file.source.outline()
+        var earlier: AssemblySpecification?
+        if let name = file.name ?? outline.name {
+            earlier = try await inventory([.key(Keys.specification(name))]).specifications[name]?.value
+        }
+        let inputs = try CarriedInputs(given: file.inputs, reset: file.reset, outline: outline, earlier: earlier)
+        var loaded = try file.source.load(name: file.name, inputs: inputs.values)
+        loaded.warnings += inputs.warnings
+        return (loaded, earlier)
+    }
+
+    public func events(of name: String?, from position: EventPosition?) async throws -> EventPage {
+        let stream = EventStream(client, assembly: name)
+        guard let position else { return try await stream.read(from: stream.end()) }
+        return try await stream.read(from: position)
+    }
+
+    public func nextEvents(of name: String?, from position: EventPosition) async throws -> EventPage {
+        let stream = EventStream(client, assembly: name)
+        while true {
+            do { return try await stream.read(from: position, wait: .seconds(60)) } catch let error as EtcdError
+                where error.code == .unavailable || error.code == .deadlineExceeded || error.reason == .compacted
+            {
+                try await Task.sleep(for: .milliseconds(200))
+            }
+        }
+    }
+
+    public func logs(
+        of subject: String, tail: Int64?, follow: Bool, connectTimeout: Duration, receive: @escaping LogReader.Receiver
+    ) async throws {
+        try await LogReader(self, subject: subject, tail: tail).read(
+            follow: follow, connectTimeout: connectTimeout, receive: receive)
+    }
+
+    public func feedback(of subject: String?, lastMilliseconds: Int64, isRepeated: Bool) async throws -> Recording {
+        guard isRepeated, let subject else {
+            return try await recording(of: subject, lastMilliseconds: lastMilliseconds)
+        }
+        return try await recording(subjects: [subject], lastMilliseconds: lastMilliseconds)
+    }
+
+    public func policies(of name: String) async throws -> [PolicyStatus] { try await assembly(name).policyStatuses }
+
+    public func replay(_ name: String, proposed: [UInt8]?, file: String, only: String?, lastMilliseconds: Int64)
+        async throws -> ReplayOutcome
+    {
+        let trial = try await PolicyTrial(specification(of: name), proposed: proposed, file: file, only: only)
+        return try await ReplayOutcome(
+            trial, recording(subjects: trial.subjects, metrics: trial.metrics, lastMilliseconds: lastMilliseconds))
+    }
+
+    public func deleteData(named names: [String], on node: String?) async throws -> [NodeData] {
+        try await deleteData(names, on: node)
+    }
+}

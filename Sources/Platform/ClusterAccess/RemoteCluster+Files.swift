@@ -1,0 +1,54 @@
+import AssemblyFile
+import AssemblySources
+import BundleTransfer
+import Bundles
+import GatewayClient
+import LaunchModel
+import Operations
+
+/// A file is read twice: here, to find its errors and the files that it needs, and by the gateway, which alone knows
+/// the secret inputs of earlier revisions (docs/decisions/031-megam-through-a-gateway.md).
+extension RemoteCluster {
+    func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
+        let read = try file.source.excerpt(name: file.name, inputs: file.inputs, lacksInputs: false)
+        read.warnings.forEach(warn)
+        try await send(read.bundles, warn)
+        let body: Fields = [
+            "excerpt": read.excerpt, "name": read.name, "inputs": file.inputs, "organisation": organisation,
+        ]
+        var launched: Launched = try await gateway.send(.post, ["assemblies"], body: body)
+        launched.warnings.removeAll(where: read.warnings.contains)
+        return launched
+    }
+
+    func plan(_ file: GivenFile) async throws -> Plan {
+        try await gateway.send(.post, ["plan"], body: readNext(file).body, mayRepeat: true)
+    }
+
+    func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
+        let (read, body) = try await readNext(file)
+        try await send(read.bundles, warn)
+        return try await gateway.send(.put, ["assemblies", read.name], body: body)
+    }
+
+    private func readNext(_ file: GivenFile) async throws -> (read: Excerpt.Reading, body: Fields) {
+        let outline = try file.source.outline()
+        var earlier: AssemblySpecification?
+        if let name = file.name ?? outline.name {
+            do { earlier = try await specification(of: name) } catch let error where error.isNotFound {}
+        }
+        let inputs = try CarriedInputs(given: file.inputs, reset: file.reset, outline: outline, earlier: earlier).values
+        let known = inputs.filter { file.inputs[$0.key] != nil || !$0.value.contains(Redaction.mark) }
+        let read = try file.source.excerpt(name: file.name, inputs: known, lacksInputs: known != inputs)
+        return (read, ["excerpt": read.excerpt, "name": read.name, "inputs": file.inputs, "resetInputs": file.reset])
+    }
+
+    private func send(_ bundles: [PackedBundle], _ warn: Warn) async throws {
+        for bundle in bundles {
+            let warning = try await BundleRelay.send(bundle) { step in
+                try await gateway.send(.post, ["bundles"], body: step, mayRepeat: true)
+            }
+            warning.map(warn)
+        }
+    }
+}

@@ -1,0 +1,149 @@
+import Foundation
+import GatewayClient
+import Inspection
+import LaunchModel
+import Operations
+
+extension GatewayClient {
+    /// Returns the cluster behind this gateway.
+    ///
+    /// - Parameter tell: gets a sentence when a stream has to wait for the gateway.
+    public func cluster(tell: @escaping Cluster.Warn) -> any Cluster { RemoteCluster(gateway: self, tell: tell) }
+}
+
+/// A cluster behind a gateway. This file has the operations that are one call each.
+struct RemoteCluster: Cluster {
+    let gateway: GatewayClient
+    let tell: Warn
+
+    func list() async throws -> [AssemblySummary] { try await gateway.list(["assemblies"]) }
+    func show(_ name: String) async throws -> AssemblyDetail { try await gateway.get(["assemblies", name]) }
+    func specification(of name: String) async throws -> AssemblySpecification { try await show(name).specification }
+    func revisions(of name: String) async throws -> [History.Entry] {
+        try await gateway.list(["assemblies", name, "history"])
+    }
+
+    func why(_ name: String, probesLoopback: Bool) async throws -> Explanation {
+        try await gateway.get(["assemblies", name, "why"], query: ["probe": "true"])
+    }
+
+    func cancelUpdate(_ name: String) async throws -> Revised { try await post(name, "cancel") }
+    func rollBack(_ name: String, to number: Int?) async throws -> Revised {
+        try await post(name, "rollback", ["to": number])
+    }
+    func scale(_ name: String, to counts: [String: Int]) async throws -> Revised {
+        try await post(name, "scale", ["counts": counts])
+    }
+    func stop(_ name: String) async throws -> WantedChange { try await post(name, "stop") }
+    func start(_ name: String, again: [String]) async throws -> WantedChange {
+        try await post(name, "start", ["again": again])
+    }
+
+    func destroy(_ name: String, withVolumes: Bool) async throws -> WantedChange {
+        try await gateway.send(.delete, ["assemblies", name], query: ["volumes": "\(withVolumes)"])
+    }
+
+    func engineWarning() async -> String? {
+        struct Engine: Decodable { var warning: String? }
+        return try? await (gateway.get(["engine"]) as Engine).warning
+    }
+
+    func requests() async throws -> [TrackedRequest] { try await gateway.list(["requests"]) }
+    func request(_ id: String) async throws -> TrackedRequest { try await gateway.get(["requests", id]) }
+    func policies(of name: String) async throws -> [PolicyStatus] {
+        try await gateway.list(["assemblies", name, "policies"])
+    }
+
+    func setPolicies(of name: String, _ bytes: [UInt8], file: String) async throws -> Revised {
+        try await post(name, "policies", ["base64": Data(bytes), "fileName": file])
+    }
+
+    func removePolicies(of name: String, _ policies: [String]) async throws -> Revised {
+        try await post(name, "policies", ["remove": policies])
+    }
+
+    func replay(_ name: String, proposed: [UInt8]?, file: String, only: String?, lastMilliseconds: Int64) async throws
+        -> ReplayOutcome
+    {
+        let body: Fields = [
+            "base64": proposed.map { Data($0) }, "fileName": proposed == nil ? nil : file, "policy": only,
+            "since": "\(lastMilliseconds)ms",
+        ]
+        return try await gateway.send(.post, ["assemblies", name, "policy-test"], body: body, mayRepeat: true)
+    }
+
+    func nodes() async throws -> NodeList {
+        struct Page: Decodable {
+            var items: [NodeList.Node]
+            var next: String?
+            var brake: EngineStatus.Brake?
+            var refusals: [String: NodeRefusal]
+        }
+        var page: Page = try await gateway.get(["nodes"])
+        if let next = page.next {
+            page.items += try await gateway.list(["nodes"], query: ["cursor": next]) as [NodeList.Node]
+        }
+        var list = NodeList(Inventory())
+        (list.nodes, list.brake, list.refusals) = (page.items, page.brake, page.refusals)
+        return list
+    }
+
+    func drain(_ node: String) async throws -> Draining { try await gateway.send(.post, ["nodes", node, "drain"]) }
+    func endDrain(of node: String) async throws { try await gateway.perform(.delete, ["nodes", node, "drain"]) }
+    func forget(node: String) async throws { try await gateway.perform(.delete, ["nodes", node]) }
+    func adopt(node: String) async throws { try await gateway.perform(.post, ["nodes", node, "adopt"]) }
+
+    func move(_ instance: InstanceID, to node: String?, withoutData: Bool) async throws -> Moving {
+        let body: Fields = ["to": node, "withoutData": withoutData]
+        return try await gateway.send(.post, ["instances", "\(instance)", "move"], body: body)
+    }
+
+    func data() async throws -> [NodeData] { try await gateway.list(["volumes"]) }
+
+    func deleteData(named names: [String], on node: String?) async throws -> [NodeData] {
+        let body: Fields = ["directories": names, "node": node]
+        return try await (gateway.send(.post, ["volumes", "delete"], body: body) as GatewayClient.Page<NodeData>).items
+    }
+
+    func queues(of assembly: String?, named name: String?, group: String?) async throws -> [ListedQueue] {
+        try await gateway.list(["queues"], query: ["assembly": assembly, "queue": name, "group": group])
+    }
+
+    func deleteQueue(of assembly: String, named name: String, group: String?) async throws {
+        try await gateway.perform(.delete, ["queues", assembly, name], query: ["group": group])
+    }
+
+    func releaseGivenUp(of assembly: String, queue name: String, group: String?, position: Int64?, retry: Bool)
+        async throws -> Int
+    {
+        let body: Fields = ["position": position, "all": position == nil ? true : nil, "group": group]
+        let counts: [String: Int] = try await gateway.send(
+            .post, ["queues", assembly, name, retry ? "retry" : "discard"], body: body)
+        return counts[retry ? "retried" : "discarded"] ?? 0
+    }
+
+    private func post<Answer: Decodable>(_ name: String, _ action: String, _ body: Fields = [:]) async throws -> Answer
+    {
+        try await gateway.send(.post, ["assemblies", name, action], body: body)
+    }
+}
+
+/// A JSON object that is written as a literal. Fields that are nil are left out.
+struct Fields: Encodable, ExpressibleByDictionaryLiteral {
+    private struct Value: Encodable {
+        let value: any Encodable
+
+        func encode(to encoder: any Encoder) throws {
+            var container = encoder.singleValueContainer()
+            try container.encode(value)
+        }
+    }
+
+    private var values: [String: Value] = [:]
+
+    init(dictionaryLiteral fields: (String, (any Encodable)?)...) {
+        for (name, value) in fields { values[name] = value.map(Value.init) }
+    }
+
+    func encode(to encoder: any Encoder) throws { try values.encode(to: encoder) }
+}
