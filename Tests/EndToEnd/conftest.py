@@ -45,12 +45,17 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "gulpd_only(reason): asks for what etcd does differently")
     config.addinivalue_line("markers", "needs_root(reason): runs as root, and is skipped where pytest does not")
     config.addinivalue_line("markers", "long: left out of `make test`; `make test-long` runs it")
+    # No test may reach the cluster that the developer is logged in to.
+    for name in ("MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY", "MEGAM_CACERT"):
+        os.environ.pop(name, None)
+    settings = os.environ["XDG_CONFIG_HOME"] = tempfile.mkdtemp(prefix="gulp-settings-")
+    config.add_cleanup(lambda: shutil.rmtree(settings, ignore_errors=True))
     if is_root():
         # One folder for all that the tests leave, since $TMPDIR may be closed to the user.
         directory = tempfile.mkdtemp(prefix="gulp-tests-")
         give_to_user(directory)
         config.add_cleanup(lambda: os.environ.get("GULP_KEEP") or shutil.rmtree(directory, ignore_errors=True))
-        os.environ.update(TMPDIR=directory, HOME=directory)
+        os.environ.update(TMPDIR=directory, HOME=directory, XDG_CONFIG_HOME=f"{directory}/.config")
         tempfile.tempdir = None
         if hasattr(config, "workerinput"):
             # The folder that xdist hands to its workers belongs to root.

@@ -19,7 +19,7 @@ extension AssemblyPlanning {
         var outcome = Outcome(isStopping ? .stopping : .stopped)
         outcome.isStateFirst = true
         if draft.old != .stopping, isStopping || (wasPlaced && draft.old != .stopped) {
-            outcome.tell(.stopping, "it is being stopped: \(ending(instances: roster.holdings.count))")
+            outcome.tell(.stopping, "it is being stopped: \(countedEnds(instances: roster.holdings.count))")
         }
         if !isStopping, draft.old != .stopped {
             outcome.tell(.stopped, wasPlaced ? "nothing of it runs; it keeps its places" : "it has not been placed")

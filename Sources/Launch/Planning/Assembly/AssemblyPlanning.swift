@@ -90,4 +90,4 @@ struct AssemblyPlanning {
 func counted(instances count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
 
 /// `1 instance ends`, `2 instances end`
-func ending(instances count: Int) -> String { "\(counted(instances: count)) end\(count == 1 ? "s" : "")" }
+func countedEnds(instances count: Int) -> String { "\(counted(instances: count)) end\(count == 1 ? "s" : "")" }

@@ -105,7 +105,7 @@ struct Removal {
             let count = view.assignments.count
             outcome.tell(
                 .destroying,
-                count == 0 ? "it is being destroyed" : "it is being destroyed: \(ending(instances: count))")
+                count == 0 ? "it is being destroyed" : "it is being destroyed: \(countedEnds(instances: count))")
             let lost = draft.formerNodes.subtracting(nodes.alive).sorted()
             if !lost.isEmpty {
                 outcome.tell(
