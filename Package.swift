@@ -436,7 +436,10 @@ addWing(
             dependencies: [
                 "GulpctlFlags", "GulpctlOutput", "GulpctlInvocation", "GulpctlChecks", "GoValues", "GulpctlCommands",
             ]),
-        .testTarget(name: "MegamTests", dependencies: ["GatewayClient", "Inspection", "MegamCommands", "Operations", "SeededRandom", "TestSupport"] + nio),
+        .testTarget(
+            name: "MegamTests",
+            dependencies: ["GatewayClient", "Inspection", "MegamCommands", "Operations", "SeededRandom", "TestSupport"]
+                + nio),
     ])
 
 // Programs and libraries that only the tests use.

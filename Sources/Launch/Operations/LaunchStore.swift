@@ -28,16 +28,20 @@ public struct LaunchStore: Sendable {
     // MARK: Reading
 
     /// Reads ranges as of one revision. Unreadable records are left out, with a warning.
-    public func inventory(_ ranges: [KeyRange]) async throws -> Inventory {
+    public func inventory(_ ranges: [KeyRange]) async throws -> Inventory { try await inventoryAndKeys(ranges).0 }
+
+    /// Also returns the keys as they are stored.
+    package func inventoryAndKeys(_ ranges: [KeyRange]) async throws -> (Inventory, [KeyValue]) {
         let result = try await client.commit(Transaction().then(ranges.map { .get($0) }))
         var inventory = Inventory()
         inventory.revision = result.header.revision
-        for index in ranges.indices { inventory.add(result.get(index)?.kvs ?? []) }
+        let keys = ranges.indices.flatMap { result.get($0)?.kvs ?? [] }
+        inventory.add(keys)
         for complaint in inventory.complaints { warn(complaint) }
         if let expectation, let found = inventory.specifications[expectation.name] {
             try expectation.check(launch: found.createRevision, revision: found.value.revisionNumber)
         }
-        return inventory
+        return (inventory, keys)
     }
 
     /// The names of all assemblies, in order.
@@ -109,23 +113,6 @@ extension LaunchStore.Change {
         switch self {
         case .events(let events): events.last?.kv.modRevision ?? 0
         case .everything(_, let revision): revision
-        }
-    }
-
-    /// Returns the changed keys, and whether this launch of the assembly is gone.
-    public func read(of name: String, launch: Int64?) -> (Inventory, isGone: Bool) {
-        var inventory = Inventory()
-        switch self {
-        case .events(let events):
-            inventory.add(events.filter { $0.kind == .put }.map(\.kv))
-            let isGone = events.contains { event in
-                event.kind == .delete && ParsedKey(key: event.kv.key) == .specification(assembly: name)
-            }
-            return (inventory, isGone)
-        case .everything(let kvs, _):
-            inventory.add(kvs)
-            let isThere = kvs.contains { $0.keyText == Keys.specification(name) && $0.createRevision == launch }
-            return (inventory, !isThere)
         }
     }
 }

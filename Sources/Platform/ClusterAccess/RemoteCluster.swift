@@ -130,7 +130,7 @@ struct RemoteCluster: Cluster {
 
 /// A JSON object that is written as a literal. Fields that are nil are left out.
 struct Fields: Encodable, ExpressibleByDictionaryLiteral {
-    private struct Value: Encodable {
+    private struct AnyValue: Encodable {
         let value: any Encodable
 
         func encode(to encoder: any Encoder) throws {
@@ -139,10 +139,10 @@ struct Fields: Encodable, ExpressibleByDictionaryLiteral {
         }
     }
 
-    private var values: [String: Value] = [:]
+    private var values: [String: AnyValue] = [:]
 
     init(dictionaryLiteral fields: (String, (any Encodable)?)...) {
-        for (name, value) in fields { values[name] = value.map(Value.init) }
+        for (name, value) in fields { values[name] = value.map(AnyValue.init) }
     }
 
     func encode(to encoder: any Encoder) throws { try values.encode(to: encoder) }

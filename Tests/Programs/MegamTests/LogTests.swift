@@ -175,11 +175,14 @@ extension WithStore {
 
     @Test func aReaderGoesOnWhereAnotherHasStoppedEvenInsideAResponse() async throws {
         try await withAgents { store, _, n1, n2 in
-            for (text, time) in zip("_acefg", [0, 1, 3, 5, 5, 5] as [Int64]) { n1.write("hello.web.0", "\(text)", at: time) }
+            for (text, time) in zip("_acefg", [0, 1, 3, 5, 5, 5] as [Int64]) {
+                n1.write("hello.web.0", "\(text)", at: time)
+            }
             for (text, time) in zip("bdh", [2, 4, 6] as [Int64]) { n2.write("hello.web.1", "\(text)", at: time) }
             let told = Mutex((text: "", progress: LogProgress()))
             for _ in 0..<10 {
-                let reader = try await LogReader(LaunchStore(client: store.client), subject: "hello", tail: 5, after: told.withLock { $0.progress })
+                let reader = try await LogReader(
+                    LaunchStore(client: store.client), subject: "hello", tail: 5, after: told.withLock { $0.progress })
                 try? await reader.read(follow: false) { news in
                     told.withLock { $0.progress.add(news) }
                     guard case .lines(let batch) = news, !batch.lines.isEmpty else { return }

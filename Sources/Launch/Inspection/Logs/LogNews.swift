@@ -23,7 +23,7 @@ extension LogNews: Codable {
         var isWhole: Bool?
     }
 
-    public init(from decoder: any Decoder) throws {
+    public init(from decoder: any Swift.Decoder) throws {
         let read = try Document(from: decoder)
         let cases: [LogNews?] = [
             read.sources.map(Self.sources), read.batch.map(Self.lines), read.isWhole.map(Self.caughtUp),

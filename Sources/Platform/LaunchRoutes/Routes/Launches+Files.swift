@@ -1,5 +1,4 @@
 import AssemblySources
-import BundleTransfer
 import LaunchModel
 import LiveView
 import Operations
@@ -60,7 +59,7 @@ extension Launches {
         return try await explaining(hiding: Redaction([specification])) {
             var warnings = loaded.warnings
             var launched = try await store(as: caller).launch(specification, organisation: organisation) {
-                warnings += try await BundleUpload(client).send(loaded.bundles)
+                warnings += try await deliverFiles(of: loaded)
             }
             launched.warnings = (warnings + launched.warnings).map(Redaction([specification]).hide)
             return launched
@@ -146,7 +145,7 @@ extension Launches {
             var revised = try await store.update(
                 loaded.specification, inputsFrom: grant.dossier().assembly.specification
             ) {
-                warnings += try await BundleUpload(client).send(loaded.bundles)
+                warnings += try await deliverFiles(of: loaded)
             }
             revised.warnings = warnings + revised.warnings + Self.warnings(aboutIdle: revised.changes)
             call.audit(detail: revised.changed ? "revision \(revised.revision)" : "no change")

@@ -1,0 +1,136 @@
+import AssemblySources
+import BundleTransfer
+import Foundation
+import Inspection
+import LaunchModel
+import LiveView
+import Operations
+import REST
+
+/// The routes that only `megam` needs: streams that it can take up at another gateway, and the way for large files.
+extension Launches {
+    private struct LogOrder: Decodable, Exemplified {
+        static let examples = [#"{"subject": "shop.web", "tail": 10}"#]
+        var subject: String
+        var tail: Int64?
+        var follow: Bool?
+        var after: LogProgress?
+    }
+
+    private static let launch = Parameter.integer("launch", "The assembly's `launch`.", 1...1 << 53).required()
+    private static let position = Parameter.integer("after", "The `position` of a change or of progress.", 1...1 << 53)
+        .required()
+
+    var commandLineRoutes: [Route] {
+        let (progress, name) = ("/v2/assemblies/{name}/progress", Parameters.name)
+        return [
+            .json(
+                .get, progress, "Shows the state and the events, with a position to follow from.", parameters: [name],
+                handler: presentProgress),
+            .events(
+                "\(progress)/stream", "Follows every state and event of one launch.",
+                parameters: [name, Self.launch, Self.position],
+                of: AssemblyProgress.self, handler: streamProgress),
+            .events(
+                posting: "/v2/logs/stream", "Reads or follows a log, byte for byte.", body: LogOrder.self,
+                of: LogNews.self, handler: readLog
+            )
+            .described("A complete stream has the last event `end`. `after` takes a broken one up again."),
+            .json(
+                .post, "/v2/bundles", "Passes a piece of packed files on to the agents.", access: .role(.operator),
+                body: BundleRelay.Step.self, handler: relay
+            ).unaudited().limitingBody(to: 2 * BundleRelay.pieceBytes),
+        ]
+    }
+
+    /// Makes sure that the agents have an assembly's files, and returns warnings.
+    func deliverFiles(of loaded: LoadedAssembly) async throws -> [String] {
+        for bundle in loaded.sentAhead where try await !BundleRelay.hasArrived(bundle, in: client) {
+            throw Problem.conflict("no node has the files \(bundle.digest); send them again")
+        }
+        return try await BundleUpload(client).send(loaded.bundles)
+    }
+
+    private func relay(_ call: Call, _ step: BundleRelay.Step) async throws -> BundleRelay.Outcome {
+        if let (field, text) = step.complaint { throw Problem.invalid(field, text) }
+        return try await explaining { try await BundleRelay.perform(step, in: client) }
+    }
+
+    private func presentProgress(_ call: Call) async throws -> AssemblyProgress {
+        try await read(call[Parameters.name], as: call.caller) { try await $0.progress(of: call[Parameters.name]) }
+    }
+
+    /// It reads the store's history, so that a follower misses no state, even of an assembly that is gone by now.
+    private func streamProgress(_ call: Call) async throws -> EventFeed {
+        let (name, launch, scope) = (call[Parameters.name], Int64(call[Self.launch]), call.caller.scope)
+        let picture = try await picture()
+        guard scope.includes(picture.owner(of: name, at: launch)), Names.complaint(about: name) == nil else {
+            throw LaunchStore.notFound(name, among: picture.names(in: scope).filter { $0 != name }).problem
+        }
+        let (store, position) = (store(as: call.caller), max(launch, Int64(call[Self.position])))
+        return EventFeed { send in
+            try await explaining {
+                try await store.followProgress(of: name, launch: launch, after: position) { progress in
+                    try await send(ServerEvent(self.picture().shown(progress, of: name, in: scope)))
+                    return false
+                }
+            }
+        }
+    }
+
+    private func readLog(_ call: Call, _ order: LogOrder) async throws -> EventFeed {
+        guard order.tail ?? 1 > 0 else { throw Problem.invalid("tail", "must be at least 1") }
+        let name = String(order.subject.prefix { $0 != "." })
+        let dossier = try await grant(.viewer, on: name, to: call.caller).dossier()
+        let reader = try await explaining {
+            try LogReader(
+                dossier.assembly, in: dossier.picture.places(of: name), subject: order.subject, tail: order.tail,
+                after: order.after ?? LogProgress()
+            ) { [view] in await view.latest?.places(of: name) ?? Inventory() }
+        }
+        return EventFeed { [view, launch = dossier.assembly.launch] send in
+            try await reader.read(follow: order.follow ?? false) { news in
+                guard case .lines(var batch) = news else { return try await send(ServerEvent(news)) }
+                guard let picture = await view.latest, picture.entries[name]?.launch ?? launch == launch else { return }
+                batch.hideSecrets(picture.redaction(of: name))
+                try await send(ServerEvent(LogNews.lines(batch)))
+            }
+            // A gateway that stops must not say that the log has ended.
+            try Task.checkCancellation()
+            try await send(ServerEvent(NoContent(), name: "end"))
+        }
+    }
+}
+
+extension LogNews: CustomSchema {
+    public static var schema: JSONSchema { .of(Document.self) }
+    public static var placeholder: Self { .notice("") }
+}
+
+extension LogBatch {
+    /// A line without a secret keeps its bytes, which need not be UTF-8.
+    fileprivate mutating func hideSecrets(_ redaction: Redaction) {
+        for index in lines.indices where !redaction.isEmpty {
+            let text = String(decoding: lines[index].text, as: UTF8.self)
+            let hidden = redaction.hide(text)
+            if hidden != text { lines[index].text = Data(hidden.utf8) }
+        }
+    }
+}
+
+extension Picture {
+    /// Each event is checked by itself, because a position may lie in another organisation's launch of the name.
+    fileprivate func shown(_ progress: AssemblyProgress, of name: String, in scope: Scope) -> AssemblyProgress {
+        var shown = progress
+        shown.events.removeAll { !scope.includes(owner(of: name, at: $0.position)) }
+        for (index, entry) in shown.events.enumerated() {
+            shown.events[index].event.text = hide(entry.event.text, of: name, at: entry.position)
+        }
+        let hidden = { (sentence: String) in hide(sentence, of: name, at: progress.launch) }
+        shown.record?.reason = progress.record?.reason.map(hidden)
+        shown.record?.rollout = progress.record?.rollout.map(hidden)
+        shown.record?.hindrances = progress.record?.hindrances?.mapValues(hidden)
+        shown.record?.notes = nil
+        return shown
+    }
+}
