@@ -1,0 +1,432 @@
+"""People, credentials, the catalogue and the audit: one suite on both databases, each with two gateways."""
+
+import base64
+import contextlib
+import hashlib
+import hmac
+import json
+import os
+import re
+import secrets
+import sqlite3
+import subprocess
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+import requests
+from harness import ROOT, Processes, Server, clean_environment
+from launch_harness import Programs, Site, freeze, running_site, thaw, wait_for
+from platform_harness import Client, Gateway, Platform, program
+
+PASSWORD = "café horse battery"
+FILE = "name: tiny\ninputs: {seconds: 600}\ncomponents:\n  web:\n    command: sleep ${seconds}\n"
+
+
+@pytest.fixture(scope="module")
+def site(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
+    with running_site(server, programs, module_processes, agents=0, engines=1) as site:
+        yield site
+
+
+@pytest.fixture(scope="module", params=["sqlite", "postgres"])
+def platform(request: pytest.FixtureRequest, site: Site) -> Iterator[Platform]:
+    with Platform(site, postgres=request.param == "postgres") as platform:
+        yield platform
+
+
+@pytest.fixture(scope="module")
+def second(platform: Platform) -> Gateway:
+    return platform.add_gateway()
+
+
+def run(*argv: Any, expect: int = 0, **options: Any) -> str:
+    done = subprocess.run(argv, capture_output=True, text=True, timeout=120, **{"env": clean_environment()} | options)
+    assert done.returncode == expect, done.stdout + done.stderr
+    return done.stderr if expect else done.stdout
+
+
+def sql(platform: Platform, statement: str) -> None:
+    """Changes the database behind the gateways' backs."""
+    if platform.postgres:
+        run(platform.postgres.programs / "psql", platform.database, "-c", statement)
+    else:
+        with contextlib.closing(sqlite3.connect(platform.database, timeout=30)) as database:
+            database.executescript(statement)
+
+
+def log_in(url: str, **login: str) -> requests.Response:
+    return Client(url).post("/v2/session", json=login)
+
+
+def invite(platform: Platform, **fields: Any) -> tuple[str, Client]:
+    email = f"{secrets.token_hex(4)}@example.org"
+    link = platform.admin.ok("POST", "/v2/people", json={"email": email} | fields)["token"]
+    return email, Client(platform.url, log_in(platform.url, token=link).json()["token"])
+
+
+def organisation(platform: Platform) -> str:
+    return platform.admin.ok("POST", "/v2/organisations", json={"name": secrets.token_hex(4)})["name"]
+
+
+def is_in(url: str, token: str) -> bool:
+    return {200: True, 401: False}[Client(url, token).get("/v2/session").status_code]
+
+
+def together(work: Callable[[Any], Any], values: list[Any]) -> list[Any]:
+    with ThreadPoolExecutor(len(values)) as pool:
+        return list(pool.map(work, values))
+
+
+def refusal(answer: requests.Response) -> tuple[int, str | None]:
+    """Returns the status, and the field or the part that is blamed."""
+    problem = answer.json()
+    return answer.status_code, problem["errors"][0]["field"] if problem.get("errors") else problem.get("part")
+
+
+def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: Site, tmp_path: Path) -> None:
+    database = str(tmp_path / "new/gateway.db")
+    if platform.postgres:
+        sql(platform, "CREATE DATABASE fresh")
+        database = platform.database.removesuffix("postgres") + "fresh"
+    a, b = together(Gateway.start, [Gateway(site.processes, site.store.endpoints, database) for _ in range(2)])
+    wait_for(lambda: "token=" not in a.log_text(), 30, "the link")
+    link = re.search(re.escape(a.url) + r"/#/login\?token=(\w+)", a.log_text())[1]
+    assert not is_in(a.url, link)
+    answers = together(lambda gateway: log_in(gateway.url, token=link), [a, b] * 3)
+    assert sorted(answer.status_code for answer in answers) == [201] + [401] * 5
+
+    ada = Client(a.url, next(answer for answer in answers if answer.ok).json()["token"])
+    ada.ok("PATCH", "/v2/people/admin@localhost", json={"email": " Ada@Example.org"})
+    ada.ok("PUT", "/v2/session/password", json={"password": PASSWORD})
+    assert log_in(b.url, email="ADA@example.org", password=PASSWORD).json()["person"]["admin"]
+
+    path = "/v2/people/ada@example.org"
+    answers = [ada.delete(path), ada.patch(path, json={"admin": False}), ada.patch(path, json={"disabled": True})]
+    assert [answer.status_code for answer in answers] == [409] * 3
+    ada.ok("POST", "/v2/people", json={"email": "bob@example.org", "admin": True})
+    resigning = [(ada, path), (b.client("bob@example.org"), "/v2/people/bob@example.org")]
+    assert sorted(together(lambda pair: pair[0].delete(pair[1]).status_code, resigning)) == [204, 409]
+    if not platform.postgres:
+        assert {file.stat().st_mode & 0o777 for file in (tmp_path / "new").iterdir()} == {0o600}
+    assert (a.stop(), b.stop()) == (0, 0)
+
+
+def test_a_password_is_changed_by_the_old_one_or_by_a_link(platform: Platform) -> None:
+    (email, client), path = invite(platform), "/v2/session/password"
+    client.ok("PUT", path, json={"password": PASSWORD})
+    browser = Client(platform.url)
+    browser.ok("POST", "/v2/session", json={"email": email, "password": PASSWORD.replace("é", "e\u0301")})
+    for old in ({}, {"currentPassword": "wrong"}):
+        assert refusal(client.put(path, json={"password": "another one"} | old)) == (400, "currentPassword")
+    browser.ok("PUT", path, json={"password": "another one", "currentPassword": PASSWORD})
+    assert not is_in(platform.url, client.token) and browser.get("/v2/session").ok
+    assert log_in(platform.url, email=email, password=PASSWORD).status_code == 401
+
+    links = [platform.admin.ok("POST", f"/v2/people/{email}/link")["token"] for _ in range(2)]
+    assert log_in(platform.url, token=links[0]).status_code == 401
+    browser.ok("POST", "/v2/session", json={"token": links[1]})
+    browser.ok("PUT", path, json={"password": PASSWORD})
+    for disabled, status in ((True, 401), (False, 201)):
+        platform.admin.ok("PATCH", f"/v2/people/{email}", json={"disabled": disabled})
+        assert log_in(platform.url, email=email, password=PASSWORD).status_code == status
+    assert browser.get("/v2/session").status_code == 401
+
+
+def test_wrong_passwords_are_throttled_and_do_not_tell_who_exists(platform: Platform, second: Gateway) -> None:
+    email, client = invite(platform)
+    client.ok("PUT", "/v2/session/password", json={"password": PASSWORD})
+    tries = [(url, who) for who in (email, "nobody@example.org") for url in [platform.url, second.url] * 4]
+    answers = together(lambda pair: log_in(pair[0], email=pair[1], password="wrong"), tries)
+    for half in (answers[:8], answers[8:]):
+        assert sorted(answer.status_code for answer in half) == [401] * 5 + [429] * 3
+    assert len({answer.text for answer in answers if answer.status_code == 401}) == 1
+    assert int(log_in(platform.url, email=email, password=PASSWORD).headers["Retry-After"]) > 0
+    sql(platform, "UPDATE attempts SET expires_at = expires_at - 300000")
+    assert log_in(platform.url, email=email, password=PASSWORD).ok
+
+
+@pytest.mark.parametrize("end", ["logout", "revoke", "disable", "remove"])
+def test_the_end_of_a_credential_reaches_every_gateway(platform: Platform, second: Gateway, end: str) -> None:
+    email, client = invite(platform)
+    key = client.ok("POST", "/v2/keys", json={"name": "deploy"})
+    token = client.token if end == "logout" else key["secret"]
+    assert is_in(platform.url, token) and is_in(second.url, token)
+    actor, method, path, body = {
+        "logout": (client, "DELETE", "/v2/session", None),
+        "revoke": (client, "DELETE", f"/v2/keys/{key['id']}", None),
+        "disable": (platform.admin, "PATCH", f"/v2/people/{email}", {"disabled": True}),
+        "remove": (platform.admin, "DELETE", f"/v2/people/{email}", None),
+    }[end]
+    actor.ok(method, path, json=body)
+    assert not is_in(platform.url, token)
+    wait_for(lambda: is_in(second.url, token), 30, "the other gateway to refuse it")
+
+
+def test_credentials_expire_and_no_secret_is_kept(platform: Platform, second: Gateway) -> None:
+    email, client = invite(platform)
+    client.ok("PUT", "/v2/session/password", json={"password": PASSWORD})
+    key = client.ok("POST", "/v2/keys", json={"name": "deploy", "expiresInDays": 14})["secret"]
+    link = platform.admin.ok("POST", f"/v2/people/{email}/link")["token"]
+    assert not {"lastUsedAt", "secret"} & client.items("/v2/keys")[0].keys()
+    assert Client(platform.url, key).post("/v2/keys", json={"name": "for ever"}).status_code == 403
+    assert "lastUsedAt" in client.items("/v2/keys")[0]
+    # People put secrets into the wrong field.
+    assert client.delete(f"/v2/keys/{key}").status_code == 404
+    assert log_in(platform.url, email="my-p@ssword", password=email).status_code == 401
+
+    if platform.postgres:
+        kept = run(platform.postgres.programs / "pg_dump", platform.database)
+    else:
+        kept = "".join(file.read_text(errors="replace") for file in platform.directory.glob("gateway.db*"))
+    assert email in kept and "$argon2id$v=19$m=19456,t=2,p=1$" in kept
+    for secret in (PASSWORD, key, link, client.token, "my-p@ssword"):
+        assert secret not in kept + platform.gateway.log_text()
+
+    person = f"(SELECT id FROM people WHERE email = '{email}')"
+    sql(platform, f"UPDATE credentials SET expires_at = expires_at - {14 * 86_400_000} WHERE person = {person}")
+    assert not (is_in(second.url, key) or is_in(second.url, client.token) or log_in(second.url, token=link).ok)
+
+
+def test_a_signature_covers_its_request_and_makes_one_change(platform: Platform, second: Gateway) -> None:
+    email, client = invite(platform)
+    signing, plain = (client.ok("POST", "/v2/keys", json={"name": "k", "signs": signs}) for signs in (True, False))
+
+    def signed(path: str, body: bytes = b"", key: dict = signing, minutes: int = 0) -> dict[str, Any]:
+        date = (datetime.now(UTC) + timedelta(minutes=minutes)).isoformat()
+        digest = base64.urlsafe_b64encode(hashlib.md5(body).digest()).decode()
+        code = hmac.new(key["secret"].encode(), f"{date}\n{path}\n{digest}".encode(), "sha256").hexdigest()
+        headers = {"X-Megam-DATE": date, "X-Megam-HMAC": f"{email}:{code}", "Content-Type": "application/json"}
+        return {"url": path, "data": body, "headers": headers}
+
+    here, there, me = Client(platform.url), Client(second.url), f"/v2/people/{email}"
+    read, change = signed(me), signed(me, b'{"name": "Ada"}')
+    for step, (gateway, method, request, status) in enumerate([
+        (here, "GET", read, 200), (there, "GET", read, 200), (there, "PATCH", read, 401),
+        (here, "PATCH", change | {"data": b'{"name": "Eve"}'}, 401),
+        (here, "PATCH", change, 200), (there, "PATCH", change, 401),
+        (here, "PATCH", change | {"headers": {name: text.upper() for name, text in change["headers"].items()}}, 401),
+        (here, "GET", signed("/v2/keys?limit=1"), 200), (here, "GET", signed("/v2/keys") | {"params": {"limit": 1}}, 401),
+        (here, "GET", signed(me, minutes=4), 200), (here, "GET", signed(me, minutes=7), 401),
+        (here, "GET", signed(me, minutes=-6), 401), (here, "GET", signed(me, key=plain), 401),
+        (here, "DELETE", signed(f"/v2/keys/{signing['id']}"), 204), (there, "GET", signed(me), 401),
+    ]):  # fmt: skip
+        assert gateway.request(method, **request).status_code == status, step
+    assert client.ok("GET", me)["name"] == "Ada"
+
+
+def test_each_role_may_do_its_part_and_no_more(platform: Platform) -> None:
+    name, (email, other) = organisation(platform), invite(platform)
+    key, members = other.ok("POST", "/v2/keys", json={"name": "k"})["id"], f"/v2/organisations/{name}/members"
+    # All of them own another organisation, which must give them nothing here.
+    people = {rank: invite(platform, role="owner") for rank in ("stranger", "viewer", "operator", "owner")}
+    for role in list(people)[1:]:
+        platform.admin.ok("PUT", f"{members}/{people[role][0]}", json={"role": role})
+    assert [entry["name"] for entry in people["stranger"][1].items("/v2/organisations")] == ["default"]
+    for change in ({"admin": True}, {"email": "boss@example.org"}):
+        assert other.patch(f"/v2/people/{email}", json=change).status_code == 403
+    for least, method, path, body in [
+        ("viewer", "GET", members, None),
+        ("operator", "POST", "/v2/catalogue", {"text": FILE, "organisation": name}),
+        ("operator", "GET", f"/v2/catalogue/{name}/tiny", None),
+        ("operator", "DELETE", f"/v2/catalogue/{name}/tiny", None),
+        ("owner", "PUT", f"{members}/{email}", {"role": "viewer"}),
+        ("owner", "DELETE", f"{members}/{email}", None),
+        ("admin", "GET", "/v2/people", None),
+        ("admin", "GET", f"/v2/keys?email={email}", None),
+        ("admin", "DELETE", f"/v2/keys/{key}", None),
+        ("admin", "POST", f"/v2/people/{email}/link", None),
+        ("admin", "PATCH", f"/v2/people/{email}", {"name": "Eve"}),
+        ("admin", "DELETE", f"/v2/people/{email}", None),
+        ("admin", "DELETE", f"/v2/organisations/{name}", None),
+    ]:
+        for rank, (_, client) in (people | {"admin": ("", platform.admin)}).items():
+            if rank == least:
+                client.ok(method, path, json=body)
+                break
+            assert client.request(method, path, json=body).status_code in (403, 404), (rank, method, path)
+
+
+def test_bad_input_names_its_field_and_writes_nothing(platform: Platform) -> None:
+    admin, lists = platform.admin, ["/v2/people", "/v2/organisations", "/v2/keys", "/v2/catalogue"]
+    before = [admin.items(path) for path in lists]
+    for method, path, body, expected in [
+        ("POST", "people", {"email": "ada"}, (400, "email")),
+        ("POST", "people", {"email": "ADMIN@localhost"}, (409, "email")),
+        ("POST", "people", {"email": "a@b", "name": "two\nlines"}, (400, "name")),
+        ("POST", "people", {"email": "a@b", "organisation": "none'; --?"}, (404, None)),
+        ("POST", "organisations", {"name": "Two Words"}, (400, "name")),
+        ("POST", "organisations", {"name": "default"}, (409, "name")),
+        ("DELETE", "organisations/default", None, (409, None)),
+        ("POST", "keys", {"name": "k", "expiresInDays": 2**52}, (400, "expiresInDays")),
+        ("PUT", "session/password", {"password": "short"}, (400, "password")),
+        ("POST", "session", {"email": "a@b"}, (400, "password")),
+        ("POST", "catalogue", {"base64": "%"}, (422, "base64")),
+        ("POST", "assemblies", {"text": FILE, "organisation": "misspelt"}, (404, None)),
+        ("GET", "audit?since=yesterday", None, (400, "since")),
+    ]:
+        assert refusal(admin.request(method, f"/v2/{path}", json=body)) == expected, (path, body)
+    for line in ("count: many", "files: bundle:" + "0" * 64):
+        assert admin.post("/v2/catalogue", json={"text": f"{FILE}    {line}\n"}).json()["errors"][0]["line"] == 6
+    assert [admin.items(path) for path in lists] == before
+
+
+def test_ssh_keys_are_read_as_ssh_keygen_reads_them(platform: Platform, tmp_path: Path) -> None:
+    name = organisation(platform)
+    email, client = invite(platform, organisation=name)
+    lines, download = [], f"/v2/organisations/{name}/authorized_keys"
+    for kind, bits in (("ed25519", "256"), ("ecdsa", "521"), ("rsa", "2048")):
+        run("ssh-keygen", "-t", kind, "-b", bits, "-N", "", "-C", "Ada's laptop", "-f", tmp_path / kind)
+        text = (tmp_path / f"{kind}.pub").read_text()
+        key = client.ok("POST", "/v2/ssh-keys", json={"publicKey": f"  {text[:64]}\r\n{text[64:]}"})
+        assert run("ssh-keygen", "-lf", tmp_path / kind).startswith("{bits} {fingerprint} {name} (".format(**key))
+        framed = run("ssh-keygen", "-ef", tmp_path / kind)
+        assert refusal(client.post("/v2/ssh-keys", json={"publicKey": framed})) == (409, "publicKey")
+        for bad in ((tmp_path / kind).read_text(), text[:60], text * 2, f"no-pty {text}"):
+            assert refusal(client.post("/v2/ssh-keys", json={"publicKey": bad})) == (400, "publicKey")
+        lines.append(text.replace("Ada's laptop", email))
+    run("ssh-keygen", "-t", "rsa", "-b", "1024", "-N", "", "-f", tmp_path / "weak")
+    assert "not 1024" in client.post("/v2/ssh-keys", json={"publicKey": (tmp_path / "weak.pub").read_text()}).text
+    client.ok("DELETE", f"/v2/ssh-keys/{key['id']}")
+    assert client.get(download).text == "".join(sorted(lines[:2]))
+    for role, disabled in (("viewer", False), ("owner", True)):
+        platform.admin.ok("PUT", f"/v2/organisations/{name}/members/{email}", json={"role": role})
+        platform.admin.ok("PATCH", f"/v2/people/{email}", json={"disabled": disabled})
+        assert platform.admin.get(download).text == ""
+
+
+def test_the_catalogue_gives_back_what_it_took(platform: Platform, tmp_path: Path) -> None:
+    name = organisation(platform)
+    _, client = invite(platform, organisation=name)
+    assert client.ok("POST", "/v2/catalogue", json={"text": FILE})["inputs"][0]["default"] == "600"
+    assert refusal(client.post("/v2/catalogue", json={"text": FILE})) == (409, "name")
+    client.ok("POST", "/v2/catalogue", json={"text": FILE + "# ü?", "replace": True})
+    assert client.ok("GET", f"/v2/catalogue/{name}/tiny")["file"] == {"text": FILE + "# ü?"}
+
+    archive, bad = tmp_path / "site.tar", tmp_path / "bad.yaml"
+    bad.write_text("name: [")
+    (tmp_path / "data").write_bytes(os.urandom(1 << 20))
+    run("tar", "-cf", archive, "-C", ROOT / "cluster/samples/tosca", ".", "-C", tmp_path, "data")
+    add = [program("megam-gateway"), "catalogue-add", "--database", platform.database, "--organisation", name, archive]
+    assert "bad.yaml" in run(*add, bad, expect=1)
+    run(*add, "--name", "big")
+    assert base64.b64decode(client.ok("GET", f"/v2/catalogue/{name}/big")["file"]["base64"]) == archive.read_bytes()
+    assert [entry["format"] for entry in client.items("/v2/catalogue", limit=1)] == ["tosca", "assembly"]
+    assert invite(platform)[1].items("/v2/catalogue", organisation=name) == []
+
+    assert "entries in the catalogue" in platform.admin.delete(f"/v2/organisations/{name}").text
+    client.ok("POST", "/v2/assemblies", json={"text": FILE, "name": name})
+    assert "still has assemblies" in platform.admin.delete(f"/v2/organisations/{name}").text
+
+
+def test_the_audit_tells_who_did_what(platform: Platform) -> None:
+    name, admin = organisation(platform), platform.admin
+    email, client = invite(platform, organisation=name)
+    client.ok("POST", "/v2/assemblies", json={"text": FILE, "name": name})
+    client.delete("/v2/people/admin@localhost")
+    refused, launch, login = admin.items("/v2/audit", by=email, limit=2)
+    assert (refused["subject"], refused["outcome"], refused["status"]) == ("admin@localhost", "refused", 403)
+    assert (launch["subject"], launch["outcome"], launch["address"]) == (name, "done", "127.0.0.1")
+    for wanted, expected in [
+        ({"outcome": "refused"}, [refused]), ({"organisation": name}, [launch]), ({"subject": name}, [launch]),
+        ({"action": "LOGS in"}, [login]), ({"until": login["time"]}, []), ({"since": "2100-01-01T00:00:00Z"}, []),
+    ]:  # fmt: skip
+        assert admin.items("/v2/audit", by=email, **wanted) == expected
+    others = [entry for entry in client.items("/v2/audit") if entry["by"] != email]
+    assert [(entry["organisation"], entry.get("address")) for entry in others] == [(name, None)] * 2
+
+    sql(platform, "ALTER TABLE audit RENAME TO elsewhere")
+    answer = client.post("/v2/keys", json={"name": "unrecorded"})
+    sql(platform, "ALTER TABLE elsewhere RENAME TO audit")
+    assert not answer.ok and client.items("/v2/keys") == []
+
+
+def test_an_acknowledged_write_survives_kills(platform: Platform, second: Gateway) -> None:
+    key = Client(second.url, platform.admin.token).ok("POST", "/v2/keys", json={"name": "last"})
+    for service in [service.kill() for service in (platform.postgres, second, platform.gateway) if service]:
+        service.start()
+    (entry,) = Client(platform.url, key["secret"]).items("/v2/audit", subject=key["id"])
+    assert entry["outcome"] == "done"
+
+
+def test_a_newer_schema_is_refused(platform: Platform, site: Site) -> None:
+    sql(platform, "INSERT INTO migrations VALUES (99)")
+    try:
+        assert "version 99" in run(*Gateway(site.processes, site.store.endpoints, platform.database).argv(), expect=1)
+        platform.gateway.wait_parts(database="away")
+        assert refusal(platform.admin.post("/v2/keys", json={"name": "k"})) == (503, "database")
+    finally:
+        sql(platform, "DELETE FROM migrations WHERE version = 99")
+
+
+def test_sessions_read_the_cluster_while_postgres_is_frozen_or_dead(platform: Platform, site: Site) -> None:
+    if not (postgres := platform.postgres):
+        pytest.skip("SQLite has no server")
+    _, client = invite(platform, role="operator")
+    # Somebody else's logout must not empty the cache.
+    invite(platform)[1].ok("DELETE", "/v2/session")
+
+    def only_reads_work() -> None:
+        asked = [("GET", "/v2/keys"), ("POST", "/v2/assemblies/any/stop")] * 6
+        answers = together(lambda request: Client(platform.url, client.token).request(*request), asked)
+        assert {refusal(answer) for answer in answers} == {(503, "database")}
+        platform.gateway.wait_parts(database="away")
+        client.ok("GET", "/v2/assemblies")
+
+    with contextlib.ExitStack() as frozen:
+        freeze(postgres.pid)
+        frozen.callback(thaw, postgres.pid)
+        for child in map(int, run("pgrep", "-P", str(postgres.pid)).split()):
+            frozen.callback(thaw, child)
+            freeze(child)
+        only_reads_work()
+    platform.gateway.wait_parts(database="ok")
+
+    postgres.kill()
+    only_reads_work()
+    late = Gateway(site.processes, site.store.endpoints, platform.database.replace("@", ":hunter2@")).start()
+    assert refusal(Client(late.url, client.token).get("/v2/session")) == (503, "database")
+    postgres.start()
+    client.ok("POST", "/v2/keys", json={"name": "back"})
+    assert is_in(late.url, client.token) and late.stop() == 0
+    assert "the database is away" in late.log_text() and "hunter2" not in late.log_text()
+    for mistaken in (late.database.replace("2@", "2%@"), late.database + "?unknown=1"):
+        assert "hunter2" not in run(program("megam-gateway"), "login-link", "--database", mistaken, expect=2)
+
+
+def test_a_file_that_is_no_database_is_left_alone(tmp_path: Path) -> None:
+    (notes := tmp_path / "notes").write_text(FILE * 20)
+    for path, reason in ((notes, "not a database"), (tmp_path, "is a directory"), (notes / "below", "cannot be written")):
+        assert reason in run(program("megam-gateway"), "login-link", "--database", path, expect=1)
+    assert notes.read_text() == FILE * 20
+
+
+def test_the_examples_of_the_manual_and_the_other_commands(site: Site, tmp_path: Path) -> None:
+    (tmp_path / "cluster").symlink_to(ROOT / "cluster")
+    run("ssh-keygen", "-t", "ed25519", "-N", "", "-f", tmp_path / "id_ed25519")
+    with Platform(site) as platform:
+        environment = clean_environment() | {
+            "PATH": f"{program('megam').parent}:{os.environ['PATH']}", "HOME": str(tmp_path), "no_proxy": "*",
+            "XDG_CONFIG_HOME": str(tmp_path), "URL": platform.url, "EMAIL": "admin@localhost",
+        }  # fmt: skip
+
+        def shell(script: str, expect: int = 0) -> str:
+            return run("bash", "-ec", script, cwd=tmp_path, env=environment, expect=expect)
+
+        shell(f"megam login '{platform.login_link()}'; echo {PASSWORD} | megam people password")
+        assert log_in(platform.url, email="admin@localhost", password=PASSWORD).ok
+        said = shell("".join(re.findall(r"```sh\n(.*?)```", (ROOT / "docs/accounts.md").read_text(), re.DOTALL)))
+        for expected in ("ada@example.org +disabled", '"name":"signed"', "deploy +yes", "launched hi", "done +owner"):
+            assert re.search(expected, said), said
+        shell("cmp shop.tar.gz copy.tar.gz; ssh-keygen -lf authorized_keys")
+        assert "private key" in shell("megam ssh-keys add id_ed25519", expect=2)
+        for kind in ("keys", "ssh-keys"):
+            shell(f"megam {kind} rm {json.loads(shell(f'megam {kind} -o json'))[0]['id']}")
+            assert platform.admin.items(f"/v2/{kind}") == []
+        shell("""megam organisations members acme | grep owner; megam organisations rm-member acme ada@example.org
+            megam people rm ada@example.org; megam catalogue rm acme/shop; megam organisations rm acme""")
+        left = shell("megam organisations; megam catalogue")
+        assert "signed" in left and "default/hello" in left and "acme" not in left
