@@ -398,6 +398,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
+                "AccountModel", "REST",
                 "AssemblySources", "Bundles",
                 "ClusterAccess", "Feedback", "GatewayClient", "Inspection", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",

@@ -92,7 +92,9 @@ def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: S
     if platform.postgres:
         sql(platform, "CREATE DATABASE fresh")
         database = platform.database.removesuffix("postgres") + "fresh"
-    a, b = together(Gateway.start, [Gateway(site.processes, site.store.endpoints, database) for _ in range(2)])
+    # A process ends with the thread that started it, so the threads must outlive the gateways.
+    starters = ThreadPoolExecutor(2)
+    a, b = starters.map(Gateway.start, [Gateway(site.processes, site.store.endpoints, database) for _ in range(2)])
     wait_for(lambda: "token=" not in a.log_text(), 30, "the link")
     link = re.search(re.escape(a.url) + r"/#/login\?token=(\w+)", a.log_text())[1]
     assert not is_in(a.url, link)
@@ -113,6 +115,7 @@ def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: S
     if not platform.postgres:
         assert {file.stat().st_mode & 0o777 for file in (tmp_path / "new").iterdir()} == {0o600}
     assert (a.stop(), b.stop()) == (0, 0)
+    starters.shutdown()
 
 
 def test_a_password_is_changed_by_the_old_one_or_by_a_link(platform: Platform) -> None:
@@ -265,7 +268,7 @@ def test_bad_input_names_its_field_and_writes_nothing(platform: Platform) -> Non
         ("PUT", "session/password", {"password": "short"}, (400, "password")),
         ("POST", "session", {"email": "a@b"}, (400, "password")),
         ("POST", "catalogue", {"base64": "%"}, (422, "base64")),
-        ("POST", "assemblies", {"text": FILE, "organisation": "misspelt"}, (404, None)),
+        ("POST", "assemblies", {"text": FILE, "organisation": "misspelt"}, (400, "organisation")),
         ("GET", "audit?since=yesterday", None, (400, "since")),
     ]:
         assert refusal(admin.request(method, f"/v2/{path}", json=body)) == expected, (path, body)
@@ -353,11 +356,11 @@ def test_an_acknowledged_write_survives_kills(platform: Platform, second: Gatewa
 
 
 def test_a_newer_schema_is_refused(platform: Platform, site: Site) -> None:
+    admin = platform.admin
     sql(platform, "INSERT INTO migrations VALUES (99)")
     try:
         assert "version 99" in run(*Gateway(site.processes, site.store.endpoints, platform.database).argv(), expect=1)
-        platform.gateway.wait_parts(database="away")
-        assert refusal(platform.admin.post("/v2/keys", json={"name": "k"})) == (503, "database")
+        assert refusal(admin.post("/v2/keys", json={"name": "k"})) == (503, "database")
     finally:
         sql(platform, "DELETE FROM migrations WHERE version = 99")
 

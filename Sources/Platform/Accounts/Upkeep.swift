@@ -37,7 +37,6 @@ extension Accounts {
     func reloadGrants() async throws {
         let known = cache.withLock { $0.generation }
         let (grants, digests, generation) = try await database.read { sql in
-            try Migrations.accounts.knownVersion(in: sql)
             let generation = try sql.generation()
             let digests = self.cache.withLock { $0.outdated(at: generation) }
             return (try sql.grants(digests), digests, generation)

@@ -23,7 +23,7 @@ public struct Migrations: Sendable {
     }
 
     /// Returns the version of the database's schema, and throws if a newer program has written it.
-    @discardableResult public func knownVersion(in sql: Transaction) throws -> Int64 {
+    @discardableResult func knownVersion(in sql: Transaction) throws -> Int64 {
         let found = try sql.integer("SELECT COALESCE(MAX(version), 0) FROM migrations")
         let known = steps(sql.connection.dialect).count
         guard found <= known else {

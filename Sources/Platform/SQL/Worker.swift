@@ -17,6 +17,8 @@ final class Worker: @unchecked Sendable {
         guard .now < deadline else { throw SQLError.timeout }
         let sql = Transaction(connection: try begin(kind, until: deadline), deadline: deadline)
         do {
+            // A newer program may have migrated the schema since this connection was made.
+            try migrations.knownVersion(in: sql)
             let result = try body(sql)
             try sql.run("COMMIT")
             return result

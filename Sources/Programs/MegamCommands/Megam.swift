@@ -24,6 +24,8 @@ struct Megam: ParsableCommand {
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
             TopCommand.self, PolicyCommand.self, QueuesCommand.self,
+            PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
+            CatalogueCommand.self, AuditCommand.self,
         ])
 
     @OptionGroup var global: GlobalOptions

@@ -1,0 +1,40 @@
+import AccountModel
+import ArgumentParser
+import GatewayClient
+import LaunchModel
+
+struct AuditCommand: AccountCommand {
+    static let configuration = command("audit", "List who did what through a gateway, newest first.")
+
+    @Option(help: "Only this person's.") var by: String?
+    @Option(help: "Only this organisation's.") var organisation: String?
+    @Option(help: "Only about this assembly, node, person or key.") var subject: String?
+    @Option(help: "Only actions that contain this text.") var action: String?
+    @Option(help: "done, refused, failed or unknown.") var outcome: String?
+    @Option(help: "Only within this time, as 2h.", transform: duration) var since: Duration?
+    @Option(help: "The most entries to list.") var limit: Int = 100
+    @OptionGroup var global: GlobalOptions
+
+    func run(_ gateway: GatewayClient, _ session: Session) async throws {
+        guard limit > 0 else { throw CommandFailure(.usage, "--limit must be at least 1") }
+        let start = since.map {
+            Timestamp(milliseconds: max(0, Timestamp.now.milliseconds - $0.components.seconds * 1_000))
+        }
+        var query: GatewayClient.Query = [
+            "by": by, "organisation": organisation, "subject": subject, "action": action, "outcome": outcome,
+            "since": start?.description,
+        ]
+        var rows: [AuditEntry] = []
+        while rows.count < limit {
+            query["limit"] = String(min(1_000, limit - rows.count))
+            let page: GatewayClient.Page<AuditEntry> = try await gateway.get(["audit"], query: query)
+            rows += page.items
+            guard let next = page.next else { break }
+            query["cursor"] = next
+        }
+        try session.print(rows, in: Table("TIME", "BY", "ACTION", "SUBJECT", "OUTCOME", "DETAIL")) { table, row in
+            table.add(
+                Words.time(row.time), row.by, row.action, row.subject ?? "-", row.outcome.rawValue, row.detail ?? "")
+        }
+    }
+}

@@ -1,0 +1,104 @@
+import AccountModel
+import ArgumentParser
+import AssemblySources
+import GatewayClient
+import LaunchModel
+import Operations
+
+struct CatalogueCommand: ParsableCommand {
+    static let configuration = command(
+        "catalogue", "Keep assemblies ready to launch.", [List.self, Add.self, Get.self, Launch.self, Remove.self])
+
+    struct List: AccountCommand {
+        static let configuration = command("list", "List the entries.")
+
+        @Option(help: "Only this organisation's.") var organisation: String?
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let rows: [CatalogueEntry] = try await gateway.list(["catalogue"], query: ["organisation": organisation])
+            try session.print(rows, in: Table("ENTRY", "FORMAT", "INPUTS", "DESCRIPTION")) { table, row in
+                table.add(
+                    "\(row.organisation)/\(row.name)", row.format, row.inputs.map(\.name).joined(separator: ", "),
+                    row.description)
+            }
+        }
+    }
+
+    struct Add: AccountCommand {
+        static let configuration = command("add", "Check a file and put it into the catalogue.")
+
+        @Argument(help: "An assembly file, a template or an archive; - for standard input.") var file: String
+        @Option(help: "The file to read within an archive.") var entry: String?
+        @Option(help: "The entry's name (default: that of the assembly).") var name: String?
+        @Option(help: "The organisation, if you operate in several.") var organisation: String?
+        @Option(help: "A line that says what it is for.") var description: String?
+        @Flag(help: "Replace an entry of that name.") var replace = false
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let new = try NewCatalogueEntry(
+                path: file, entry: entry, name: name, organisation: organisation, description: description,
+                replace: replace)
+            let added: CatalogueEntry = try await gateway.send(.post, ["catalogue"], body: new)
+            session.report(added, "added \(added.organisation)/\(added.name)")
+        }
+    }
+
+    struct Get: AccountCommand {
+        static let configuration = command("get", "Write an entry's file to standard output.")
+
+        @Argument(help: "ORGANISATION/NAME, or NAME in the organisation default.") var entry: String
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let found: CatalogueEntry = try await gateway.get(path(of: entry))
+            guard session.format == .table, let file = found.file else { return try session.print(found) { "" } }
+            if let text = file.text { return try session.console.write(text) }
+            if session.console.isTerminal { throw CommandFailure(.usage, "\(entry) is no text; redirect it to a file") }
+            try session.console.write(file.base64.flatMap(Upload.bytes(ofBase64:)) ?? [])
+        }
+    }
+
+    struct Launch: AccountCommand {
+        static let configuration = command("launch", "Launch an entry in its organisation.")
+
+        @Argument(help: "ORGANISATION/NAME, or NAME in the organisation default.") var entry: String
+        @Option(help: "The assembly's name (default: that of the entry).") var name: String?
+        @Option(help: "NAME=VALUE; may be repeated.") var input: [String] = []
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            var inputs: [String: String] = [:]
+            for pair in input {
+                guard let sign = pair.firstIndex(of: "=") else {
+                    throw CommandFailure(.usage, "write --input NAME=VALUE")
+                }
+                inputs[String(pair[..<sign])] = String(pair[sign...].dropFirst())
+            }
+            let found: CatalogueEntry = try await gateway.get(path(of: entry))
+            var upload = found.file ?? Upload()
+            (upload.name, upload.organisation, upload.inputs) = (name ?? found.name, found.organisation, inputs)
+            let launched: Launched = try await gateway.send(.post, ["assemblies"], body: upload)
+            for warning in launched.warnings { session.console.complain("warning: \(warning)") }
+            session.report(launched, "launched \(launched.name); follow it by megam show \(launched.name)")
+        }
+    }
+
+    struct Remove: AccountCommand {
+        static let configuration = command("rm", "Remove an entry. Assemblies that came from it stay.")
+
+        @Argument(help: "ORGANISATION/NAME, or NAME in the organisation default.") var entry: String
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            try await gateway.perform(.delete, path(of: entry))
+            session.report(["removed": entry], "removed \(entry)")
+        }
+    }
+}
+
+private func path(of entry: String) -> [String] {
+    let parts = entry.split(separator: "/", maxSplits: 1).map(String.init)
+    return ["catalogue"] + (parts.count == 2 ? parts : [Ownership.standard, entry])
+}

@@ -1,0 +1,114 @@
+import AccountModel
+import ArgumentParser
+import Foundation
+import GatewayClient
+import REST
+
+struct PeopleCommand: ParsableCommand {
+    static let configuration = command(
+        "people", "List, invite, change and remove people, or set your password.",
+        [List.self, Invite.self, Link.self, Change.self, Password.self, Remove.self])
+
+    struct List: AccountCommand {
+        static let configuration = command("list", "List the people.")
+
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let rows: [Person] = try await gateway.list(["people"])
+            try session.print(rows, in: Table("EMAIL", "NAME", "ROLES", "LAST LOGIN")) { table, row in
+                table.add(row.email, row.name, row.roles, Words.time(row.lastLoginAt, or: "never"))
+            }
+        }
+    }
+
+    struct Invite: AccountCommand {
+        static let configuration = command("invite", "Add a person, and print a link that logs them in once.")
+
+        @Argument(help: "The person.") var email: String
+        @Option(help: "Their name.") var name: String?
+        @Flag(help: "Let them do everything.") var admin = false
+        @Option(help: "An organisation that they join.") var organisation: String = "default"
+        @Option(help: "Their role in it.") var role: Role = .operator
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let new = NewPerson(email: email, name: name, admin: admin, organisation: organisation, role: role)
+            let invitation: Invitation = try await gateway.send(.post, ["people"], body: new)
+            session.report(invitation, invitation.link)
+        }
+    }
+
+    struct Link: AccountCommand {
+        static let configuration = command("link", "Print a new link for a person who has forgotten their password.")
+
+        @Argument(help: "The person.") var email: String
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let invitation: Invitation = try await gateway.send(.post, ["people", email, "link"])
+            session.report(invitation, invitation.link)
+        }
+    }
+
+    struct Change: AccountCommand {
+        static let configuration = command("set", "Change a person.")
+
+        @Argument(help: "Their present email.") var person: String
+        @Option(help: "A new email.") var email: String?
+        @Option(help: "A new name.") var name: String?
+        @Option(help: "true or false.") var admin: Bool?
+        @Option(help: "true ends their sessions and suspends their keys; false lets them in again.") var disabled: Bool?
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            guard (email ?? name) != nil || (admin ?? disabled) != nil else {
+                throw CommandFailure(.usage, "give --email, --name, --admin or --disabled")
+            }
+            let change = PersonChange(email: email, name: name, admin: admin, disabled: disabled)
+            let changed: Person = try await gateway.send(.patch, ["people", person], body: change)
+            session.report(changed, "changed \(changed.email)")
+        }
+    }
+
+    struct Password: AccountCommand {
+        static let configuration = command("password", "Set your password, and end your other sessions.")
+
+        @Flag(help: "Do not ask for the current one; this works for an hour after a login by link.") var forgotten =
+            false
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            struct Login: Decodable { var person: Person }
+            let login: Login = try await gateway.get(["session"])
+            let current = login.person.hasPassword && !forgotten ? try session.secret(prompt: "Current password") : nil
+            let password = try session.secret(prompt: "New password")
+            if isatty(STDIN_FILENO) == 1, try session.secret(prompt: "New password again") != password {
+                throw CommandFailure(.usage, "the two passwords differ; nothing was changed")
+            }
+            let change = PasswordChange(password: password, currentPassword: current)
+            try await gateway.perform(.put, ["session", "password"], body: change)
+            session.report(["email": login.person.email], "set the password of \(login.person.email)")
+        }
+    }
+
+    struct Remove: AccountCommand {
+        static let configuration = command("rm", "Remove a person with their keys. Their assemblies stay.")
+
+        @Argument(help: "The person.") var email: String
+        @OptionGroup var global: GlobalOptions
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            try await gateway.perform(.delete, ["people", email])
+            session.report(["removed": email], "removed \(email)")
+        }
+    }
+}
+
+extension Person {
+    fileprivate var roles: String {
+        if disabled { return "disabled" }
+        let memberships = organisations.map { "\($0.role.rawValue) of \($0.name)" }
+        return ((admin ? ["admin"] : []) + memberships).joined(separator: ", ")
+    }
+}
