@@ -1,6 +1,7 @@
 """The gateway's one view of the store and its stream, on a store without engine and agents."""
 
 import contextlib
+import json
 import os
 import shutil
 from collections.abc import Iterator
@@ -68,6 +69,17 @@ def test_a_stream_gets_only_what_changed_in_its_organisations(member: Member, ga
     admin.ok("PUT", "/v2/organisations/default/members/ann@x.org", json={"role": "viewer"})
     put(member, "/megam/assemblies/two/organisation", "damaged")
     assert [row["name"] for row in ann.items("/v2/assemblies")] == ["foreign"]
+
+
+def test_a_request_of_an_older_megam_belongs_to_its_launch(member: Member, gateway: Gateway) -> None:
+    admin = gateway.client()
+    admin.ok("POST", "/v2/people", json={"email": "ann@x.org", "organisation": "default"})
+    common = {"subject": "gone", "time": "2030-01-01T00:00:00.000Z", "state": "failed", "attempts": 1, "reason": "pw"}
+    history = [{"action": "launch", "organisation": "acme"}, {"action": "destroy"}, {"action": "launch"}]
+    for number, request in enumerate(history):
+        put(member, f"/megam/requests/{number}", json.dumps(common | request))
+    (shown,) = gateway.client("ann@x.org").items("/v2/requests")
+    assert shown["id"] == "2" and "not shown" in shown["reason"]
 
 
 def test_a_read_has_every_earlier_write_and_pages_add_no_watch(member: Member, gateway: Gateway) -> None:

@@ -17,7 +17,12 @@ extension Picture {
         let bySubject = memo.value {
             Dictionary(grouping: requests.filter { $0.value.action != .drain }, by: \.value.subject)
         }
-        return bySubject[name]?.last { $0.position <= revision }.map { $0.value.organisation ?? Ownership.standard }
+        guard let earlier = bySubject[name]?.prefix(while: { $0.position <= revision }), !earlier.isEmpty else {
+            return nil
+        }
+        // An older megam leaves the organisation out, so any request since the launch counts.
+        return earlier.last { $0.value.organisation != nil || $0.value.action == .launch }?.value.organisation
+            ?? Ownership.standard
     }
 
     /// Returns the organisation of a volume or a directory. A new launch of the name takes over only the volumes.

@@ -49,7 +49,7 @@ private func specification() throws -> AssemblySpecification { try AssemblyFile.
     var specification = try specification()
     #expect(EditableFile(specification, version: "").secretInputs == ["password", "pin-key", "url"])
     let pieces =
-        Array(" \t\n\r'\"\\#:,-&*![]{}$%~é😀\u{85}\u{A0}\u{2028}\u{FEFF}\u{7F}").map(String.init) + ["${", "null", "a"]
+        Array(" \t\n\r'\"\\#:,-&*![]{}$%~é😀\u{85}\u{A0}\u{2028}\u{200B}\u{7F}").map(String.init) + ["${", "null", "a"]
     var random = SplitMix64(seed: 1)
     for _ in 0..<200 {
         let text = (0..<Int.random(in: 0...4, using: &random)).compactMap { _ in pieces.randomElement(using: &random) }
