@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from harness import Processes, Server, free_ports
 from launch_harness import Programs, running_site, wait_for
-from platform_harness import Client, Platform
+from platform_harness import Client, Events, Platform
 from requests import Response
 
 SECRETS = ["first-Zq7x", "second-Zq7x", "usual-Zq7x"]
@@ -40,7 +40,7 @@ policies:
 """
 PLAIN = "components:\n  web:\n    command: [sh, -c, 'echo Hello; echo other; exec sleep 1000']\n    ready-after: 10ms\n"
 GROW = "policies:\n  mend: {components: web, scale: {metric: memory, target: 1, maximum: 3, window: 2s, grace: 0}}"
-ROOTS = "overview|stream|engine|check|plan|assemblies|instances|nodes|volumes|queues|requests|events|top"
+ROOTS = "overview|stream|engine|check|plan|assemblies|instances|nodes|volumes|queues|requests|events|top|logs"
 
 
 @dataclass
@@ -116,30 +116,40 @@ def every_call(world: World, client: Client, name: str, changes: bool) -> Iterat
     """Aims each served operation that reads, or each that changes, at an assembly. Yields it, the answer and its text."""
     admin = world.platform.admin
     node = admin.items("/v2/volumes", assembly=world.vault)[0]["node"]
-    request = admin.items("/v2/requests", assembly=world.vault)[0]["id"]
+    request = admin.items("/v2/requests", assembly=world.vault)[0]
     file = {"text": VAULT, "name": name, "organisation": "acme", "inputs": {"port": world.port}}
     bodies = {
         "check": file, "plan": file, "assemblies": file, "{name}": file, "scale": {"counts": {"web": 2}},
         "policies": {"text": GROW}, "{policy}": {"text": GROW}, "delete": {"directories": [f"{name}.web.0:data"]},
-        "retry": {"all": True}, "discard": {"all": True},
+        "retry": {"all": True}, "discard": {"all": True}, "stream": {"subject": name},
     }  # fmt: skip
     for template, methods in admin.ok("GET", "/v2/openapi.json")["paths"].items():
         for method, operation in methods.items() if re.match(f"/v2/({ROOTS})\\b", template) else ():
             last = template.rpartition("/")[2]
-            if changes == (method == "get" or last in ("check", "policy-test")):
+            if changes == (method == "get" or last in ("check", "policy-test", "stream")):
                 continue
-            identifier = request if "requests" in template else f"{name}.web.0"
+            identifier = request["id"] if "requests" in template else f"{name}.web.0"
             path = template.format(name=name, node=node, id=identifier, policy="mend", queue="jobs")
             known = {each["name"] for each in operation.get("parameters", []) if each["in"] == "query"}
             filters = [{key: name} for key in known & {"assembly", "name"}] + [{"probe": 1}] * ("probe" in known)
-            for query in [{"follow": "false"} if "follow" in known else {}, *filters]:
-                if path == "/v2/stream":
-                    with client.events(path) as stream:
-                        yield path, stream.response, json.dumps(stream.until(lambda e: e.name == "overview").data)
-                    continue
+            usual = {"follow": "false"} if "follow" in known else {}
+            usual |= {"launch": request["position"], "after": 1} if "launch" in known else {}
+            for query in [usual, *filters]:
                 body = bodies.get(last, {}) if "requestBody" in operation else None
-                answer = client.request(method, path, params=query, json=body)
-                yield f"{method} {template} {query}", answer, answer.text
+                with client.request(method, path, params=query, json=body, stream=True) as answer:
+                    text = streamed(answer) if last == "stream" and answer.ok else answer.text
+                yield f"{method} {template} {query}", answer, text
+
+
+def streamed(answer: Response) -> str:
+    """Reads a stream up to the overview, a run's last lines or its end, and decodes the lines that come as base64."""
+    text = ""
+    for event in Events(answer):
+        text += json.dumps(event.data)
+        if event.name in ("overview", "heartbeat") or "its last lines" in text:
+            break
+    encoded = re.findall(r'"text": "([\w+/]+=*)"', text) if answer.request.method == "POST" else []
+    return text + str([base64.b64decode(line) for line in encoded])
 
 
 def orders(world: World) -> dict[str, int]:
@@ -152,6 +162,7 @@ def test_a_viewer_reads_everything_but_secrets(world: World) -> None:
     masked = set()
     for what, answer, text in every_call(world, world.viewer, world.vault, changes=False):
         assert answer.ok and "Zq7x" not in text, f"{what}: {text}"
+        assert "(secret)" in text or "/stream" not in what, f"{what}: {text}"
         if "(secret)" in text:
             masked.add(answer.url.partition("?")[0].rpartition("/")[2])
     assert masked >= {world.vault, *"overview stream why history events timeline logs download queues".split()}

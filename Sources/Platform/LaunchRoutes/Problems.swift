@@ -6,7 +6,9 @@ import Operations
 import REST
 
 /// Turns the errors of the launch libraries into problems. Their sentences may quote inputs.
-package func explaining<Value>(hiding redaction: Redaction? = nil, _ body: () async throws -> Value) async throws -> Value {
+package func explaining<Value>(hiding redaction: Redaction? = nil, _ body: () async throws -> Value) async throws
+    -> Value
+{
     do { return try await body() } catch {
         guard let problem = problem(for: error) else { throw error }
         throw (try? redaction?.hide(in: problem)) ?? problem

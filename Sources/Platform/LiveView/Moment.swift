@@ -71,7 +71,9 @@ public struct Moment: Codable, Hashable, Sendable {
         let doubt = ", unverified"
         (by, verified) =
             person.hasSuffix(doubt) ? (String(person.dropLast(doubt.count)), false) : (String(person), true)
-        if kind == .state { (kind, tone) = (.request, .act) }
+        // The engine tells of a start only by naming the places again.
+        if kind == .placement { text = "it is started, and \(text)" }
+        if kind != .revision { (kind, tone) = (.request, .act) }
     }
 
     /// Ends the text before a separator, and returns the part after it.
