@@ -22,7 +22,7 @@ DEBUG_FLAGS = $(if $(CI),-debug-info-format none)
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-lint test-layout test-unit test-simulate test-planted test-crash-points test-end-to-end test-conformance test-counts fuzz \
 	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-bench release-run deps deps-test format \
-	bench-catch-up bench-fleet bench-policies lint clean
+	bench-analytics bench-catch-up bench-fleet bench-policies lint clean
 
 # Builds in release and runs three members with agents, and two engines, on loopback until Ctrl-C.
 run: release-run
@@ -161,6 +161,10 @@ bench-launches: deps-test release-run
 # The processor time of 200 policies, and of the feedback of 2,000 components: see bench/policies.py.
 bench-policies: deps-test release-run
 	$(PYTHON) bench/policies.py
+
+# 10,000 lines a second into the analytics, and searches over ten million: see bench/analytics.py.
+bench-analytics: deps-test release-run
+	$(PYTHON) bench/analytics.py
 
 # 1,000 assemblies on 100 simulated agents, and 1,000 idle processes: see bench/fleet.py.
 bench-fleet: deps-test release-run

@@ -51,6 +51,7 @@ let package = Package(
         .executable(name: "megamd", targets: ["megamd"]),
         .executable(name: "megam-gateway", targets: ["megam-gateway"]),
         .executable(name: "megam", targets: ["megam"]),
+        .executable(name: "megam-analytics", targets: ["megam-analytics"]),
         .executable(name: "simulate", targets: ["simulate"]),
         .executable(name: "judge-history", targets: ["judge-history"]),
         .executable(name: "raft-scenario", targets: ["raft-scenario"]),
@@ -349,6 +350,23 @@ addWing(
         .testTarget(
             name: "HealthExportTests", dependencies: ["Feedback", "HealthExport", "LaunchModel", "Prometheus"]),
 
+        .target(name: "AnalyticsModel", dependencies: ["Feedback", "GoValues", "LaunchModel"]),
+        .testTarget(name: "AnalyticsModelTests", dependencies: ["AnalyticsModel", "SeededRandom"]),
+        .target(
+            name: "AnalyticsArchive",
+            dependencies: ["AnalyticsModel", "ByteCoding", "Feedback", "LaunchModel", grdb, logging]),
+        .target(
+            name: "AnalyticsClient",
+            dependencies: ["AnalyticsModel", "EtcdClient", "Feedback", "LaunchModel", "WebClient"] + nio),
+        .target(
+            name: "Analytics",
+            dependencies: [
+                "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "COpenSSL", "EtcdClient",
+                "Feedback",
+                "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", logging,
+            ] + nio),
+        .target(name: "SearchRoutes", dependencies: ["AnalyticsClient", "AnalyticsModel", "LaunchModel", "REST"]),
+
     ])
 
 addWing(
@@ -392,6 +410,7 @@ addWing(
                 "CAMP", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
+                "AnalyticsClient", "SearchRoutes",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "megam", dependencies: ["MegamCommands"], linkerSettings: staticSwift),
@@ -402,9 +421,16 @@ addWing(
                 "AssemblySources", "Bundles",
                 "ClusterAccess", "Feedback", "GatewayClient", "Inspection", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
+                "AnalyticsClient", "AnalyticsModel",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Retry", argumentParser,
                 yams,
             ] + nio),
+        .executableTarget(
+            name: "megam-analytics",
+            dependencies: [
+                "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
+                "StandardLog", argumentParser, logging,
+            ], linkerSettings: staticSwift),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
         .target(name: "GulpctlDiscovery", dependencies: ["DiscoveryProtocol", "GulpctlInvocation", "WebClient"]),
         .target(name: "GulpctlFlags", dependencies: ["GoValues"]),

@@ -561,6 +561,7 @@ class Site:
     def left_behind(self):
         """What is in the store or runs although there should be nothing but nodes, agents, engines and requests."""
         kept = r"/megam/(cluster|nodes/[^/]+|agents/[^/]+/alive|engine/status|engine/leader/[^/]+|requests/[^/]+)"
+        kept += "|/megam/analytics/(alive|record)"
         keys = [key for key in self.keys() if not re.fullmatch(kept, key)]
         runs = [run for runs in live_runs(self.tag).values() for run in runs]
         return f"{keys} {runs}" if keys or runs else ""

@@ -30,7 +30,7 @@ public struct FeedbackClient: Hashable, Sendable {
     /// Passes the recorded frames of the recent past to `receive`, and with `follow` all new ones.
     ///
     /// - Throws: ``FeedbackError`` if the stream breaks, which a follower answers by calling again; or the error of `receive`.
-    public func read(lastMilliseconds: Int64, follow: Bool, receive: (Frame) throws -> Void) async throws {
+    public func read(lastMilliseconds: Int64, follow: Bool, receive: (Frame) async throws -> Void) async throws {
         var request = Megam_FeedbackRequest()
         request.subjects = Array(subjects)
         request.metrics = Array(metrics)
@@ -62,7 +62,7 @@ public struct FeedbackClient: Hashable, Sendable {
             timeout: .seconds(5), options: options)
     }
 
-    private func read(_ stream: RPCClientStream, follow: Bool, receive: (Frame) throws -> Void) async throws {
+    private func read(_ stream: RPCClientStream, follow: Bool, receive: (Frame) async throws -> Void) async throws {
         var samples: [String: Sample] = [:]
         var firstShift: Int64?
         for try await message in stream.messages {
@@ -82,7 +82,8 @@ public struct FeedbackClient: Hashable, Sendable {
                     samples[sample.instance] = Sample(
                         token: sample.token, startedAt: sample.startedAt + shift, sample.metrics)
                 }
-                try receive(Frame(time: frame.time + shift, spanMilliseconds: frame.spanMilliseconds, samples: samples))
+                try await receive(
+                    Frame(time: frame.time + shift, spanMilliseconds: frame.spanMilliseconds, samples: samples))
             }
         }
     }

@@ -84,8 +84,11 @@ public final class Agent: Sendable {
         let inbox = AsyncInbox<NodeLoop.Message>()
         let process = try ProcessRuntime(data, configuration, logger: logger)
         let runtimes = Runtimes(process: process, others: try Parts.runtimes(context, process: process))
-        let parts = try Parts.all(context)
-        let runs = RunSupervisor(context, runtimes: runtimes, parts: parts) { inbox.post(.plan($0)) }
+        let collection = LogCollection(context)
+        let parts = try Parts.all(context) + [collection]
+        let runs = RunSupervisor(context, runtimes: runtimes, parts: parts, collection: collection) {
+            inbox.post(.plan($0))
+        }
         let loop = NodeLoop(context, runs: runs, inbox: inbox)
         let metrics = MetricsPart(loop: loop, dataDirectory: data.path)
         do {

@@ -51,7 +51,7 @@ package struct InstanceRecord: Record {
     var failedPreparations: Int?
 
     /// The cluster of the assignment; nil means the first cluster that the agent worked for.
-    var cluster: String?
+    package var cluster: String?
     /// Whether a run was started here, under this assignment or an earlier one.
     var wasUsed: Bool?
     /// The instance has returned to a directory that only a person may delete, such as one left by a lost node. A later

@@ -162,7 +162,7 @@ extension DataDirectory {
     }
 
     /// Reads an instance's record; nil if it is missing or unreadable.
-    private func record(at path: String) -> InstanceRecord? {
+    package func record(at path: String) -> InstanceRecord? {
         (try? readSmallFile(path)).flatMap { $0 }.flatMap { try? InstanceRecord(json: $0) }
     }
 

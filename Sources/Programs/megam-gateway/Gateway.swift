@@ -1,11 +1,13 @@
 import Accounts
 import CAMP
+import AnalyticsClient
 import EtcdClient
 import LaunchModel
 import LaunchRoutes
 import Logging
 import Page
 import REST
+import SearchRoutes
 
 /// Puts the gateway together. It starts also while the store or the database is away.
 func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
@@ -32,6 +34,9 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     }
 
     // The search in the analytics.
+    let search = SearchRoutes(AnalyticsClient(store: client))
+    parts.routes += search.routes
+    parts.probes[.analytics] = { await search.health() }
 
     // The page.
     parts.routes += try Page.routes(directory: settings.pageDirectory)

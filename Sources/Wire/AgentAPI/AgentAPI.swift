@@ -9,4 +9,6 @@
 public enum AgentMethod {
     /// ``Megam_LogsRequest`` → stream of ``Megam_LogsResponse``.
     public static let logs = "/megam.Agent/Logs"
+    /// Stream of ``Megam_CollectRequest`` → stream of ``Megam_CollectResponse``.
+    public static let collect = "/megam.Collection/Collect"
 }

@@ -21,6 +21,7 @@ final class RunSupervisor: Sendable {
     private let volumes: VolumeStore
     private let instances: InstanceStore
     private let farewells: Farewells
+    private let collection: LogCollection
     private let emit: @Sendable (Event) -> Void
     private let logger: Logger
     private let queue = DispatchQueue(label: "agent.runs")
@@ -38,7 +39,7 @@ final class RunSupervisor: Sendable {
 
     /// - Parameter emit: receives the events on any thread, and must return soon.
     init(
-        _ context: NodeContext, runtimes: Runtimes, parts: [any AgentPart] = [],
+        _ context: NodeContext, runtimes: Runtimes, parts: [any AgentPart] = [], collection: LogCollection? = nil,
         emit: @escaping @Sendable (Event) -> Void
     ) {
         data = context.data
@@ -46,6 +47,7 @@ final class RunSupervisor: Sendable {
         self.runtimes = runtimes
         logger = context.logger
         self.emit = emit
+        self.collection = collection ?? LogCollection(context)
         preparer = Preparer(setup, runtimes: runtimes, emit: emit)
         health = HealthMonitor(context) { [queue] event in
             queue.async {
@@ -86,6 +88,7 @@ final class RunSupervisor: Sendable {
         await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
         health.close()
         farewells.close()
+        collection.close()
         await preparer.close()
         await withCheckedContinuation { continuation in
             slowQueue.async(flags: .barrier) { continuation.resume() }
@@ -157,7 +160,9 @@ final class RunSupervisor: Sendable {
             beginKill(key)
         case .clear(let instance):
             preparer.forget(instance)
-            farewells.run(for: instance) { [self] in slowQueue.async { [self] in instances.clear(instance) } }
+            farewells.run(for: instance) { [self] in
+                collection.whenCollected(instance) { [self] in slowQueue.async { [self] in instances.clear(instance) } }
+            }
         case .measure(let instance): slowQueue.async { [self] in instances.measure(instance) }
         case .moveAway(let instance, let record):
             preparer.forget(instance)
@@ -204,7 +209,7 @@ final class RunSupervisor: Sendable {
     private func start(_ key: RunKey, _ assignment: Assignment, _ deadline: BootTime?) {
         do throws(AgentError) {
             try checkOthers(key)
-            instances.prune(key.instance, keeping: Self.runsKept - 1)
+            instances.prune(key.instance, keeping: max(Self.runsKept - 1, collection.uncollectedRuns(of: key.instance)))
             var run = try preparer.removeRun(key, assignment.component)
             try setup.finish(&run, assignment)
             try runtimes.of(run.component.kind).create(run, deadline: deadline) { self.forward($0, of: key) }

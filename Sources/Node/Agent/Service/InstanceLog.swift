@@ -10,6 +10,8 @@ import NodeKit
 struct InstanceLog: Sendable {
     let data: DataDirectory
     let instance: InstanceID
+    /// The runs that ``read(from:limitBytes:)`` reads, with their paths; nil for those in the instance's directory.
+    var paths: [RunKey: String]?
 
     /// A place between two lines.
     struct Cursor: Hashable, Sendable {
@@ -45,6 +47,8 @@ struct InstanceLog: Sendable {
     struct Step: Sendable {
         var lines: [Megam_LogLine] = []
         var cursor: Cursor
+        /// The run that wrote the lines.
+        var run: RunKey?
         /// Whether the read reached the current end of the log.
         var isAtEnd = false
     }
@@ -84,7 +88,7 @@ struct InstanceLog: Sendable {
 
     /// The next lines, of one run at most; nil if the instance has no run here any more.
     func read(from cursor: Cursor, limitBytes: Int = 256 << 10) throws(GuardError) -> Step? {
-        let keys = data.runs(of: instance)
+        let keys = paths?.keys.sorted() ?? data.runs(of: instance)
         let place = RunKey(instance, token: cursor.token, attempt: cursor.attempt)
         guard let key = keys.first(where: { place <= $0 }) else {
             // The cursor's run was deleted, and no later run exists.
@@ -95,16 +99,18 @@ struct InstanceLog: Sendable {
         do throws(GuardError) { return try read(key, from: start, next, limitBytes) } catch {
             // The run is still being created, or has just been deleted.
             if let next { return Step(cursor: Cursor(next)) }
-            if access("\(data.run(key))/specification", F_OK) != 0 { return Step(cursor: start, isAtEnd: true) }
+            if access("\(path(of: key))/specification", F_OK) != 0 { return Step(cursor: start, isAtEnd: true) }
             throw error
         }
     }
 
+    private func path(of key: RunKey) -> String { paths?[key] ?? data.run(key) }
+
     private func read(
         _ key: RunKey, from start: Cursor, _ next: RunKey?, _ limitBytes: Int
     ) throws(GuardError) -> Step {
-        var step = Step(cursor: start)
-        let run = try RunDirectory(adopting: data.run(key))
+        var step = Step(cursor: start, run: key)
+        let run = try RunDirectory(adopting: path(of: key))
         // Read the status first: if the run had ended by then, the following read misses no line.
         let status = try run.status()
         let reader = LogReader(run)
@@ -174,12 +180,12 @@ extension Megam_LogLine {
 }
 
 extension LogLine {
-    /// ``time`` in nanoseconds since 1970; 0 if it is malformed.
+    /// ``time`` in nanoseconds since 1970; 0 if its length is wrong or it is out of range.
     var nanoseconds: Int64 {
         // 2026-11-25T01:02:03.123456789Z
         let bytes = Array(time.utf8)
         guard bytes.count == 30 else { return 0 }
-        func number(_ range: Range<Int>) -> Int64 { Int64(String(decoding: bytes[range], as: UTF8.self)) ?? 0 }
+        func number(_ range: Range<Int>) -> Int64 { range.reduce(0) { $0 * 10 + Int64(bytes[$1] & 0xF) } }
         let (year, month, day) = (number(0..<4), number(5..<7), number(8..<10))
         // Days since 1970 in the Gregorian calendar, with years that begin in March, so that leap days come last.
         let shifted = month <= 2 ? year - 1 : year
@@ -187,6 +193,7 @@ extension LogLine {
         let dayOfYear = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1
         let days = era * 146_097 + ofEra * 365 + ofEra / 4 - ofEra / 100 + dayOfYear - 719_468
         let seconds = days * 86_400 + number(11..<13) * 3_600 + number(14..<16) * 60 + number(17..<19)
+        guard (0..<9_000_000_000).contains(seconds) else { return 0 }
         return seconds * 1_000_000_000 + number(20..<29)
     }
 }

@@ -33,6 +33,10 @@ struct LogsCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
+        do { try await print(in: session) } catch { throw await session.pointingToSearch(error, subject: name) }
+    }
+
+    private func print(in session: Session) async throws {
         let printer = Mutex<LogPrinter?>(nil)
         try await session.cluster.logs(
             of: name, tail: tail, follow: follow, connectTimeout: min(session.timeout, .seconds(5))

@@ -1,0 +1,39 @@
+import AnalyticsModel
+import COpenSSL
+import Foundation
+import REST
+
+/// The secret that the port demands. It is published in the store, so reading the archive takes access to the store.
+struct AccessToken: Authenticator {
+    private struct Failure: Error, CustomStringConvertible { var description: String }
+
+    let text: String
+
+    /// Reads the token, or makes and saves a new one.
+    init(file: String) throws {
+        if let saved = try? String(contentsOfFile: file, encoding: .utf8), saved.utf8.count == 64,
+            saved.allSatisfy(\.isHexDigit)
+        {
+            text = saved
+            return
+        }
+        var bytes = [UInt8](repeating: 0, count: 32)
+        guard RAND_bytes(&bytes, 32) == 1 else { throw Failure(description: "OpenSSL gives no random bytes") }
+        text = bytes.map { String(256 + Int($0), radix: 16).dropFirst() }.joined()
+        do { try text.write(toFile: file, atomically: true, encoding: .utf8) } catch {
+            throw Failure(description: "cannot write \(file): \(error.localizedDescription)")
+        }
+    }
+
+    func authenticate(_ head: CallHead, body: @Sendable () async throws -> [UInt8]) async throws -> Caller {
+        guard let given = head.bearerToken, given.utf8.count == text.utf8.count,
+            CRYPTO_memcmp(given, text, text.utf8.count) == 0
+        else {
+            throw Problem.unauthorized(
+                "send the token of the store's key \(AnalyticsRecord.key), or use `megam search`")
+        }
+        return Caller(email: "", isAdmin: true, roles: [:], credential: .bearer)
+    }
+
+    func refresh(_ caller: Caller) async throws -> Caller? { caller }
+}

@@ -1,0 +1,104 @@
+import AnalyticsArchive
+import AnalyticsModel
+import EtcdClient
+import LaunchModel
+import Logging
+import Prometheus
+
+/// # Analytics: follows all agents, and answers questions about what they told
+///
+/// ```
+///  store ── nodes ──► NodeFollower ─┬─ LineIntake ───┐
+///    ▲                (one a node)  └─ SampleIntake ─┴─► AnalyticsArchive ◄── routes ◄── AnalyticsClient
+///    └── Announcement
+/// ```
+///
+/// The agents are the buffer: an agent sends more only when the last lines are stored. So a slow or full disk costs no
+/// memory, and after any failure a follower starts again from the archive's bookmarks.
+public final class Analytics: Sendable {
+    /// The newest figures of all nodes and instances.
+    public let newest = NewestSamples()
+    public let store: EtcdClient
+    let archive: AnalyticsArchive
+    let token: AccessToken
+    let status: Status
+    let logger: Logger
+
+    /// Opens the data directory. It does not wait for the store.
+    public init(store: EtcdClient, directory: String, retention: Retention, logger: Logger) throws {
+        self.store = store
+        self.logger = logger
+        archive = try AnalyticsArchive(directory: directory, retention: retention, logger: logger)
+        token = try AccessToken(file: "\(directory)/token")
+        status = Status(logger: logger)
+    }
+
+    /// Announces `address` in the store and follows the agents, until the task is cancelled.
+    public func run(advertising address: String) async {
+        let record = AnalyticsRecord(address: address, token: token.text)
+        await withDiscardingTaskGroup { group in
+            group.addTask { [self] in
+                await Announcement(store: store, record: record, status: status).hold { await self.followNodes() }
+            }
+            while !Task.isCancelled {
+                await status.attempt(.retention) { try await archive.tidy() }
+                try? await Task.sleep(for: .seconds(5))
+            }
+        }
+    }
+
+    /// Takes the record of an analytics that has stopped out of the store. Returns false if one runs.
+    public static func retire(from store: EtcdClient) async throws -> Bool {
+        let removal = Transaction.if(.isAbsent(AnalyticsRecord.aliveKey)).then(.delete(.key(AnalyticsRecord.key)))
+        return try await store.commit(removal, mayRepeat: true).succeeded
+    }
+
+    /// Adds the figures of the analytics itself.
+    public func addMetrics(to page: inout MetricsPage) {
+        let (nodes, counts) = (newest.nodes, status.counts)
+        let figures: [(String, MetricsPage.Kind, String, Int)] = [
+            ("lines_total", .counter, "Lines collected.", counts.lines),
+            ("gaps_total", .counter, "Times that a node deleted lines before they were collected.", counts.gaps),
+            ("archive_bytes", .gauge, "The size of the archive.", Int(archive.bytes)),
+            (
+                "oldest_line_seconds", .gauge, "The time of the oldest line, since 1970.",
+                Int((archive.oldestLine ?? .now).milliseconds / 1_000)
+            ),
+            ("agents_followed", .gauge, "Agents that answer.", nodes.count(where: \.isReachable)),
+            ("agents_away", .gauge, "Agents that do not answer.", nodes.count { !$0.isReachable }),
+            ("working", .gauge, "1 while it is announced and can write its archive.", status.complaint == nil ? 1 : 0),
+        ]
+        for (name, kind, help, value) in figures { page.add("megam_analytics_" + name, kind, help, value) }
+    }
+
+    /// Keeps one follower for each node's record.
+    private func followNodes() async {
+        var followers: [String: (address: String, task: Task<Void, Never>)] = [:]
+        func follow(_ records: [String: NodeRecord]) async {
+            let outdated = followers.filter { records[$0.key]?.agentAddress != $0.value.address }
+            for follower in outdated.values { follower.task.cancel() }
+            // The next follower must see the last write of this one.
+            for node in outdated.keys { await followers.removeValue(forKey: node)?.task.value }
+            newest.setRecords(records)
+            for (node, record) in records where followers[node] == nil {
+                let follower = NodeFollower(node: node, address: record.agentAddress, analytics: self)
+                followers[node] = (record.agentAddress, Task { await follower.run() })
+            }
+        }
+        while !Task.isCancelled {
+            do {
+                let read = try await store.get(.prefix(Keys.nodes))
+                var records: [String: NodeRecord] = [:]
+                for kv in read.kvs {
+                    if case .node(let node) = ParsedKey(key: kv.key) { records[node] = try? NodeRecord(json: kv.value) }
+                }
+                await follow(records)
+                for try await update in store.watch(.prefix(Keys.nodes), from: read.header.revision + 1) {
+                    if case .events = update { break }
+                }
+            } catch { logger.debug("cannot read the nodes", metadata: ["error": "\(error)"]) }
+            try? await Task.sleep(for: .milliseconds(200))
+        }
+        await follow([:])
+    }
+}

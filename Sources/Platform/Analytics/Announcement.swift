@@ -1,0 +1,57 @@
+import AnalyticsModel
+import EtcdClient
+import LaunchModel
+
+/// Makes this analytics the cluster's one. A second waits until the first one's lease ends. A restart on the same data
+/// directory has the same token, and takes over at once.
+struct Announcement {
+    let store: EtcdClient
+    let record: AnalyticsRecord
+    let status: Status
+
+    /// Runs `work` while no other analytics is known to be announced, also through an outage of the store. It starts
+    /// the work anew with each lease, because the store may be a restored one.
+    func hold(while work: @escaping @Sendable () async -> Void) async {
+        var working: Task<Void, Never>?
+        func stopWork() async {
+            working?.cancel()
+            await working.take()?.value
+        }
+        while !Task.isCancelled {
+            do {
+                let keeper = try await announce()
+                await stopWork()
+                if let keeper {
+                    status.setTrouble(nil, of: .announcement)
+                    working = Task { await work() }
+                    _ = try? await keeper.waitUntilLost()
+                    // A task of its own, because this one may be cancelled.
+                    _ = await Task { try await keeper.revoke(timeout: .seconds(1)) }.result
+                    continue
+                }
+                status.setTrouble(
+                    "another megam-analytics serves this cluster; waiting until it stops", of: .announcement,
+                    level: .warning)
+            } catch {
+                if Task.isCancelled { break }
+                status.setTrouble("waiting for the store: \(error)", of: .announcement, level: .warning)
+            }
+            try? await Task.sleep(for: .seconds(1))
+        }
+        await stopWork()
+    }
+
+    /// Returns nil if another analytics is announced.
+    private func announce() async throws -> LeaseKeeper? {
+        let key = AnalyticsRecord.aliveKey
+        let alive = try await store.get(.key(key)).first
+        if let alive, alive.valueText != record.token { return nil }
+        let keeper = try await store.keepLease(timeToLive: .seconds(10))
+        var isAnnounced = false
+        defer { if !isAnnounced { keeper.stop() } }
+        let claim = Transaction.if(.modRevision(.key(key), .equal, alive?.modRevision ?? 0))
+            .then(.put(key, record.token, lease: keeper.lease), .put(AnalyticsRecord.key, record.json))
+        isAnnounced = try await store.commit(claim).succeeded
+        return isAnnounced ? keeper : nil
+    }
+}

@@ -1,0 +1,76 @@
+import AgentAPI
+import AnalyticsArchive
+import AnalyticsModel
+import AssemblySources
+import GRPC
+import LaunchModel
+
+/// Stores one node's lines: it finds their launch, hides its secrets and marks gaps. Discard it after an error.
+struct LineIntake {
+    private let node: String
+    private let analytics: Analytics
+    private var launches: LaunchBook
+    private(set) var bookmarks: [InstanceID: Bookmark] = [:]
+
+    init(node: String, analytics: Analytics) async throws {
+        self.node = node
+        self.analytics = analytics
+        launches = LaunchBook(analytics.store)
+        for bookmark in try await analytics.archive.bookmarks(of: node) {
+            if let instance = bookmark.source.instance { bookmarks[instance] = bookmark }
+        }
+    }
+
+    /// Returns when the lines are stored. It waits while the disk is full.
+    mutating func store(_ response: Megam_CollectResponse) async throws {
+        let arrival = ContinuousClock.now
+        var batches: [AnalyticsArchive.Batch] = []
+        for batch in response.batches { batches.append(try await prepare(batch, arrival: arrival)) }
+        for instance in response.gone.compactMap({ InstanceID($0) }) {
+            guard var bookmark = bookmarks.removeValue(forKey: instance), !bookmark.isGone else { continue }
+            bookmark.isGone = true
+            let gap = Self.gap("gap: the node deleted this log before its end was collected", at: 0)
+            batches.append((bookmark.cursor.isOver ? [] : [gap], bookmark))
+        }
+        guard !batches.isEmpty else { return }
+        while await !analytics.status.attempt(.lines, { try await analytics.archive.append(batches) }) {
+            try await Task.sleep(for: .seconds(2))
+        }
+        for (lines, _) in batches {
+            analytics.status.count(
+                lines: lines.count, gaps: lines.count { $0.stream == .agent && $0.text.hasPrefix("gap:") })
+        }
+    }
+
+    private mutating func prepare(_ batch: Megam_LogBatch, arrival: ContinuousClock.Instant) async throws
+        -> AnalyticsArchive.Batch
+    {
+        guard let instance = InstanceID(batch.end.instance), let cursor = LogCursor(batch.end.cursor) else {
+            throw RPCError(.internal, "its answer cannot be read")
+        }
+        let before = bookmarks[instance].flatMap { ["", batch.end.origin].contains($0.origin) ? $0.cursor : nil }
+        let isNewRun = before?.token != batch.token || before?.attempt != batch.attempt || before?.offset == 0
+        let launch = try await launches.launch(
+            of: instance.assembly, token: batch.token, knownAfter: isNewRun ? arrival : nil)
+        var lines = batch.lines.map { line in
+            var text = String(decoding: line.text, as: UTF8.self)
+            if !launch.redaction.isEmpty { text = launch.redaction.hide(text) }
+            let stream: KeptLine.Stream = line.stream == .stdout ? .stdout : line.stream == .stderr ? .stderr : .agent
+            // Agents of all releases tell of a rotated log in these words.
+            if stream == .agent, text.hasSuffix("kept no more") {
+                return Self.gap("gap: \(text)", at: line.timeUnixNano)
+            }
+            return NewLine(nanoseconds: line.timeUnixNano, stream: stream, text: text)
+        }
+        if let gap = LogCursor.gap(after: before, token: batch.token, attempt: batch.attempt) {
+            lines.insert(Self.gap(gap, at: lines.first?.nanoseconds ?? 0), at: 0)
+        }
+        let bookmark = Bookmark(source: launch.source(instance, on: node), cursor: cursor, origin: batch.end.origin)
+        bookmarks[instance] = bookmark
+        return (lines, bookmark)
+    }
+
+    private static func gap(_ text: String, at nanoseconds: Int64) -> NewLine {
+        NewLine(nanoseconds: nanoseconds, stream: .agent, text: text, level: .warn)
+    }
+}

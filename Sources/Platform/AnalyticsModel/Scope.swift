@@ -1,0 +1,68 @@
+import Foundation
+import GoValues
+import LaunchModel
+
+/// The writer of lines or samples: an instance of one launch on one node, or the node itself.
+public struct Source: Record {
+    public var node: String
+    public var instance: InstanceID?
+    /// Launch and organisation are nil if the store no longer knew them when the lines arrived.
+    public var launch: Int64?
+    public var organisation: String?
+
+    public init(node: String, instance: InstanceID?, launch: Int64? = nil, organisation: String? = nil) {
+        self.node = node
+        self.instance = instance
+        self.launch = launch
+        self.organisation = organisation
+    }
+}
+
+/// Chooses the sources and the time of a query. A field that is nil chooses all.
+public struct Scope: Record {
+    /// The organisations that the caller may see.
+    public var organisations: [String]?
+    public var assembly: String?
+    public var component: String?
+    public var instance: InstanceID?
+    public var node: String?
+    public var launch: Int64?
+    /// Milliseconds since 1970; both ends are included.
+    public var since: Int64?
+    public var until: Int64?
+
+    /// The last time whose nanoseconds fit an integer with room to spare, in the year 2255.
+    public static let lastMillisecond: Int64 = 9_000_000_000_000
+
+    public init() {}
+
+    /// Whether the scope names no assembly, component or instance.
+    public var namesNoInstances: Bool { assembly == nil && component == nil && instance == nil }
+
+    /// Returns the chosen time, within the range that can be stored.
+    public func milliseconds() throws(QueryError) -> ClosedRange<Int64> {
+        guard since ?? .min <= until ?? .max else { throw QueryError("since", "give a time before that of until") }
+        func clamped(_ time: Int64) -> Int64 { min(max(0, time), Self.lastMillisecond) }
+        return clamped(since ?? .min)...clamped(until ?? .max)
+    }
+
+    /// Describes the texts that ``time(_:now:)`` reads.
+    public static let timeForms = "a time such as 2026-11-25T01:02:03Z or 2026-11-25, or an age such as 15m, 2h or 7d"
+
+    /// Reads RFC 3339, a day in UTC or an age, as milliseconds since 1970; nil for any other text.
+    public static func time(_ text: String, now: Timestamp = .now) -> Int64? {
+        if let age = age(text) { return now.milliseconds - age }
+        let form = /\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:?\d\d))?/.asciiOnlyDigits()
+        guard let match = text.wholeMatch(of: form) else { return nil }
+        let style = Date.ISO8601FormatStyle(includingFractionalSeconds: match.2 != nil)
+        let date = try? Date(match.1 == nil ? text + "T00:00:00Z" : text, strategy: style)
+        return date.map { Int64(($0.timeIntervalSince1970 * 1_000).rounded()) }
+    }
+
+    /// Reads a duration such as `90s`, `1h30m` or `7d` as milliseconds; nil for any other text.
+    public static func age(_ text: String) -> Int64? {
+        if text.hasSuffix("d") { return UInt16(text.dropLast()).map { Int64($0) * 86_400_000 } }
+        guard let nanoseconds = try? GoDuration.nanoseconds(text), nanoseconds >= 0 else { return nil }
+        return nanoseconds / 1_000_000
+    }
+}

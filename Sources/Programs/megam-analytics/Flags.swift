@@ -1,0 +1,88 @@
+import AnalyticsModel
+import ArgumentParser
+import AssemblyFile
+import EtcdClient
+import Foundation
+import Logging
+import REST
+
+/// The command line of megam-analytics.
+struct Flags: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "megam-analytics",
+        abstract: "Keeps the lines and samples of all components, and searches them.",
+        discussion: """
+            A cluster has none or one; a second waits until the first stops. Gateways and `megam search` find it \
+            through the store. The log goes to standard error, one JSON object a line.
+            """)
+
+    @Option(help: .init("The address to serve on.", valueName: "host:port"))
+    var listen = "127.0.0.1:9010"
+
+    @Option(help: .init("The address by which others reach it. (default: that of --listen)", valueName: "host:port"))
+    var advertise: String?
+
+    @Option(help: .init("The store's members, separated by commas.", valueName: "host:port,…"))
+    var endpoints = "127.0.0.1:2379"
+
+    @Option(help: .init("The directory of the archive.", valueName: "directory"))
+    var dataDir = "megam-analytics.data"
+
+    @Option(help: .init("The oldest lines and samples are dropped beyond this size.", valueName: "size"))
+    var keepSize = "4GiB"
+
+    @Option(help: .init("Older lines and samples are dropped.", valueName: "duration"))
+    var keepAge = "14d"
+
+    @Option(help: .init("A search that takes longer answers with the lines so far.", valueName: "duration"))
+    var searchTime = "2s"
+
+    @Flag(help: "Tells the store that the cluster has no analytics any more, and ends. The archive stays.")
+    var retire = false
+
+    @Option(help: .init("debug, info, warn or error.", valueName: "level"))
+    var logLevel = "info"
+}
+
+/// The checked values of the flags.
+struct Settings {
+    let listen: ListenAddress
+    let endpoints: [EtcdEndpoint]
+    let retention: Retention
+    let searchTime: Duration
+    let logLevel: Logger.Level
+    private let advertised: ListenAddress
+
+    init(_ flags: Flags) throws {
+        func read<T>(_ flag: String, _ text: String, _ form: String, _ parse: (String) -> T?) throws -> T {
+            guard let value = parse(text) else { throw ValidationError("--\(flag) \"\(text)\": write \(form)") }
+            return value
+        }
+        listen = try read("listen", flags.listen, "HOST:PORT", ListenAddress.init)
+        advertised = try read("advertise", flags.advertise ?? flags.listen, "HOST:PORT", ListenAddress.init)
+        endpoints = try flags.endpoints.components(separatedBy: ",").map {
+            try read("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
+        }
+        _ = try read("data-dir", flags.dataDir, "a directory") { $0.first }
+        let bytes = try read("keep-size", flags.keepSize, "a size of at least 16MiB, as 4GiB") {
+            (try? Quantity.bytes($0)).flatMap { $0 >= Retention.leastBytes ? $0 : nil }
+        }
+        let age = try read("keep-age", flags.keepAge, "a duration of at least 1s, as 36h or 14d") {
+            Scope.age($0).flatMap { $0 >= 1_000 ? $0 : nil }
+        }
+        retention = Retention(bytes: bytes, milliseconds: age)
+        searchTime = try read("search-time", flags.searchTime, "a duration of at most 10s") {
+            Scope.age($0).flatMap { $0 <= 10_000 ? Duration.milliseconds($0) : nil }
+        }
+        let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]
+        logLevel = try read("log-level", flags.logLevel, "debug, info, warn or error") { levels[$0] }
+    }
+
+    /// Returns the address to announce, once the server has its port.
+    func advertisedAddress(boundTo port: Int) -> String {
+        var address = advertised
+        if address.port == 0 { address.port = port }
+        if ["0.0.0.0", "::"].contains(address.host) { address.host = ProcessInfo.processInfo.hostName }
+        return address.description
+    }
+}

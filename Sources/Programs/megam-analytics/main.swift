@@ -1,0 +1,55 @@
+import Analytics
+import ArgumentParser
+import EtcdClient
+import Foundation
+import Logging
+import Prometheus
+import REST
+import RESTServer
+import StandardLog
+
+// The exit code is 0 after SIGTERM or SIGINT, 1 when it could not go on, and 2 for flags that cannot be used.
+
+func serve(_ flags: Flags, _ settings: Settings, _ store: EtcdClient, _ logger: Logger) async throws {
+    let analytics = try Analytics(store: store, directory: flags.dataDir, retention: settings.retention, logger: logger)
+    let requests = RequestMetrics()
+    let metrics = Route.metrics { page in
+        requests.add(to: &page, prefix: "megam_analytics")
+        analytics.addMetrics(to: &page)
+    }
+    let table = try analytics.routes(searchTime: settings.searchTime, with: [metrics])
+    let server = RESTServer(table, configuration: .init(listen: settings.listen), metrics: requests, logger: logger)
+    let (ports, listening) = AsyncStream.makeStream(of: Int.self)
+    try await withThrowingDiscardingTaskGroup { group in
+        group.addTask { try await server.run { listening.yield($0) } }
+        for await port in ports {
+            let address = settings.advertisedAddress(boundTo: port)
+            logger.info("serving searches", metadata: ["address": "\(address)", "data-dir": "\(flags.dataDir)"])
+            await analytics.run(advertising: address)
+        }
+    }
+}
+
+ServiceProcess.prepare()
+// The archive has the lines of all organisations.
+umask(0o077)
+do {
+    let flags = try Flags.parse()
+    let settings = try Settings(flags)
+    let store = try EtcdClient(endpoints: settings.endpoints, options: .ofPlatform(followsMembers: true))
+    if flags.retire {
+        if try await Analytics.retire(from: store) { exit(ServiceProcess.show("the cluster has no analytics now\n")) }
+        StandardLog.print("megam-analytics: one still runs; stop it first, and wait 10 s if it was killed")
+        exit(1)
+    }
+    let logger = StandardLog.logger(label: "megam-analytics", level: settings.logLevel)
+    try await runUntilSignal(logger: logger) { try await serve(flags, settings, store, logger) }
+    exit(0)
+} catch {
+    switch Flags.exitCode(for: error) {
+    case .success: exit(ServiceProcess.show(Flags.fullMessage(for: error) + "\n"))
+    case let code:
+        StandardLog.print("megam-analytics: \(Flags.message(for: error))")
+        exit(code == .validationFailure ? 2 : 1)
+    }
+}
