@@ -20,7 +20,7 @@ public final class AnalyticsArchive: Sendable {
     let samples: SegmentSeries
     private let retention: Retention
     private let lock: FileHandle
-    private let writer = DispatchQueue(label: "archive.writer")
+    private let writer = OperationQueue()
     private let readers = OperationQueue()
 
     /// Opens the archive, and creates it if it is missing. Throws ``ArchiveError``.
@@ -36,6 +36,7 @@ public final class AnalyticsArchive: Sendable {
         self.retention = retention
         lines = try SegmentSeries(.lines, in: directory, logger: logger)
         samples = try SegmentSeries(.samples, in: directory, logger: logger)
+        writer.maxConcurrentOperationCount = 1
         readers.maxConcurrentOperationCount = 4
     }
 
@@ -55,7 +56,7 @@ public final class AnalyticsArchive: Sendable {
 
     /// Runs blocking work after all earlier writes.
     func write(_ work: @escaping @Sendable () throws -> Void) async throws {
-        try await perform(on: { writer.async(execute: $0) }) { [self] in
+        try await perform(on: writer) { [self] in
             try applyRetention()
             try work()
         }
@@ -63,14 +64,14 @@ public final class AnalyticsArchive: Sendable {
 
     /// Runs blocking work on one of a few threads.
     func read<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-        try await perform(on: { readers.addOperation($0) }, work)
+        try await perform(on: readers, work)
     }
 
     private func perform<Value: Sendable>(
-        on schedule: (@escaping @Sendable () -> Void) -> Void, _ work: @escaping @Sendable () throws -> Value
+        on queue: OperationQueue, _ work: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
-            schedule { continuation.resume(with: Result(catching: work)) }
+            queue.addOperation { continuation.resume(with: Result(catching: work)) }
         }
     }
 
