@@ -331,6 +331,7 @@ addWing(
         .target(
             name: "LaunchRoutes",
             dependencies: [
+                "AnalyticsClient",
                 "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream", "Feedback",
                 "Inspection", "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
             ]),
@@ -362,8 +363,7 @@ addWing(
             name: "Analytics",
             dependencies: [
                 "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "COpenSSL", "EtcdClient",
-                "Feedback",
-                "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", logging,
+                "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", logging,
             ] + nio),
         .target(name: "SearchRoutes", dependencies: ["AnalyticsClient", "AnalyticsModel", "LaunchModel", "REST"]),
 

@@ -17,9 +17,8 @@ struct AccessToken: Authenticator {
             text = saved
             return
         }
-        var bytes = [UInt8](repeating: 0, count: 32)
-        guard RAND_bytes(&bytes, 32) == 1 else { throw Failure(description: "OpenSSL gives no random bytes") }
-        text = bytes.map { String(256 + Int($0), radix: 16).dropFirst() }.joined()
+        // Swift's default generator reads the kernel's, which is fit for secrets.
+        text = (0..<64).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
         do { try text.write(toFile: file, atomically: true, encoding: .utf8) } catch {
             throw Failure(description: "cannot write \(file): \(error.localizedDescription)")
         }

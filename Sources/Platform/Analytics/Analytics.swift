@@ -54,7 +54,7 @@ public final class Analytics: Sendable {
     }
 
     /// Adds the figures of the analytics itself.
-    public func addMetrics(to page: inout MetricsPage) {
+    package func addMetrics(to page: inout MetricsPage) {
         let (nodes, counts) = (newest.nodes, status.counts)
         let figures: [(String, MetricsPage.Kind, String, Int)] = [
             ("lines_total", .counter, "Lines collected.", counts.lines),

@@ -1,6 +1,6 @@
 import Accounts
-import CAMP
 import AnalyticsClient
+import CAMP
 import EtcdClient
 import LaunchModel
 import LaunchRoutes

@@ -1,3 +1,4 @@
+import AnalyticsClient
 import AssemblyFile
 import AssemblySources
 import Inspection
@@ -130,7 +131,7 @@ extension Launches {
         let proposed = try (order.text ?? order.base64).map { _ in
             try Self.bytes(text: order.text, base64: order.base64)
         }
-        guard let span = Parameters.span(order.since ?? "1d") else {
+        guard let span = try? Quantity.duration(order.since ?? "1d"), span > 0 else {
             throw Problem.invalid("since", "must be a duration such as 1h")
         }
         // A viewer could otherwise have `${password}` quoted back in any field of a policy.
@@ -139,15 +140,21 @@ extension Launches {
         return try await explaining(hiding: dossier.redaction) {
             let trial = try PolicyTrial(
                 specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
-            let recording =
+            var recording =
                 if let text = order.recording { try Self.parse(recording: text) } else {
                     await recording(of: dossier, subjects: trial.subjects, metrics: trial.metrics, last: span)
                 }
+            var warnings: [String] = []
+            if order.recording == nil {
+                warnings = await AnalyticsClient(store: client).addPast(
+                    to: &recording.frames, assembly: dossier.assembly.name, launch: dossier.assembly.launch,
+                    metrics: trial.metrics, lastMilliseconds: span)
+            }
             let replayed = try trial.replay(recording)
             return try dossier.redaction.hide(
                 in: TrialResult(
                     from: replayed.from, until: replayed.until, decisions: replayed.decisions,
-                    warnings: trial.warnings(about: recording), gaps: recording.gaps))
+                    warnings: warnings + trial.warnings(about: recording), gaps: recording.gaps))
         }
     }
 
