@@ -22,7 +22,7 @@ DEBUG_FLAGS = $(if $(CI),-debug-info-format none)
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-lint test-layout test-unit test-simulate test-planted test-crash-points test-end-to-end test-conformance test-counts fuzz \
 	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-bench release-run deps deps-test format \
-	bench-analytics bench-catch-up bench-fleet bench-policies lint clean
+	bench-analytics bench-catch-up bench-fleet bench-gateway bench-policies lint clean
 
 # Builds in release and runs three members with agents, and two engines, on loopback until Ctrl-C.
 run: release-run
@@ -169,6 +169,10 @@ bench-analytics: deps-test release-run
 # 1,000 assemblies on 100 simulated agents, and 1,000 idle processes: see bench/fleet.py.
 bench-fleet: deps-test release-run
 	$(PYTHON) bench/fleet.py
+
+# 1,000 open pages on one gateway: see bench/gateway.py.
+bench-gateway: deps-test release-run
+	$(PYTHON) bench/gateway.py
 
 # What up to 1,000 proxies with agents cost three voters: see bench/proxies.py.
 bench-proxies: deps-test release-run
