@@ -426,6 +426,7 @@ def test_the_examples_of_the_manual_and_the_other_commands(site: Site, tmp_path:
             assert re.search(expected, said), said
         shell("cmp shop.tar.gz copy.tar.gz; ssh-keygen -lf authorized_keys")
         assert "private key" in shell("megam ssh-keys add id_ed25519", expect=2)
+        assert "pack it first" in shell("megam catalogue add cluster/samples/shop", expect=2)
         for kind in ("keys", "ssh-keys"):
             shell(f"megam {kind} rm {json.loads(shell(f'megam {kind} -o json'))[0]['id']}")
             assert platform.admin.items(f"/v2/{kind}") == []

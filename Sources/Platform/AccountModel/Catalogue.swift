@@ -1,4 +1,5 @@
 import AssemblySources
+import Foundation
 import LaunchModel
 import REST
 
@@ -69,6 +70,9 @@ extension NewCatalogueEntry {
     public init(path: String, entry: String?, name: String?, organisation: String?, description: String?, replace: Bool)
         throws
     {
+        if !path.isEmpty, access(path + "/", F_OK) == 0 {
+            throw SourceError(file: path, "\(path) is a folder; pack it first: tar -czf NAME.tar.gz -C \(path) .")
+        }
         let upload = Upload(bytes: try SourceFile.contents(of: path, limit: Self.maximumBytes))
         let fileName = path == "-" ? nil : path.split(separator: "/").last.map(String.init)
         self.init(
