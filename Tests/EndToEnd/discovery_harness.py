@@ -104,7 +104,7 @@ def web_server(answer: Callable[[Request, bytes], tuple[int, str] | None], ident
                     self.end_headers()
                     self.wfile.write(reply[1].encode())
 
-        do_PUT = do_CONNECT = do_GET
+        do_PUT = do_POST = do_CONNECT = do_GET
 
         def log_message(self, *_: object) -> None:
             pass

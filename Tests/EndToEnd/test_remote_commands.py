@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from discovery_harness import make_certificate
+from discovery_harness import make_certificate, web_server
 from harness import ROOT, Processes, Server, clean_environment, wait_until
 from hosts import Host
 from launch_harness import Answer, Programs, Site, agent_flags, running_site
@@ -26,18 +26,18 @@ SHOP = """
 inputs: {word: Hello}
 components:
   web:
-    command: 'cat $MEGAM_FILES/page; echo $WORD $MEGAM_QUEUES; printf "\\377\\n"; exec sleep 600'
+    command: [sh, -c, 'cat $MEGAM_FILES/page; echo $WORD $MEGAM_QUEUES; printf "\\377\\n"; exec sleep 600']
     env: {WORD: "${word}"}
     files: ./public
     ready-after: 10ms
     update: {linger: 0s}
-  db: {command: exec sleep 600, volumes: [data], ready-after: 10ms}
+  db: {command: sleep 600, volumes: [data], ready-after: 10ms}
 """
 VAULT = """
 inputs: {password: null}
 components:
   web:
-    command: 'echo "it is $P"; sha256sum < $MEGAM_FILES/large; exec sleep 600'
+    command: [sh, -c, 'echo "it is $P"; sha256sum < $MEGAM_FILES/large; exec sleep 600']
     env: {P: "${password}"}
     files: public
     ready-after: 10ms
@@ -133,11 +133,46 @@ def give_up_messages(megam: Laptop, name: str, bodies: list[bytes]) -> None:
             queues.ok("POST", "/jobs/fail", params={"receipt": receipt}, data="no paint")
 
 
+def test_readings_and_refusals_are_the_same_both_ways(site: Site, direct: Laptop, remote: Laptop) -> None:
+    """It comes first, because a gateway withholds the sentences of assemblies that were destroyed long ago."""
+    policies = "policies: {busy: {components: [web], scale: {metric: load, target: 5, minimum: 1, maximum: 2}}}"
+    direct.write({"shop.yaml": SHOP, "public/page": "a page\n", "busy.yaml": policies, "lost/shop.yaml": SHOP})
+    name = site.name("read")
+    request = remote(f"launch shop.yaml --name {name} --wait -o json").json["request"]["id"]
+    direct(f"policy set {name} - --wait", typed="policies: {mend: {heal: {after: 10s}}}")
+    give_up_messages(remote, name, [b"text", b"\xff"])
+    remote.wait_output(f"top {name}", f"{name}.web.0")
+    remote.write({"top.json": remote("top --since 1m -o json").out})
+    readings = f"""list; show {name}; history {name}; why {name}; nodes; volumes; requests; requests {request[:9]} --wait;
+        events {name}; events {name} --from 0; events --all; logs {name}; logs {name}.web --tail 2; policy list {name};
+        policy test {name} busy.yaml --from top.json; queues; queues {name} jobs --group default;
+        plan shop.yaml --name {name} --input word=Ho; plan shop.yaml --name other"""
+    for line in readings.split(";"):
+        assert_same(direct, remote, line)
+        assert_same(direct, remote, f"{line} -o json")
+    assert "\udcff" in remote(f"logs {name}").out
+    assert re.search(r"admin@localhost\n.*\(unverified\)", remote(f"history {name}").out)
+    refusals = {
+        1: f"""show {name}x; stop a/b; logs {name}.wep; logs nil -f; top {name}.wep; events nil; events nil --from 0;
+            launch shop.yaml --name {name}; update shop.yaml --name nil; rollback {name} --to 9; requests zz;
+            start {name} --again wep; policy rm {name} nil; nodes forget n1; nodes adopt n1; drain n9; move {name}.db.0;
+            volumes rm {name}.db.0:data; queues {name} nil; update --cancel {name}""",
+        2: f"""launch lost/shop.yaml --name x; plan shop.yaml --name {name} --reset-input nil; scale {name} web=0;
+            policy set {name} shop.yaml; logs {name}.web.0.0; volumes rm nil""",
+    }
+    for code, lines in refusals.items():
+        for line in lines.split(";"):
+            assert_same(direct, remote, line, code)
+    for line in ("top", f"top {name}.db", f"policy test {name}", f"policy test {name} busy.yaml --since 1m"):
+        ours, theirs = ([row.split()[:1] for row in megam(line).text.splitlines()] for megam in (remote, direct))
+        assert ours == theirs, line
+
+
 def test_a_day_of_changes_reads_the_same_both_ways(site: Site, direct: Laptop, remote: Laptop) -> None:
     direct.write({
         "shop.yaml": SHOP, "public/page": "a page\n", "mend.yaml": "policies: {mend: {heal: {after: 10s}}}",
         "stuck.yaml": SHOP.replace("files:", "requirements: {cores: 99}\n    files:"),
-        "bad.yaml": "components: {web: {command: 'echo oh; exit 7', restart: never}}",
+        "bad.yaml": "components: {web: {command: [sh, -c, 'echo oh; exit 7'], restart: never}}",
     })  # fmt: skip
     name = site.name("shop")
     script = f"""
@@ -178,40 +213,6 @@ def test_a_day_of_changes_reads_the_same_both_ways(site: Site, direct: Laptop, r
     assert list(day(remote)) == list(day(direct))
 
 
-def test_readings_and_refusals_are_the_same_both_ways(site: Site, direct: Laptop, remote: Laptop) -> None:
-    policies = "policies: {busy: {components: [web], scale: {metric: load, target: 5, minimum: 1, maximum: 2}}}"
-    direct.write({"shop.yaml": SHOP, "public/page": "a page\n", "busy.yaml": policies, "lost/shop.yaml": SHOP})
-    name = site.name("read")
-    request = remote(f"launch shop.yaml --name {name} --wait -o json").json["request"]["id"]
-    direct(f"policy set {name} - --wait", typed="policies: {mend: {heal: {after: 10s}}}")
-    give_up_messages(remote, name, [b"text", b"\xff"])
-    remote.wait_output(f"top {name}", f"{name}.web.0")
-    remote.write({"top.json": remote("top --since 1m -o json").out})
-    readings = f"""list; show {name}; history {name}; why {name}; nodes; volumes; requests; requests {request[:9]} --wait;
-        events {name}; events {name} --from 0; events --all; logs {name}; logs {name}.web --tail 2; policy list {name};
-        policy test {name} busy.yaml --from top.json; queues; queues {name} jobs --group default;
-        plan shop.yaml --name {name} --input word=Ho; plan shop.yaml --name other"""
-    for line in readings.split(";"):
-        assert_same(direct, remote, line)
-        assert_same(direct, remote, f"{line} -o json")
-    assert "\udcff" in remote(f"logs {name}").out
-    assert re.search(r"admin@localhost\n.*\(unverified\)", remote(f"history {name}").out)
-    refusals = {
-        1: f"""show {name}x; stop a/b; logs {name}.wep; logs nil -f; top {name}.wep; events nil; events nil --from 0;
-            launch shop.yaml --name {name}; update shop.yaml --name nil; rollback {name} --to 9; requests zz;
-            start {name} --again wep; policy rm {name} nil; nodes forget n1; nodes adopt n1; drain n9; move {name}.db.0;
-            volumes rm {name}.db.0:data; queues {name} nil; update --cancel {name}""",
-        2: f"""launch lost/shop.yaml --name x; plan shop.yaml --name {name} --reset-input nil; scale {name} web=0;
-            policy set {name} shop.yaml; logs {name}.web.0.0; volumes rm nil""",
-    }
-    for code, lines in refusals.items():
-        for line in lines.split(";"):
-            assert_same(direct, remote, line, code)
-    for line in ("top", f"top {name}.db", f"policy test {name}", f"policy test {name} busy.yaml --since 1m"):
-        ours, theirs = ([row.split()[:1] for row in megam(line).text.splitlines()] for megam in (remote, direct))
-        assert ours == theirs, line
-
-
 def test_local_files_travel_and_earlier_secrets_stay_in_the_gateway(site: Site, direct: Laptop, remote: Laptop) -> None:
     remote.write({"vault.yaml": VAULT, "types.yaml": TYPES, "app/app.yaml": TEMPLATE, "app/pages/a": "a"})
     (remote.home / "app/pages/empty").mkdir()
@@ -236,7 +237,13 @@ def test_local_files_travel_and_earlier_secrets_stay_in_the_gateway(site: Site, 
 
 def test_streams_go_on_through_restarts(platform: Platform, site: Site, direct: Laptop, remote: Laptop, processes: Processes) -> None:
     gate, name = remote.home / "gate", site.name("count")
-    counter = site.shell("web", "while :; do echo $((i=i+1)); sleep 0.1; done", count=2, health={"command": f"test -e {gate}", "interval": "100ms"}, ready_after="10ms")
+    counter = site.shell(
+        "web",
+        "while :; do echo $((i=i+1)); sleep 0.1; done",
+        count=2,
+        health={"command": f"test -e {gate}", "interval": "100ms"},
+        ready_after="10ms",
+    )
     file = site.write({"name": name, "components": [counter]})
 
     def start(line: str) -> subprocess.Popen:
@@ -353,6 +360,22 @@ def test_organisations_roles_and_wrong_requests(platform: Platform, site: Site, 
     assert not site.keys(f"/megam/assemblies/{new}/")
 
 
+def test_a_change_is_not_repeated_and_other_servers_are_explained(processes: Processes) -> None:
+    replies: list[tuple[int, str] | None] = []
+    with web_server(lambda *_: replies.pop(0)) as port:
+        megam = Laptop(processes.directory, MEGAM_GATEWAY=f"http://127.0.0.1:{port}", MEGAM_KEY="key")
+        for line, given, code, words in [
+            ("list", [None, (502, ""), (200, '{"items": [], "next": "a"}'), (200, '{"items": []}')], 0, "NAME"),
+            ("rollback shop", [None], 5, "may have been done"),
+            ("list", [(307, "/other")], 1, "redirects to /other"),
+            ("list", [(200, "<html>")], 1, "is it a megam-gateway"),
+            ("logs shop -f", [(200, "<html>")], 1, "is it a megam-gateway"),
+        ]:
+            replies[:] = [*given, (200, "one call too many")]
+            assert words in megam(line, code).text
+            assert len(replies) == 1, line
+
+
 @pytest.mark.needs_root("makes network namespaces")
 @pytest.mark.parametrize("hosts", [2], indirect=True)
 def test_a_laptop_that_reaches_only_the_gateway_by_https(hosts: list[Host], programs: Programs) -> None:
@@ -364,7 +387,9 @@ def test_a_laptop_that_reaches_only_the_gateway_by_https(hosts: list[Host], prog
     link = cluster.run(program("megam-gateway"), "login-link", *common).stdout.strip()
     cluster.start("gulpd", programs.gulpd, "--name", "m1", *agent_flags(programs.guard, 30))
     cluster.start("megamd", programs.megamd)
-    cluster.start("gateway", program("megam-gateway"), *common, "--listen", f"{cluster.address}:9000", "--cert-file", certificate, "--key-file", key)
+    cluster.start(
+        "gateway", program("megam-gateway"), *common, "--listen", f"{cluster.address}:9000", "--cert-file", certificate, "--key-file", key
+    )
     megam = Laptop(far.directory, far.inside([]))
     assert "not trusted" in megam(f"login '{link}' --timeout 60s", 1).err
     megam(f"login '{link}' --cacert {certificate}")

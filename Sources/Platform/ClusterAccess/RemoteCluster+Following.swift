@@ -93,7 +93,8 @@ extension RemoteCluster {
     {
         let _: Finished = try await persisting(while: mayWait()) {
             do { try await stream() } catch let end as Finished { return end }
-            return nil
+            if mayWait() { return nil }
+            throw OperationError(.refused, "\(gateway.address) has sent an empty stream; is it a megam-gateway?")
         }
     }
 
