@@ -18,13 +18,13 @@ struct Megam: ParsableCommand {
             """,
         version: "megam \(MegamCommands.version)",
         subcommands: [
-            LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, SearchCommand.self, NodesCommand.self,
             VolumesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
             TopCommand.self, PolicyCommand.self, QueuesCommand.self,
+            LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
             CatalogueCommand.self, AuditCommand.self,
         ])
