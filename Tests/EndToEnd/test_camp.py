@@ -229,14 +229,15 @@ def test_roles_organisations_and_the_audit_are_those_of_v2(platform: Platform, a
     shop = create(ann, ASSEMBLIES, {"json": {"plan_uri": plan, "name": "anns", "inputs": {"token": "15ms"}}})["uri"]
 
     def statuses() -> list[int]:
-        reads = [bob.get(uri) for uri in (plan, f"{plan}/package", shop, f"{shop}/sensors/state")]
+        reads = [bob.get(uri) for uri in (plan, shop, f"{shop}/sensors/state", f"{plan}/package")]
         changes = [bob.delete(plan), bob.patch(plan, data="[]", headers=PATCH), bob.delete(shop), bob.post(f"{shop}/operations/stop")]
         return [answer.status_code for answer in [*reads, *changes, bob.post(ASSEMBLIES, json={"plan_uri": plan})]]
 
     assert statuses() == [404] * 8 + [400]
     assert "anns" not in bob.get(ASSEMBLIES).text
     admin.ok("PUT", "/v2/organisations/acme/members/bob@example.org", json={"role": "viewer"})
-    assert statuses() == [200] * 4 + [403] * 5
+    assert statuses() == [200] * 3 + [403] * 6
+    assert bob.post(PLANS, json={"plan_uri": plan}).status_code == 403
     audit = {(each["by"][:3], each["method"], each["outcome"]) for each in admin.items("/v2/audit", subject="anns", organisation="acme")}
     assert audit == {("ann", "POST", "done"), ("bob", "POST", "refused"), ("bob", "DELETE", "refused")}
 

@@ -114,6 +114,8 @@ def test_files_that_grow_or_are_unclear_are_refused(platform: Platform) -> None:
         (tar({"a.yaml": assembly(*(f"f{n}" for n in many))} | {f"f{n}": "" for n in many}), "512 MiB"),
         (tar({"a.yaml": assembly("loop"), "loop": Path("loop")}), "not in the upload"),
         (tar({"a.yaml": "", "b.yml": ""}), "a.yaml, b.yml"),
+        (zipped({"a.yaml": "\n" * (5 << 20)}), "4 MiB"), (zipped({"TOSCA.meta": "\n" * (2 << 20)}), "1 MiB"),
+        (f"a: [{'v' * 600}]\nb: {'v' * 600}\n{'k' * 600}: x", ":3:1: YAML: a key has at most"),
         (unknown, "needs the input i1"),
     ]  # fmt: skip
     with ThreadPoolExecutor(6) as pool:

@@ -12,7 +12,11 @@ extension SourceFile {
         let tree = try FileTree(upload: bytes, file: shown)
         let wrapper = tree.wrapper
         let files = tree.templateFiles(in: wrapper)
-        let hasMetadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists)
+        let metadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].first(where: files.exists)
+        if let metadata, try files.read(metadata)?.count ?? 0 > 1 << 20 {
+            throw SourceError(file: metadata, "\(metadata) is larger than 1 MiB; shorten it")
+        }
+        let hasMetadata = metadata != nil
         let names = files.list("").filter {
             !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
         }
@@ -27,14 +31,14 @@ extension SourceFile {
             let candidates = [entry, wrapper + entry].map { TemplateFiles.path($0, from: "") }
             guard let path = candidates.first(where: { tree.file(at: $0) != nil }), let content = tree.file(at: path)
             else { throw SourceError(file: shown, field: "entry", "\(shown) has no file \(entry); correct `entry`") }
-            if hasMetadata, TOSCA.isTemplate(content) {
+            if hasMetadata, try Self.isTemplate(content, at: path) {
                 let form = Form.template(root: shown, folder: wrapper, entry: String(path.trimmingPrefix(wrapper)))
                 self.init(bytes: content, shownName: shown, form: form, tree: tree)
             } else {
                 try self.init(content, at: path, in: tree)
             }
         } else if !hasMetadata, let name = names.first, let content = tree.file(at: wrapper + name),
-            !TOSCA.isTemplate(content)
+            try !Self.isTemplate(content, at: name)
         {
             try self.init(content, at: wrapper + name, in: tree)
         } else {
@@ -46,9 +50,17 @@ extension SourceFile {
     /// Opens a YAML file as if it lay at this path of the tree.
     package init(_ bytes: [UInt8], at path: String, in tree: FileTree) throws {
         let (folder, name) = Self.split(path)
-        let isTemplate = TOSCA.isTemplate(bytes)
-        if !isTemplate { try YAMLDepth.check(bytes, file: path) }
+        let isTemplate = try Self.isTemplate(bytes, at: path)
+        if !isTemplate { try YAMLBounds.check(bytes, file: path) }
         let form: Form = isTemplate ? .template(root: folder, folder: folder, entry: name) : .assembly(path: path)
         self.init(bytes: bytes, shownName: path, form: form, tree: tree)
+    }
+
+    /// Telling the form of a broken file costs memory for each line, and a small archive can hold millions of lines.
+    private static func isTemplate(_ bytes: [UInt8], at path: String) throws -> Bool {
+        guard bytes.count <= TOSCA.maximumFileBytes else {
+            throw SourceError(file: path, "\(path) is larger than 4 MiB; keep large data in files beside it")
+        }
+        return TOSCA.isTemplate(bytes)
     }
 }

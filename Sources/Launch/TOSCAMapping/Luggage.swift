@@ -87,9 +87,14 @@ final class Luggage {
     }
 
     private static func withUnixLines(_ bytes: [UInt8]) -> [UInt8] {
-        let lines = bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0).split(
-            separator: 10, omittingEmptySubsequences: false)
-        return Array(lines.map { $0.dropLast($0.last == 13 ? 1 : 0) }.joined(separator: [10]))
+        // A list of the lines could take sixty times the memory of the script.
+        var result: [UInt8] = []
+        for byte in bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0) {
+            if byte == 10, result.last == 13 { result.removeLast() }
+            result.append(byte)
+        }
+        if result.last == 13 { result.removeLast() }
+        return result
     }
 
     /// Returns the words after `#!`.

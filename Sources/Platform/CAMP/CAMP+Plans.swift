@@ -14,10 +14,7 @@ extension CAMP {
         return [
             Self.get(Self.plansPath, find: listPlans),
             Self.get(one, [id]) { try await resource(of: plan($0[id], for: $0.caller)) },
-            Self.route(.get, "\(one)/package", "Downloads a CAMP plan as it was sent.", [id], access: .person) { call in
-                try await Reply(
-                    contentType: "application/octet-stream", bytes: plans.package(of: plan(call[id], for: call.caller)))
-            },
+            Self.route(.get, "\(one)/package", "Downloads a CAMP plan as it was sent.", [id], handler: download),
             Self.route(
                 .post, Self.plansPath, "Registers a CAMP plan.", Submission.parameters, accepts: Submission.mediaTypes,
                 handler: register
@@ -42,6 +39,7 @@ extension CAMP {
             }
             do {
                 let record = try await plan(String(rest[1]), for: call.caller)
+                try call.caller.require(.operator, in: record.organisation)
                 return (try await plans.package(of: record), record)
             } catch let problem as Problem where problem.status == 404 { throw Problem.invalid(field, problem.detail) }
         }
@@ -111,6 +109,13 @@ extension CAMP {
         call.audit(subject: record.labels.name, organisation: organisation)
         record = try await plans.add(record, attributes: attributes, package: bytes)
         return try call.reply(201, with: Resource(record, attributes))
+    }
+
+    /// Viewers do not get the file, because it may hold the defaults of secret inputs.
+    private func download(_ call: Call) async throws -> Reply {
+        let record = try await plan(call[Self.id], for: call.caller)
+        try call.caller.require(.operator, in: record.organisation)
+        return Reply(contentType: "application/octet-stream", bytes: try await plans.package(of: record))
     }
 
     private func patch(_ call: Call) async throws -> Reply {

@@ -4,7 +4,7 @@ import LaunchModel
 import TOSCAModel
 import Yams
 
-/// A value of a plan, with its place. It nests no deeper than `YAMLDepth` allows.
+/// A value of a plan, with its place. It nests no deeper than `YAMLBounds` allows.
 struct PlanValue {
     static let file = "camp.yaml"
 
@@ -14,7 +14,7 @@ struct PlanValue {
     let path: String
 
     static func parse(_ bytes: [UInt8]) throws -> PlanValue {
-        try YAMLDepth.check(bytes, file: file)
+        try YAMLBounds.check(bytes, file: file)
         let root = try YAMLDocument.compose(bytes, file: file)
         return PlanValue(node: root, mark: root.mark, path: "")
     }
