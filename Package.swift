@@ -238,7 +238,11 @@ addWing(
         .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(name: "TOSCAMapping", dependencies: ["Bundles", "COpenSSL", "LaunchModel", "Lifecycle", "TOSCAModel"]),
-        .testTarget(name: "LifecycleTests", dependencies: ["SeededRandom", "TOSCA", "TOSCAMapping"]),
+        .testTarget(
+            name: "LifecycleTests",
+            dependencies: [
+                "Bundles", "LaunchModel", "Lifecycle", "SeededRandom", "TOSCA", "TOSCAMapping", "TOSCAModel",
+            ]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),

@@ -12,11 +12,7 @@ extension SourceFile {
         let tree = try FileTree(upload: bytes, file: shown)
         let wrapper = tree.wrapper
         let files = tree.templateFiles(in: wrapper)
-        let metadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].first(where: files.exists)
-        if let metadata, try files.read(metadata)?.count ?? 0 > 1 << 20 {
-            throw SourceError(file: metadata, "\(metadata) is larger than 1 MiB; shorten it")
-        }
-        let hasMetadata = metadata != nil
+        let hasMetadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists)
         let names = files.list("").filter {
             !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
         }

@@ -10,6 +10,10 @@ enum CSAR {
         guard let path = metaPaths.first(where: files.exists) else { return onlyTemplate(in: files, report: report) }
         let whole = Element(.map([]), at: Element.Place(file: path, line: 1))
         guard let bytes = files.bytes(of: path, for: whole, report: report) else { return [] }
+        guard bytes.count <= 1 << 20 else {
+            report.error(whole, "is larger than 1 MiB; shorten it")
+            return []
+        }
         let values: [String: Element]
         do { values = parse(try TextFile.decode(bytes), file: path, report: report) } catch {
             report.add(Finding(at: SourcePosition(file: path, line: error.line), error.text))
