@@ -432,6 +432,7 @@ addWing(
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
+                "HealthExport", "LaunchModel",
                 "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
                 "StandardLog", argumentParser, logging,
             ], linkerSettings: staticSwift),

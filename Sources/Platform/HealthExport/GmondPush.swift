@@ -6,25 +6,24 @@ import Synchronization
 /// Sends the figures to a gmond's UDP port at intervals.
 package final class GmondPush: Sendable {
     /// The rounds that could not be sent, or that gmond's host has refused.
-    package let failures = Atomic(0)
+    package var failureCount: Int { failures.load(ordering: .relaxed) }
 
+    private let failures = Atomic(0)
     private let host: String
     private let port: Int
-    private let logger: Logger
 
     /// gmond's default buffer holds a few hundred packets, and drops the rest of a burst.
     private static let burstPackets = 50
     private static let burstPause = Duration.milliseconds(5)
 
-    package init(host: String, port: Int, logger: Logger) {
+    package init(host: String, port: Int) {
         // gmond listens on IPv4 unless told otherwise, and `localhost` may be ::1 first.
         self.host = host == "localhost" ? "127.0.0.1" : host
         self.port = port
-        self.logger = logger
     }
 
     /// Sends until the task is cancelled. An outage is logged once.
-    package func run(every interval: Duration, hosts: @Sendable () -> [GangliaHost]) async {
+    package func run(every interval: Duration, logger: Logger, hosts: @Sendable () -> [GangliaHost]) async {
         var isFailing = false
         while (try? await Task.sleep(for: interval)) != nil {
             let hosts = hosts().filter { !$0.metrics.isEmpty }

@@ -42,6 +42,8 @@ struct Flags: ParsableCommand {
 
     @Option(help: .init("debug, info, warn or error.", valueName: "level"))
     var logLevel = "info"
+
+    @OptionGroup(title: "Ganglia") var ganglia: GangliaFlags
 }
 
 /// The checked values of the flags.
@@ -51,31 +53,29 @@ struct Settings {
     let retention: Retention
     let searchTime: Duration
     let logLevel: Logger.Level
+    let ganglia: Ganglia
     private let advertised: ListenAddress
 
     init(_ flags: Flags) throws {
-        func read<T>(_ flag: String, _ text: String, _ form: String, _ parse: (String) -> T?) throws -> T {
-            guard let value = parse(text) else { throw ValidationError("--\(flag) \"\(text)\": write \(form)") }
-            return value
-        }
-        listen = try read("listen", flags.listen, "HOST:PORT", ListenAddress.init)
-        advertised = try read("advertise", flags.advertise ?? flags.listen, "HOST:PORT", ListenAddress.init)
+        listen = try readFlag("listen", flags.listen, "HOST:PORT", ListenAddress.init)
+        advertised = try readFlag("advertise", flags.advertise ?? flags.listen, "HOST:PORT", ListenAddress.init)
         endpoints = try flags.endpoints.components(separatedBy: ",").map {
-            try read("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
+            try readFlag("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
         }
-        _ = try read("data-dir", flags.dataDir, "a directory") { $0.first }
-        let bytes = try read("keep-size", flags.keepSize, "a size of at least 16MiB, as 4GiB") {
+        _ = try readFlag("data-dir", flags.dataDir, "a directory") { $0.first }
+        let bytes = try readFlag("keep-size", flags.keepSize, "a size of at least 16MiB, as 4GiB") {
             (try? Quantity.bytes($0)).flatMap { $0 >= Retention.leastBytes ? $0 : nil }
         }
-        let age = try read("keep-age", flags.keepAge, "a duration of at least 1s, as 36h or 14d") {
+        let age = try readFlag("keep-age", flags.keepAge, "a duration of at least 1s, as 36h or 14d") {
             Scope.age($0).flatMap { $0 >= 1_000 ? $0 : nil }
         }
         retention = Retention(bytes: bytes, milliseconds: age)
-        searchTime = try read("search-time", flags.searchTime, "a duration of at most 10s") {
+        searchTime = try readFlag("search-time", flags.searchTime, "a duration of at most 10s") {
             Scope.age($0).flatMap { $0 <= 10_000 ? Duration.milliseconds($0) : nil }
         }
+        ganglia = try Ganglia(flags.ganglia)
         let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]
-        logLevel = try read("log-level", flags.logLevel, "debug, info, warn or error") { levels[$0] }
+        logLevel = try readFlag("log-level", flags.logLevel, "debug, info, warn or error") { levels[$0] }
     }
 
     /// Returns the address to announce, once the server has its port.
@@ -85,4 +85,10 @@ struct Settings {
         if ["0.0.0.0", "::"].contains(address.host) { address.host = ProcessInfo.processInfo.hostName }
         return address.description
     }
+}
+
+/// Parses a flag's text, or throws an error that names the flag and the form to write.
+func readFlag<T>(_ flag: String, _ text: String, _ form: String, _ parse: (String) -> T?) throws -> T {
+    guard let value = parse(text) else { throw ValidationError("--\(flag) \"\(text)\": write \(form)") }
+    return value
 }

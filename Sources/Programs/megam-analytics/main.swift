@@ -2,6 +2,7 @@ import Analytics
 import ArgumentParser
 import EtcdClient
 import Foundation
+import HealthExport
 import Logging
 import Prometheus
 import REST
@@ -16,16 +17,22 @@ func serve(_ flags: Flags, _ settings: Settings, _ store: EtcdClient, _ logger: 
     let metrics = Route.metrics { page in
         requests.add(to: &page, prefix: "megam_analytics")
         analytics.addMetrics(to: &page)
+        settings.ganglia.addMetrics(to: &page)
+        page.add(analytics.newest.health)
     }
     let table = try analytics.routes(searchTime: settings.searchTime, with: [metrics])
     let server = RESTServer(table, configuration: .init(listen: settings.listen), metrics: requests, logger: logger)
     let (ports, listening) = AsyncStream.makeStream(of: Int.self)
     try await withThrowingDiscardingTaskGroup { group in
         group.addTask { try await server.run { listening.yield($0) } }
-        for await port in ports {
-            let address = settings.advertisedAddress(boundTo: port)
-            logger.info("serving searches", metadata: ["address": "\(address)", "data-dir": "\(flags.dataDir)"])
-            await analytics.run(advertising: address)
+        group.addTask { try await settings.ganglia.run(analytics.newest, logger: logger) }
+        // A failure cancels only the group's tasks, so this must be one of them.
+        group.addTask {
+            for await port in ports {
+                let address = settings.advertisedAddress(boundTo: port)
+                logger.info("serving searches", metadata: ["address": "\(address)", "data-dir": "\(flags.dataDir)"])
+                await analytics.run(advertising: address)
+            }
         }
     }
 }
