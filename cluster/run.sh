@@ -1,17 +1,21 @@
 #!/usr/bin/env bash
-# Starts three gulpd on loopback, each a member of the store and an agent, and two megamd, with their data under ./.run/;
-# launches the samples, shows where everything listens, streams the interesting lines of the logs, and
+# Starts on loopback three gulpd, each a member of the store and an agent, two megamd, analytics and a gateway, with their data under
+# ./.run/; launches the samples, shows where everything listens, prints a link that logs in, shows trouble from the logs, and
 # stops it all cleanly on Ctrl-C or SIGTERM (then returns 0). Run again, it finds the data of the time before.
 #
 #   GULPD GULPCTL        the programs                   (.build/release/…; gulp-guard lies beside gulpd)
 #   MEGAMD MEGAM
+#   GULP_GATEWAY         the programs, - for none       (megam-gateway and megam-analytics beside megam)
+#   GULP_ANALYTICS
 #   GULP_RUN_DIR         where data and logs go         (.run)
 #   GULP_CLIENT_PORTS    client ports of m1 m2 m3       (2379 22379 32379)
 #   GULP_PEER_PORTS      peer ports of m1 m2 m3         (2380 22380 32380)
+#   GULP_GATEWAY_PORT    the port of the page           (9000, or the next free one)
+#   GULP_ANALYTICS_PORT  the port of analytics          (9010, or the next free one)
 #   GULP_SAMPLE          what is launched, - for nothing (hello, shop and site from cluster/samples)
 #   GULP_SAMPLE_PORT     the first port of hello        (8080)
 #   GULP_SITE_PORT       the port of site               (GULP_SAMPLE_PORT + 10)
-#   GULP_LOG_FILTER      which log lines are shown, an extended regular expression
+#   GULP_LOG_FILTER      which log lines are shown, an extended regular expression for their JSON
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -20,20 +24,54 @@ gulpctl=${GULPCTL:-$(dirname "$gulpd")/gulpctl}
 megamd=${MEGAMD:-.build/release/megamd}
 megam=${MEGAM:-.build/release/megam}
 run_dir=${GULP_RUN_DIR:-.run}
+database=$run_dir/gateway.db
 sample=${GULP_SAMPLE:-cluster/samples/hello.yaml}
 sample_port=${GULP_SAMPLE_PORT:-8080}
 site_port=${GULP_SITE_PORT:-$((sample_port + 10))}
 read -r -a client_ports <<<"${GULP_CLIENT_PORTS:-2379 22379 32379}"
 read -r -a peer_ports <<<"${GULP_PEER_PORTS:-2380 22380 32380}"
-filter=${GULP_LOG_FILTER:-ready to serve|leader|election|snapshot|removed|refus|corrupt|shut|stopp|warn|error|fatal|panic|leading|standing by|registered|lost}
 ready_seconds=60
 stop_seconds=10
-# Three gulpd, then two megamd.
-names=(m1 m2 m3 e1 e2)
+# The functions know the programs by their places in this list.
+names=(m1 m2 m3 e1 e2 analytics gateway)
+phase=starting
 
 die() {
     echo "run: $*" >&2
     exit 1
+}
+
+is_taken() { (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+
+# explain_port PORT VARIABLE
+explain_port() {
+    local holder
+    holder=$(ss -Hltnp "sport = :$1" 2>/dev/null | sed -n '1s/.*users:(("\([^"]*\)",pid=\([0-9]*\).*/ by \1 (pid \2)/p') || true
+    echo "port $1 is taken$holder; stop what listens there (ss -ltnp 'sport = :$1') or choose another by $2"
+}
+
+# choose_port VARIABLE DEFAULT: a default gives way, so that a second cluster starts beside the first.
+choose_port() {
+    local port=${!1:-$2}
+    [[ $port =~ ^[1-9][0-9]{0,4}$ ]] && [ "$port" -le 65535 ] || die "$1 takes a port from 1 to 65535, not '$port'"
+    local planned=" ${client_ports[*]} ${peer_ports[*]} $sample_port $((sample_port + 1)) $site_port ${gateway_port:-} "
+    while is_taken "$port" || [[ $planned == *" $port "* ]]; do
+        [ -z "${!1:-}" ] || die "$(explain_port "$port" "$1")"
+        port=$((port + 1))
+    done
+    [ "$port" = "${!1:-$2}" ] || echo "run: port $2 is in use, so $1 is $port this time" >&2
+    echo "$port"
+}
+
+# find_optional VARIABLE NAME: prints a program's path, or - to go on without it.
+find_optional() {
+    local program=${!1:-$(dirname "$megam")/$2}
+    if [ "$program" != - ] && [ ! -x "$program" ]; then
+        [ -z "${!1:-}" ] || die "no program at $program; mend $1, or set it to - for none"
+        echo "run: going on without $program; build it with: make release" >&2
+        program=-
+    fi
+    echo "$program"
 }
 
 check() {
@@ -46,10 +84,13 @@ check() {
         die "GULP_CLIENT_PORTS and GULP_PEER_PORTS each take three ports"
     local port
     for port in "${client_ports[@]}" "${peer_ports[@]}"; do
-        if (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
-            die "port $port is taken; stop what listens there (ss -ltnp 'sport = :$port') or choose others by GULP_CLIENT_PORTS and GULP_PEER_PORTS"
-        fi
+        ! is_taken "$port" || die "$(explain_port "$port" "GULP_CLIENT_PORTS and GULP_PEER_PORTS")"
     done
+    gateway=$(find_optional GULP_GATEWAY megam-gateway)
+    analytics=$(find_optional GULP_ANALYTICS megam-analytics)
+    [ "$gateway" = - ] || gateway_port=$(choose_port GULP_GATEWAY_PORT 9000)
+    [ "$analytics" = - ] || analytics_port=$(choose_port GULP_ANALYTICS_PORT 9010)
+    gateway_url=http://127.0.0.1:${gateway_port:-}
     # The peer URLs are part of the cluster's identity from its first start on.
     mkdir -p "$run_dir"
     local ports="${peer_ports[*]}"
@@ -57,32 +98,64 @@ check() {
         die "the data in $run_dir was made with GULP_PEER_PORTS='$(cat "$run_dir/peer-ports")'; use those, or remove $run_dir to start afresh"
     fi
     echo "$ports" >"$run_dir/peer-ports"
+    rm -f "$run_dir/shown.json"
 }
 
 log_of() { echo "$run_dir/${names[$1]}.log"; }
 
 pids=()
-start_member() {
-    local i=$1 cluster="" j log
-    for j in 0 1 2; do cluster+="${cluster:+,}${names[$j]}=http://127.0.0.1:${peer_ports[$j]}"; done
-    log=$(log_of "$i")
+started=()
+# start NUMBER PROGRAM [FLAG…]. Standard output is dropped, so that the logs stay JSON: the gateway prints a first link there.
+start() {
+    local log
+    log=$(log_of "$1")
     [ ! -e "$log" ] || mv "$log" "$log.before"
-    # setsid keeps the terminal's Ctrl-C from the members: this script stops them, each once.
-    setsid "$gulpd" --name "${names[$i]}" --data-dir "$run_dir/${names[$i]}" \
+    : >"$log"
+    # setsid keeps the terminal's Ctrl-C from the programs: this script stops them, each once.
+    setsid "${@:2}" </dev/null >/dev/null 2>"$log" &
+    pids[$1]=$!
+    # The shell would report a killed job with this script's source.
+    disown
+    started+=("${names[$1]}")
+}
+
+start_member() {
+    local i=$1 cluster="" j
+    for j in 0 1 2; do cluster+="${cluster:+,}${names[$j]}=http://127.0.0.1:${peer_ports[$j]}"; done
+    start "$i" "$gulpd" --name "${names[$i]}" --data-dir "$run_dir/${names[$i]}" \
         --listen-client-urls "http://127.0.0.1:${client_ports[$i]}" \
         --advertise-client-urls "http://127.0.0.1:${client_ports[$i]}" \
         --listen-peer-urls "http://127.0.0.1:${peer_ports[$i]}" \
         --initial-advertise-peer-urls "http://127.0.0.1:${peer_ports[$i]}" \
-        --initial-cluster "$cluster" --initial-cluster-token gulp-run --agent </dev/null >"$log" 2>&1 &
-    pids[i]=$!
+        --initial-cluster "$cluster" --initial-cluster-token gulp-run --agent
 }
 
-start_engine() {
-    local i=$1 log
-    log=$(log_of "$i")
-    [ ! -e "$log" ] || mv "$log" "$log.before"
-    setsid "$megamd" --name "${names[$i]}" --endpoints "$endpoints" </dev/null >"$log" 2>&1 &
-    pids[i]=$!
+start_platform() {
+    local i
+    for i in 3 4; do start $i "$megamd" --name "${names[$i]}" --endpoints "$endpoints"; done
+    [ "$analytics" = - ] ||
+        start 5 "$analytics" --listen "127.0.0.1:$analytics_port" --endpoints "$endpoints" --data-dir "$run_dir/analytics"
+    [ "$gateway" = - ] || start 6 "$gateway" --listen "127.0.0.1:$gateway_port" --endpoints "$endpoints" --database "$database"
+}
+
+# Prints the logs' new lines. No process does so in the background, so none can print behind the login link by being late.
+show_logs() {
+    local sizes
+    sizes=$(stat -c %s "$run_dir"/*.log 2>/dev/null) || return 0
+    [ "$sizes" != "${shown_sizes:-}" ] || return 0
+    shown_sizes=$sizes
+    env --ignore-signal=INT /usr/bin/python3 -IS cluster/show_logs.py "$phase" "$run_dir" "${started[@]}" || true
+}
+
+# show_logs.py describes the phases.
+enter_phase() {
+    show_logs
+    phase=$1
+}
+
+pause() {
+    sleep "$1"
+    show_logs
 }
 
 is_running() { [ -n "${pids[$1]:-}" ] && kill -0 "${pids[$1]}" 2>/dev/null; }
@@ -127,9 +200,12 @@ end_leftovers() {
 stop_all() {
     trap '' INT TERM
     trap - EXIT
+    enter_phase stopping
     stop_assemblies
-    stop_processes 3 4
+    stop_processes 6
+    stop_processes 3 4 5
     stop_processes 0 1 2
+    show_logs
     end_leftovers
 }
 
@@ -140,21 +216,37 @@ wait_until_ready() {
     until grep -q "ready to serve client requests" "$log" 2>/dev/null && grep -q '"msg":"registered"' "$log"; do
         is_running "$i" || die "${names[$i]} ended before it was ready: $(tail -n 1 "$log") (all of it: $log)"
         [ $SECONDS -lt $deadline ] || die "${names[$i]} was not ready within $ready_seconds s; see $log"
-        sleep 0.1
+        pause 0.1
+    done
+}
+
+is_launched() { "$megam" --endpoints "$endpoints" show "$1" >/dev/null 2>&1; }
+
+# has_ports NAME VARIABLE PORT…: a launch keeps its ports for good, so none is made with a port that is taken.
+has_ports() {
+    local port
+    for port in "${@:3}"; do
+        is_taken "$port" || continue
+        ! is_launched "$1" || return 0
+        echo "run: $1 is not launched: $(explain_port "$port" "$2")" >&2
+        return 1
     done
 }
 
 # launch_or_start NAME FILE [FLAG…]: a sample lasts from one run to the next. The first launches it, the others start it.
 launch_or_start() {
-    local name=$1 arguments=(launch "${@:2}")
-    ! "$megam" --endpoints "$endpoints" show "$name" >/dev/null 2>&1 || arguments=(start "$name")
-    # In the background, so that a signal need not wait for it.
-    "$megam" --endpoints "$endpoints" "${arguments[@]}" --wait --wait-timeout "${ready_seconds}s" </dev/null &
+    local name=$1 arguments=(launch "${@:2}") output=$run_dir/launch.txt
+    ! is_launched "$name" || arguments=(start "$name")
+    # In the background, so that a signal need not wait for it. The engine's log tells the same story.
+    "$megam" --endpoints "$endpoints" "${arguments[@]}" --wait --wait-timeout "${ready_seconds}s" </dev/null >"$output" 2>&1 &
+    while kill -0 $! 2>/dev/null; do pause 0.3; done
+    show_logs
     if wait $!; then
         local urls
         urls=$("$megam" --endpoints "$endpoints" show "$name" | grep -o 'http://[^ ,]*' | sort -u | paste -sd ' ') || true
         [ -z "$urls" ] || echo "run: $name serves $urls"
     else
+        cat "$output" >&2
         echo "run: $name does not run yet; see: $megam --endpoints $endpoints why $name" >&2
     fi
 }
@@ -169,11 +261,13 @@ store_password() {
 launch_samples() {
     launched=yes
     [ "$sample" != - ] || return 0
-    launch_or_start "$(sed -n 's/^name: *//p' "$sample" | head -n 1)" "$sample" --input "port=$sample_port"
+    if [ -n "${GULP_SAMPLE:-}" ] || has_ports hello GULP_SAMPLE_PORT "$sample_port" $((sample_port + 1)); then
+        launch_or_start "$(sed -n 's/^name: *//p' "$sample" | head -n 1)" "$sample" --input "port=$sample_port"
+    fi
     [ -z "${GULP_SAMPLE:-}" ] || return 0
     store_password
     launch_or_start shop cluster/samples/shop/shop.yaml
-    launch_or_start site cluster/samples/tosca/service.yaml --input "port=$site_port"
+    ! has_ports site GULP_SITE_PORT "$site_port" || launch_or_start site cluster/samples/tosca/service.yaml --input "port=$site_port"
 }
 
 show() {
@@ -183,6 +277,8 @@ show() {
         echo "  ${names[$i]}  clients http://127.0.0.1:${client_ports[$i]}  peers http://127.0.0.1:${peer_ports[$i]}  pid ${pids[$i]}  log $(log_of "$i")"
     done
     for i in 3 4; do echo "  ${names[$i]}  engine  pid ${pids[$i]}  log $(log_of "$i")"; done
+    [ "$analytics" = - ] || echo "  analytics  http://127.0.0.1:$analytics_port/metrics  pid ${pids[5]}  log $(log_of 5)"
+    [ "$gateway" = - ] || echo "  gateway  $gateway_url  pid ${pids[6]}  log $(log_of 6)"
     cat <<END
 
 Three members serve, with an agent each, and two engines. From another terminal, for instance:
@@ -206,27 +302,74 @@ Three members serve, with an agent each, and two engines. From another terminal,
 END
 }
 
-# Ends by itself when the member does (tail's --pid).
-stream_log() {
-    local i=$1
-    tail -n +1 --pid="${pids[$i]}" -F "$(log_of "$i")" 2>/dev/null |
-        grep --line-buffered -iE "$filter" | sed -u "s/^/[${names[$i]}] /" &
+# Prints the body of the gateway's answer. curl need not be installed.
+ask_gateway() (
+    exec 3<>"/dev/tcp/127.0.0.1/$gateway_port"
+    printf 'GET %s HTTP/1.1\r\nHost: 127.0.0.1:%s\r\nConnection: close\r\n\r\n' "$1" "$gateway_port" >&3
+    timeout 5 sed '1,/^\r$/d' <&3
+) 2>/dev/null
+
+gateway_is_healthy() {
+    health=$(ask_gateway /v2/health) || return 1
+    # Until analytics has announced itself, the gateway says that there is none.
+    [[ $health == *'"status":"ok"'* ]] && { ! is_running 5 || [[ $health != *'"none"'* ]]; }
+}
+
+# The store and the samples are of use without the page, so trouble here ends nothing.
+check_gateway() {
+    local health="" deadline=$((SECONDS + ready_seconds))
+    until gateway_is_healthy; do
+        is_running 6 || return 0
+        if [ $SECONDS -ge $deadline ] || { [ "$analytics" != - ] && ! is_running 5 && [ -n "$health" ]; }; then
+            echo "run: $gateway_url/v2/health answers ${health:-nothing}; see $(log_of 6)" >&2
+            return 0
+        fi
+        pause 0.1
+    done
+    show_logs
+    echo "run: $gateway_url/v2/health says that all is well"
+}
+
+# This happens once, so that an entry that the user has changed or deleted stays so.
+fill_catalogue() {
+    [ ! -e "$run_dir/catalogue-filled" ] || return 0
+    local add=("$gateway" catalogue-add --database "$database") archive=$run_dir/sample.tar.gz
+    if {
+        "${add[@]}" --description "A small page in two instances" cluster/samples/hello.yaml &&
+            tar -czf "$archive" -C cluster/samples/shop . &&
+            "${add[@]}" --description "A web shop with a worker and a PostgreSQL" "$archive" &&
+            tar -czf "$archive" -C cluster/samples/tosca . &&
+            "${add[@]}" --description "TOSCA: web servers behind an nginx" "$archive"
+    } >/dev/null; then
+        rm "$archive"
+        touch "$run_dir/catalogue-filled"
+    else
+        echo "run: the samples are not in the catalogue; the next run tries again" >&2
+    fi
+}
+
+print_link() {
+    local link command=("$gateway" login-link --database "$database" --public-url "$gateway_url")
+    link=$("${command[@]}") || return 0
+    printf '\nFor another link:%s\n' "$(printf ' %q' "${command[@]}")"
+    printf 'Open this link in a browser. It logs you in, once:\n\n  %s\n\n' "$link"
 }
 
 watch_members() {
     local i alive reported=()
     while :; do
         alive=0
-        for i in "${!names[@]}"; do
+        for i in "${!pids[@]}"; do
             if is_running "$i"; then
                 [ "$i" -gt 2 ] || alive=$((alive + 1))
             elif [ -z "${reported[$i]:-}" ]; then
                 reported[i]=yes
-                echo "run: ${names[$i]} has ended (its last line: $(tail -n 1 "$(log_of "$i")"))" >&2
+                show_logs
+                echo "run: ${names[$i]} has ended; see $(log_of "$i")" >&2
             fi
         done
         [ $alive -gt 0 ] || die "no member is left; their logs are in $run_dir"
-        sleep 0.5
+        pause 0.5
     done
 }
 
@@ -237,8 +380,12 @@ endpoints=""
 for i in 0 1 2; do endpoints+="${endpoints:+,}127.0.0.1:${client_ports[$i]}"; done
 for i in 0 1 2; do start_member $i; done
 for i in 0 1 2; do wait_until_ready $i; done
-for i in 3 4; do start_engine $i; done
+enter_phase launching
+start_platform
 show
-for i in "${!names[@]}"; do stream_log $i; done
 launch_samples
+[ "$gateway" = - ] || check_gateway
+! is_running 6 || fill_catalogue
+enter_phase running
+! is_running 6 || print_link
 watch_members

@@ -1,23 +1,30 @@
-"""What `make run` does once it has built: three members with agents, two engines and the samples; Ctrl-C
-stops all of it cleanly, and a second run finds the data again and starts the samples."""
+"""What `make run` does once it has built: three members with agents, two engines, analytics, a gateway and the samples;
+Ctrl-C stops all of it cleanly, and a second run finds the data again and starts the samples."""
 
+import json
 import os
 import re
 import signal
+import socket
 import subprocess
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import READY, ROOT, clean_environment, free_ports, wait_until
+from harness import READY, ROOT, Server, clean_environment, free_ports, wait_until
+from platform_harness import Client, program
+
+LINK = re.compile(r"(http://127\.0\.0\.1:\d+)/#/login\?token=(\S+)")
 
 
 class Run:
     """cluster/run.sh in a process group of its own, as a terminal has it."""
 
-    def __init__(self, server, directory, clients, peers, sample, site, output="output"):
+    def __init__(self, server, directory, clients, peers, sample, site, output="output", **variables):
+        gateway, analytics = free_ports(2)
         self.output = directory / output
         beside = os.path.dirname(server.binary)
         with open(self.output, "wb") as output:
@@ -31,7 +38,9 @@ class Run:
                     MEGAM=os.environ.get("MEGAM", f"{beside}/megam"), GULP_RUN_DIR=str(directory / "run"),
                     GULP_CLIENT_PORTS=" ".join(map(str, clients)), GULP_PEER_PORTS=" ".join(map(str, peers)),
                     GULP_SAMPLE_PORT=str(sample), GULP_SITE_PORT=str(site),
-                ),
+                    GULP_GATEWAY=str(program("megam-gateway")), GULP_ANALYTICS=str(program("megam-analytics")),
+                    GULP_GATEWAY_PORT=str(gateway), GULP_ANALYTICS_PORT=str(analytics),
+                ) | variables,
             )  # fmt: skip
 
     @property
@@ -103,9 +112,45 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
                     answer = kv.Range(rpc_pb2.RangeRequest(key=b"greeting"), timeout=10, wait_for_ready=True)
                     assert [pair.value for pair in answer.kvs] == [b"hello"]
                 wait_until(lambda shop=shop: ": 1 orders" in (page(shop) or ""), 60, "the order of the first run")
+                run.wait_for("/v2/health says that all is well", "#/login?token=")
+                url, token = LINK.search(run.text).groups()
+                admin = Client(url, Client(url).ok("POST", "/v2/session", json={"token": token})["token"])
+                assert [entry["name"] for entry in admin.items("/v2/catalogue")] == ["hello", "shop", "site"]
+                assert LINK.fullmatch(run.text.split()[-1]), run.text
                 assert run.interrupt() == 0
+                assert not re.search(r'warn|error|cannot|fail|refus|unverified|\{"', LINK.sub("", run.text)), run.text
+                logs = list(tmp_path.glob("run/*.log"))
+                assert len(logs) == 7 and all(json.loads(line)["msg"] for log in logs for line in log.read_text().splitlines())
                 assert "stopped, data kept in" in run.text
                 assert "killing it" not in run.text
                 assert [page(sample), page(sample + 1), page(shop), page(site)] == [None] * 4, "a sample outlived the run"
             finally:
                 run.end()
+
+
+@pytest.mark.gulpd_only("etcd has no agent")
+def test_trouble_shows_in_words(server: Server, tmp_path: Path) -> None:
+    ports, sample = free_ports(7), two_ports_in_a_row()
+    arguments = (server, tmp_path, ports[:3], ports[3:6], sample, ports[6])
+    with socket.create_server(("127.0.0.1", 0)) as holder:
+        taken = holder.getsockname()[1]
+        refused = Run(*arguments, GULP_GATEWAY_PORT=str(taken))
+        assert refused.process.wait(30) == 1
+        assert re.search(f"port {taken} is taken.*GULP_GATEWAY_PORT", refused.text)
+    run = Run(*arguments, GULP_SAMPLE="-", GULP_ANALYTICS="-")
+    try:
+        run.wait_for("#/login?token=")
+        os.kill(int(re.search(r"m3  clients .* pid (\d+)", run.text)[1]), signal.SIGKILL)
+        run.wait_for("run: m3 has ended", "[m1] warning: cannot reach m3")
+        assert run.interrupt() == 0
+    finally:
+        run.end()
+
+
+@pytest.mark.parametrize("pattern, shown", [("", "error: crashed  [2J"), ('PID":[[:space:]]', "a component runs (pid 7)")])
+def test_each_whole_line_shows_once_and_a_filter_chooses_by_json(tmp_path: Path, pattern: str, shown: str) -> None:
+    line = json.dumps({"level": "info", "ts": "2026-01-01T10:00:00.000Z", "msg": "a component runs", "pid": "7"})
+    (tmp_path / "m1.log").write_text(f"{line}\ncrashed \x1b[2J\n{line[:20]}")
+    argv = ["/usr/bin/python3", ROOT / "cluster/show_logs.py", "running", tmp_path, "m1"]
+    text = "".join(subprocess.check_output(argv, text=True, env=clean_environment(GULP_LOG_FILTER=pattern)) for _ in range(2))
+    assert re.fullmatch(rf"\d\d:\d\d:\d\d \[m1\] {re.escape(shown)}\n", text)

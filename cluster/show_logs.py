@@ -1,0 +1,109 @@
+"""Prints the new lines of run.sh's logs for a person: the time, who, and a sentence.
+
+    python3 show_logs.py PHASE DIRECTORY NAME…
+
+It reads DIRECTORY/NAME.log from where the last call stopped, which it notes in DIRECTORY/shown.json. Warnings and errors show in every
+phase, except for those that the phase itself explains:
+
+    starting    the members come up one after the other, and miss each other meanwhile
+    launching   the samples start; the engine's story of them shows too
+    running     only trouble and its end show, so that the login link stays in sight
+    stopping    the members go one after the other
+
+If GULP_LOG_FILTER is set, it alone chooses the lines, by their JSON.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+from datetime import datetime
+from pathlib import Path
+
+Entry = dict[str, str]
+
+# Sentences for the messages that are too terse without their fields, or too long with them.
+SENTENCES = {
+    "registered": "its agent is registered",
+    "leading": "leads the engines",
+    "standing by": "is ready to lead the engines",
+    "leader elected": "{leader} leads the store",
+    "no leader": "the store has no leader",
+    "connected to peer": "reaches {peer} again",
+    "cannot reach peer": "cannot reach {peer}: {reason}",
+    "serving the page and the API": "serves the page and the API at {url}",
+    "serving searches": "serves searches at {address}",
+    "ready to serve client requests": "ready to serve client requests",
+}
+MISSED_MEMBER = re.compile("cannot reach peer|cannot .*; trying again|no leader|leader elected|connected to peer")
+MILESTONE = re.compile("ready to serve|^registered|^leading|^standing by|^serving ")
+NEWS = re.compile(r"leader|^connected to peer|removed|refus|corrupt|\blost\b|\bbrake\b|(again|is back|answers)$")
+TROUBLED_STORY = re.compile(r"\b(lost|fail\w*|cannot|killed|signal|exit code [1-9]\d*|no node|brake)\b")
+SETTLED_STORY = re.compile(r"all \d+ instances run|its instance runs|nothing of it")
+LABELS = {"warn": "warning: ", "error": "error: ", "fatal": "fatal: "}
+
+
+def parse(line: str) -> Entry:
+    """A line that is not JSON is a program's last word or a crash, and counts as an error."""
+    try:
+        entry = {key: str(value) for key, value in json.loads(line).items()}
+        datetime.fromisoformat(entry["ts"])
+        return {"level": "info", "msg": ""} | entry
+    except (ValueError, KeyError, AttributeError):
+        return {"level": "error", "msg": line, "ts": datetime.now().astimezone().isoformat()}
+
+
+def is_shown(entry: Entry, phase: str, troubled: dict[str, bool]) -> bool:
+    """`troubled` remembers the assemblies whose story shows until they run again."""
+    level, message = entry["level"], entry["msg"]
+    if level in ("info", "warn") and phase in ("starting", "stopping") and MISSED_MEMBER.match(message):
+        return False
+    if level != "info" or phase == "stopping":
+        return level in LABELS
+    if "subject" in entry:
+        is_troubled = troubled.pop(entry["subject"], False) or bool(TROUBLED_STORY.search(message))
+        if is_troubled and not SETTLED_STORY.match(message):
+            troubled[entry["subject"]] = True
+        return phase == "launching" or is_troubled
+    return bool(MILESTONE.search(message) or (phase == "running" and NEWS.search(message)))
+
+
+def sentence(entry: Entry, name: str, members: dict[str, str]) -> str:
+    fields = {key: members.get(value, value) for key, value in entry.items() if key not in ("level", "ts", "caller", "msg")}
+    try:
+        text = SENTENCES[entry["msg"]].format_map(fields)
+    except KeyError:
+        text = f"{fields.pop('subject')}: " if "subject" in fields else ""
+        text += re.sub(r" \(asked by \S+, unverified\)", "", entry["msg"])
+        text += "".join(f": {fields.pop(key)}" for key in ("reason", "error") if key in fields)
+        if rest := ", ".join(f"{key} {value}" for key, value in fields.items() if value != name):
+            text += f" ({rest})"
+    # A component's last words may hold a terminal's escapes.
+    return LABELS.get(entry["level"], "") + "".join(letter if letter.isprintable() else " " for letter in text)
+
+
+def main(phase: str, directory: str, *names: str) -> None:
+    note = Path(directory, "shown.json")
+    offsets, members, troubled = json.loads(note.read_text()) if note.exists() else ({}, {}, {})
+    pattern = os.environ.get("GULP_LOG_FILTER")
+    entries = []
+    for name in names:
+        with open(Path(directory, f"{name}.log"), "rb") as log:
+            log.seek(offsets.get(name, 0))
+            new = log.read()
+        new = new[: new.rfind(b"\n") + 1]
+        offsets[name] = offsets.get(name, 0) + len(new)
+        if pattern and new:
+            new = subprocess.run(["grep", "-aiE", "-e", pattern], input=new, stdout=subprocess.PIPE).stdout
+        entries += [(name, parse(line.decode(errors="replace"))) for line in new.splitlines() if line]
+    members |= {entry["member"]: name for name, entry in entries if entry["msg"].startswith("ready to serve") and "member" in entry}
+    timed = [(datetime.fromisoformat(entry["ts"]).astimezone(), name, entry) for name, entry in entries]
+    for time, name, entry in sorted(timed, key=lambda each: each[0]):
+        if pattern or is_shown(entry, phase, troubled):
+            print(f"{time:%H:%M:%S} [{name}] {sentence(entry, name, members)}")
+    note.write_text(json.dumps([offsets, members, troubled]))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
