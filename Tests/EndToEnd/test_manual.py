@@ -1,15 +1,18 @@
 """The manual's examples run, its advice works, and the names in it exist."""
 
+import contextlib
 import os
 import re
+import shlex
 import subprocess
 
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, clean_environment, wait_until
+from harness import ROOT, Processes, clean_environment, free_ports, wait_until
 from identity import USER
 from launch_harness import running_site
+from platform_harness import Gateway, Postgres
 
 pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
 
@@ -54,6 +57,22 @@ def test_the_settings_and_metrics_for_operators_exist(server, three):
     assert flags <= set(re.findall(r"--[a-z-]+", output(server.binary, "--help")))
     metrics = re.findall(r"`((?:etcd|process)_\w+)`", OPERATING)
     wait_until(lambda: all(f"# TYPE {name} " in three.members[0].http("/metrics")[1] for name in metrics), 60, f"all of {metrics}")
+
+
+@pytest.mark.parametrize("tool", ["sqlite3", pytest.param("pg_", marks=pytest.mark.long)])
+def test_a_backup_of_the_gateways_database_comes_back(processes: Processes, tool: str) -> None:
+    with Postgres() if tool == "pg_" else contextlib.nullcontext() as postgres:
+        database = postgres.url if postgres else str(processes.directory / "gateway.db")
+        commands = re.findall(rf"^    ({tool}.*)", OPERATING, re.MULTILINE)
+        backup, restore = (shlex.split(re.sub(r"(/var/lib|postgres:)\S+", database, command)) for command in commands)
+        gateway = Gateway(processes, f"127.0.0.1:{free_ports(1)[0]}", database).start()
+        admin = gateway.client()
+        admin.ok("POST", "/v2/organisations", json={"name": "before"})
+        assert processes.start(backup, "backup").wait(60) == 0
+        admin.ok("POST", "/v2/organisations", json={"name": "after"})
+        gateway.kill()
+        assert processes.start(restore, "restore").wait(60) == 0
+        assert [each["name"] for each in gateway.start().client().items("/v2/organisations")] == ["before", "default"]
 
 
 def fill(member, key):

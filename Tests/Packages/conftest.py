@@ -20,6 +20,8 @@ ROOT = Path(__file__).parents[2]
 # Made by cluster/install-deps.sh.
 DEBIAN = ROOT / ".build-packages/bookworm"
 LATER = "99.0"
+SERVICES = ("megam-gateway", "megam-analytics")
+PACKAGES = ("gulp", "megam", *SERVICES)
 
 
 @pytest.fixture(scope="session")
@@ -46,7 +48,7 @@ def packages(folder):
 def later_packages(folder, packages):
     """The same programs in packages of a higher version."""
     later = {}
-    for name in ("gulp", "megam"):
+    for name in PACKAGES:
         content, later[name] = folder / f"{name}-later", folder / f"{name}_{LATER}.deb"
         subprocess.run(["dpkg-deb", "--raw-extract", packages[name], content], check=True)
         control = content / "DEBIAN/control"
@@ -61,7 +63,7 @@ def installed(folder, packages):
     """A host on which the packages were installed and nothing else was done."""
     assert DEBIAN.exists(), f"no Debian at {DEBIAN}; make it with: cluster/install-deps.sh packages"
     host = Host(100, folder, [DEBIAN])
-    host.install(packages["gulp"], packages["megam"])
+    host.install(*(packages[name] for name in PACKAGES))
     yield host
     host.end()
 

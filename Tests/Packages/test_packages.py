@@ -4,10 +4,10 @@ import json
 import subprocess
 
 import pytest
-from conftest import LATER, ROOT
+from conftest import LATER, PACKAGES, ROOT, SERVICES
 from hosts import Host, wait_until
 
-PROGRAMS = ["gulpd", "gulpctl", "gulp-guard", "megamd", "megam"]
+PROGRAMS = ["gulpd", "gulpctl", "gulp-guard", "megamd", "megam", *SERVICES]
 
 
 def output(*command):
@@ -16,7 +16,7 @@ def output(*command):
 
 def test_lintian_finds_no_error(packages):
     result = subprocess.run(
-        ["lintian", "--allow-root", "--fail-on", "error", "--tag-display-limit", "0", packages["gulp"], packages["megam"]],
+        ["lintian", "--allow-root", "--fail-on", "error", "--tag-display-limit", "0", *(packages[name] for name in PACKAGES)],
         capture_output=True,
         text=True,
     )
@@ -53,7 +53,7 @@ def test_programs_are_stripped_and_their_debug_information_is_found(packages, fo
 
 
 def test_installing_starts_nothing(installed):
-    for unit in ("gulpd.service", "gulpd-member.service", "megamd.service"):
+    for unit in ("gulpd.service", "gulpd-member.service", "megamd.service", *(f"{name}.service" for name in SERVICES)):
         assert not installed.is_active(unit)
         assert installed.run("systemctl", "is-enabled", unit, check=False).returncode != 0
     assert not any(installed.processes(program) for program in PROGRAMS)
@@ -62,6 +62,8 @@ def test_installing_starts_nothing(installed):
 def test_there_are_manual_pages_and_completions(installed):
     for page in ("man8/gulpd.8", "man8/gulp-join.8", "man8/gulp-guard.8", "man1/gulpctl.1", "man8/megamd.8", "man1/megam.1"):
         assert (installed.layer / f"usr/share/man/{page}.gz").stat().st_size > 200
+    for program in SERVICES:
+        assert "endpoints" in output("zcat", installed.layer / f"usr/share/man/man8/{program}.8.gz")
     for program in ("gulpctl", "megam"):
         installed.run("bash", "-n", f"/usr/share/bash-completion/completions/{program}")
 

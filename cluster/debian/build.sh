@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Makes Debian packages of the release build (`make deb` builds it first): gulp, megam, and for each one of its debug information.
+# Makes Debian packages of the release build (`make deb` builds it first): gulp, megam, megam-gateway, megam-analytics, and
+# for each one of its debug information.
 #
 #   PROGRAMS          the folder with the built programs          (.build/release)
 #   PACKAGES          where the packages go                       (.build/packages; what was there is replaced)
@@ -64,6 +65,12 @@ unit() {
     sed 's|/usr/local/bin/|/usr/bin/|; /^# /d' "cluster/$2" >"$work/$1/lib/systemd/system/$2"
 }
 
+# defaults PACKAGE NAME MODE
+defaults() { install -D -m "$3" "$source/$1/default" "$work/$1/etc/default/$2"; }
+
+# subcommands NAME: those that the help of one of megam's programs lists.
+subcommands() { "$programs/$1" --help | sed -n '/^SUBCOMMANDS:/,$s/^  \([a-z][a-z-]*\) .*/\1/p'; }
+
 # documents PACKAGE FILE …
 documents() {
     local folder=$work/$1/usr/share/doc/$1
@@ -75,22 +82,22 @@ documents() {
         gzip -9n >"$folder/changelog.gz"
 }
 
-# pack PACKAGE: the control files, and the package.
+# pack PACKAGE [FOLDER]: the control files, and the package. FOLDER has the scripts, if the package shares them with others.
 pack() {
-    local package=$1 root=$work/$1 libraries
+    local package=$1 root=$work/$1 scripts=$source/${2:-$1} libraries
     mkdir -p "$root/DEBIAN" "$work/debian"
     echo "Source: gulp" >"$work/debian/control" # dpkg-shlibdeps wants to see one
     libraries=$(cd "$work" && find "$root/usr/bin" -type f ! -name gulp-join -exec dpkg-shlibdeps --warnings=0 -O {} + | sed 's/^shlibs:Depends=//')
     fill() { sed "s|@VERSION@|$version|; s|@MAINTAINER@|$maintainer|; s|@ARCHITECTURE@|$architecture|; s|@LIBRARIES@|$libraries|; s|@SIZE@|$(du -k -s "$1" | cut -f 1)|"; }
     fill "$root" <"$source/$package/control" >"$root/DEBIAN/control"
-    install -D -m 644 "$source/$package/default" "$root/etc/default/${package}d"
     (cd "$root" && find etc -type f -printf '/%p\n' >DEBIAN/conffiles)
-    install -m 755 "$source/$package"/{postinst,prerm,postrm} "$root/DEBIAN/"
+    install -m 755 "$scripts"/{postinst,prerm,postrm} "$root/DEBIAN/"
+    sed -i "s|@PACKAGE@|$package|g" "$root/DEBIAN"/{postinst,prerm,postrm}
     if [ -e "$source/$package/templates" ]; then
         install -m 644 "$source/$package/templates" "$root/DEBIAN/"
         install -m 755 "$source/$package/config" "$root/DEBIAN/"
     fi
-    install -D -m 644 "$source/$package/lintian-overrides" "$root/usr/share/lintian/overrides/$package"
+    install -D -m 644 "$scripts/lintian-overrides" "$root/usr/share/lintian/overrides/$package"
     build "$package"
 
     local debug=$work/$package-dbgsym
@@ -130,12 +137,27 @@ python3 $source/manual.py "$work/gulp/usr/bin/gulp-join" 8 "$version" "joins thi
 completion gulp gulpctl "completion SHELL"
 unit gulp gulpd.service
 unit gulp gulpd-member.service
+defaults gulp gulpd 644
 documents gulp docs/operating.md docs/discovery.md cluster/cloud-init.yaml
 pack gulp
 
 program megam megamd 8 "places components on the nodes of a gulp cluster"
-program megam megam 1 "launches assemblies of components and looks after them" $("$programs/megam" --help | sed -n '/^SUBCOMMANDS:/,$s/^  \([a-z][a-z-]*\) .*/\1/p')
+program megam megam 1 "launches assemblies of components and looks after them" $(subcommands megam)
 completion megam megam --generate-completion-script=SHELL
 unit megam megamd.service
+defaults megam megamd 644
 documents megam docs/{assemblies,commands,components,containers,files,messaging,policies,tosca,updates}.md cluster/samples/hello.yaml
 pack megam
+
+program megam-gateway megam-gateway 8 "serves the page and the REST API of a gulp cluster" $(subcommands megam-gateway)
+unit megam-gateway megam-gateway.service
+# The URL of a PostgreSQL may hold a password.
+defaults megam-gateway megam-gateway 600
+documents megam-gateway docs/{accounts,camp,gateway,operating}.md
+pack megam-gateway service
+
+program megam-analytics megam-analytics 8 "keeps the logs and samples of a gulp cluster"
+unit megam-analytics megam-analytics.service
+defaults megam-analytics megam-analytics 644
+documents megam-analytics docs/logs-and-health.md
+pack megam-analytics service
