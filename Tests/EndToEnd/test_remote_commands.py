@@ -286,6 +286,18 @@ def test_streams_go_on_through_restarts(platform: Platform, site: Site, direct: 
         assert numbers == list(range(numbers[0], numbers[-1] + 1))
 
 
+@pytest.mark.long
+def test_an_upload_outlasts_its_gateway(platform: Platform, site: Site, remote: Laptop, processes: Processes) -> None:
+    name, large = site.name("large"), os.urandom(15_000_000).hex()
+    remote.write({"vault.yaml": VAULT, "public/large": large})
+    line = f"launch vault.yaml --name {name} --input password={SECRET} --wait --timeout 60s"
+    launch = processes.start(remote.argv + line.split(), "launch", env=remote.environment)
+    wait_until(lambda: any(site.agents[0].data.rglob("*.part")), 60, "the upload to begin")
+    platform.gateway.kill().start()
+    assert launch.wait(240) == 0
+    remote.wait_output(f"logs {name}", hashlib.sha256(large.encode()).hexdigest())
+
+
 def test_logins(platform: Platform, site: Site, processes: Processes) -> None:
     megam, url = Laptop(processes.directory), platform.url
     link = platform.admin.ok("POST", "/v2/people", json={"email": "ann@example.com", "organisation": "default"})["link"]
