@@ -317,6 +317,7 @@ addWing(
         .target(
             name: "ClusterAccess",
             dependencies: [
+                "AnalyticsClient",
                 "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream",
                 "GatewayClient", "Inspection", "LaunchModel", "Operations",
             ]),

@@ -5,7 +5,7 @@ import secrets
 from collections.abc import Iterable
 from typing import Any
 
-from launch_harness import Site
+from launch_harness import Site, wait_for
 from platform_harness import Client, Service
 
 
@@ -15,9 +15,10 @@ class Printer:
     def __init__(self, site: Site, name: str = "web", **fields: Any) -> None:
         self.pipe = site.processes.directory / f"pipe-{secrets.token_hex(4)}"
         os.mkfifo(self.pipe)
-        self.component = site.shell(name, f"exec cat <>{self.pipe}", ready_after="10ms", **fields)
+        self.component = site.shell(name, f"exec <>{self.pipe}; : >{self.pipe}.open; exec cat", ready_after="10ms", **fields)
 
     def print(self, lines: Iterable[str]) -> None:
+        wait_for(lambda: not os.path.exists(f"{self.pipe}.open"), 60, "the component to open its pipe")
         # The open fails if the component is dead, where a blocking one would hang.
         with open(os.open(self.pipe, os.O_WRONLY | os.O_NONBLOCK), "w", encoding="utf-8", errors="surrogateescape") as pipe:
             os.set_blocking(pipe.fileno(), True)

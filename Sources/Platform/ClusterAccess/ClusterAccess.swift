@@ -104,8 +104,9 @@ public struct ReplayOutcome: Decodable, Sendable {
     public let gaps: [String]
 
     /// Runs the replay.
-    public init(_ trial: PolicyTrial, _ recording: Recording) throws {
-        (replayed, warnings, gaps) = (try trial.replay(recording), trial.warnings(about: recording), recording.gaps)
+    public init(_ trial: PolicyTrial, _ recording: Recording, warnings: [String] = []) throws {
+        (replayed, gaps) = (try trial.replay(recording), recording.gaps)
+        self.warnings = warnings + trial.warnings(about: recording)
     }
 
     private enum CodingKeys: CodingKey { case warnings, gaps }

@@ -1,3 +1,4 @@
+import AnalyticsClient
 import AssemblyFile
 import AssemblySources
 import BundleTransfer
@@ -90,9 +91,14 @@ extension LaunchStore: Cluster {
     public func replay(_ name: String, proposed: [UInt8]?, file: String, only: String?, lastMilliseconds: Int64)
         async throws -> ReplayOutcome
     {
-        let trial = try await PolicyTrial(specification(of: name), proposed: proposed, file: file, only: only)
-        return try await ReplayOutcome(
-            trial, recording(subjects: trial.subjects, metrics: trial.metrics, lastMilliseconds: lastMilliseconds))
+        let assembly = try await assembly(name)
+        let trial = try PolicyTrial(assembly.specification, proposed: proposed, file: file, only: only)
+        var recording = try await recording(
+            subjects: trial.subjects, metrics: trial.metrics, lastMilliseconds: lastMilliseconds)
+        let warnings = await AnalyticsClient(store: client).addPast(
+            to: &recording.frames, assembly: name, launch: assembly.launch, metrics: trial.metrics,
+            lastMilliseconds: lastMilliseconds)
+        return try ReplayOutcome(trial, recording, warnings: warnings)
     }
 
     public func deleteData(named names: [String], on node: String?) async throws -> [NodeData] {

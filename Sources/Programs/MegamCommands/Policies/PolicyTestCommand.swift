@@ -24,7 +24,7 @@ struct PolicyTestCommand: StoreCommand {
     @Option(help: "Only the policy of this name.")
     var policy: String?
 
-    @Option(help: "How much of the agents' recordings to replay (default: 1d).", transform: duration)
+    @Option(help: "How much of the recorded past to replay (default: 1d).", transform: duration)
     var since: Duration?
 
     @Option(help: ArgumentHelp("Replay what `megam top -o json` has printed.", valueName: "file"))
