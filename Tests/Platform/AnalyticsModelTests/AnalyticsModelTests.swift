@@ -31,9 +31,10 @@ private let linesByLevel = """
 }
 
 @Test func mutatedTextsBreakNoParserAndBecomeNoSyntax() throws {
-    var random = SeededRandom(seed: 19)
-    let seeds = linesByLevel.split(separator: "\n") + ["2026-11-25T01:02:03.5+01:00", "7.1.20.1", "\"§s1 日本\" NEAR(a*"]
-    let alphabet = Array(seeds.joined().utf8) + [0, 0xFF]
+    var random = SplitMix64(seed: 19)
+    let seeds: [Substring] =
+        linesByLevel.split(separator: "\n") + ["2026-11-25T01:02:03.5+01:00", "7.1.20.1", "\"§s1 日本\" NEAR(a*"]
+    let alphabet = seeds.flatMap(\.utf8) + [0, 0xFF]
     for seed in seeds {
         for _ in 0..<60 {
             var bytes = Array(
