@@ -132,6 +132,17 @@ def test_a_stream_ends_when_its_client_leaves_or_logs_out(platform: Platform) ->
         assert list(events) == []
 
 
+def test_a_stream_goes_on_after_the_last_event_id(platform: Platform) -> None:
+    admin, site = platform.admin, platform.site
+    path = "/v2/assemblies/" + site.launch("resumed", site.shell("web", "exec sleep 1000", ready_after="10ms"))
+    stream = f"{path}/progress/stream?after=1&launch={admin.ok('GET', path)['launch']}"
+    with admin.events(stream) as events:
+        first = events.next()
+    admin.ok("POST", f"{path}/stop")
+    with admin.events(stream, last_id=first.id) as events:
+        assert min(each["position"] for each in events.until(lambda event: event.data["events"]).data["events"]) > int(first.id)
+
+
 def test_idle_and_stalled_connections_are_closed_but_a_quiet_stream_is_not(platform: Platform) -> None:
     gateway, site = platform.add_gateway("--idle-timeout", "1s"), platform.site
     with Client(gateway.url, platform.admin.token).events("/v2/stream") as quiet:

@@ -30,7 +30,8 @@ extension Launches {
             .events(
                 "\(progress)/stream", "Follows every state and event of one launch.",
                 parameters: [name, Self.launch, Self.position],
-                of: AssemblyProgress.self, handler: streamProgress),
+                of: AssemblyProgress.self, handler: streamProgress
+            ).resumable(),
             .events(
                 posting: "/v2/logs/stream", "Reads or follows a log, byte for byte.", body: LogOrder.self,
                 of: LogNews.self, handler: readLog
@@ -67,11 +68,15 @@ extension Launches {
         guard scope.includes(picture.owner(of: name, at: launch)), Names.complaint(about: name) == nil else {
             throw LaunchStore.notFound(name, among: picture.names(in: scope).filter { $0 != name }).problem
         }
-        let (store, position) = (store(as: call.caller), max(launch, Int64(call[Self.position])))
+        guard let after = Int64(call.lastEventID ?? "\(call[Self.position])"), after <= 1 << 53 else {
+            throw Problem.invalid("Last-Event-ID", "must be the id of an event of this stream")
+        }
+        let (store, position) = (store(as: call.caller), max(launch, after))
         return EventFeed { send in
             try await explaining {
                 try await store.followProgress(of: name, launch: launch, after: position) { progress in
-                    try await send(ServerEvent(self.picture().shown(progress, of: name, in: scope)))
+                    let shown = try await self.picture().shown(progress, of: name, in: scope)
+                    try await send(ServerEvent(shown, id: "\(progress.position)"))
                     return false
                 }
             }

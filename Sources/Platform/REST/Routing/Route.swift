@@ -33,6 +33,7 @@ public struct Route: Sendable {
     var isHidden = false
     var isAudited = true
     var isConditional = false
+    var isResumable = false
     var ignoresUnknownParameters = false
 
     static let jsonType = "application/json"
@@ -117,6 +118,9 @@ public struct Route: Sendable {
 
     /// Declares that the handler honours `If-Match`. Other changes refuse that header.
     public func conditional() -> Route { with(\.isConditional, true) }
+
+    /// Declares that the events have ids, and that the handler honours `Last-Event-ID`.
+    public func resumable() -> Route { with(\.isResumable, true) }
 
     /// Accepts a query with parameters that the route does not declare.
     public func ignoringUnknownParameters() -> Route { with(\.ignoresUnknownParameters, true) }

@@ -52,7 +52,7 @@ private struct OpenAPI {
         if route.access == .anyone { operation["security"] = .array([]) }
         var parameters = route.parameters.map { parameter($0.declaration) }
         if route.isConditional { parameters.append(header("If-Match", "The ETag that the resource must still have.")) }
-        if route.produces == [Route.eventsType] {
+        if route.isResumable {
             parameters.append(header("Last-Event-ID", "The id of the last event that arrived."))
         }
         operation["parameters"] = .array(parameters.map(JSONTree.object))

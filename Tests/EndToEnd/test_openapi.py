@@ -1,0 +1,195 @@
+"""The gateway keeps to the OpenAPI document that it serves, as judged by schemathesis.
+
+Random requests seldom succeed, so a tour first brings every operation to a success. The judge gets a stricter
+copy of the document, in which a field that the schema lacks is a failure too.
+"""
+
+import copy
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from harness import Processes, Server, clean_environment
+from launch_harness import Programs, running_site, wait_for
+from platform_harness import Events, Platform
+
+CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
+STREAM = "text/event-stream"
+SHOP = r"""
+name: shop
+inputs: {word: opened}
+components:
+  web:
+    command: [sh, -c, 'echo ${word}; echo URL=here > "$MEGAM_OUTPUTS"; exec sleep 600']
+    ports: [http]
+    volumes: [data]
+    ready-after: 10ms
+  worker:
+    command:
+      - sh
+      - -c
+      - |
+        Q=$MEGAM_QUEUES/jobs; curl -s -d one $Q; curl -s -d two $Q
+        for i in 1 2; do curl -s -d no "$Q/fail?receipt=$(curl -s -X POST "$Q/claim?tries=1" | sed 's/.*"receipt":"\([^"]*\)".*/\1/')"; done
+        exec sleep 600
+    ready-after: 10ms
+"""
+
+
+@pytest.fixture(scope="module")
+def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
+    with running_site(server, programs, module_processes, agents=2, engines=1) as site, Platform(site, analytics=True) as platform:
+        try:
+            yield platform
+        finally:
+            # Generated names lack the tag by which the site would end their processes.
+            for name in {key.split("/")[3] for key in site.keys("/megam/assemblies/")}:
+                site.megam("destroy", name, "--wait", expect=None)
+
+
+def with_real_names(platform: Platform, text: str) -> str:
+    return re.sub(r"\bshop\b", platform.site.name("shop"), text).replace('"m1"', '"n1"')
+
+
+def strict_document(platform: Platform) -> dict:
+    def closed(value: dict) -> dict:
+        return value | {"additionalProperties": False} if value.get("type") == "object" and "properties" in value else value
+
+    return json.loads(with_real_names(platform, platform.admin.get("/v2/openapi.json").text), object_hook=closed)
+
+
+def operations(document: dict) -> dict[str, dict]:
+    return {f"{method.upper()} {path}": each for path, methods in document["paths"].items() for method, each in methods.items()}
+
+
+def stream_of(operation: dict) -> dict | None:
+    return operation["responses"].get("200", {}).get("content", {}).get(STREAM)
+
+
+class Tour:
+    """Calls operations with the document's examples, and has each answer judged."""
+
+    def __init__(self, platform: Platform) -> None:
+        # It is slow to import, and every worker of pytest imports this file.
+        import schemathesis
+
+        self.client, self.document = platform.client(), strict_document(platform)
+        self.judge = schemathesis.openapi.from_dict(copy.deepcopy(self.document))
+        self.operations = operations(self.document)
+        self.left = set(self.operations)
+
+    def call(self, line: str, body: dict | None = None, **values: Any) -> Any:
+        """`values` replace the examples of the path, or go into the query."""
+        operation, (method, path) = self.operations[line], line.split()
+        names = {each["name"]: values.pop(each["name"], each.get("example")) for each in operation["parameters"] if each["in"] == "path"}
+        if body is None and "requestBody" in operation:
+            name = operation["requestBody"]["content"]["application/json"]["schema"]["$ref"].rpartition("/")[2]
+            body = self.document["components"]["schemas"][name].get("examples", [{}])[0]
+        self.left.discard(line)
+        with self.client.request(method, path.format(**names), params=values, json=body, stream=True) as answer:
+            assert answer.ok and str(answer.status_code) in operation["responses"], f"{line}: {answer.status_code} {answer.text}"
+            if stream := stream_of(operation):
+                return self.check_event(stream["x-event-data"], Events(answer).next().data)
+            self.judge[path][method].validate_response(answer)
+            return answer.json() if "json" in answer.headers.get("Content-Type", "") else None
+
+    def check_event(self, schema: dict, data: Any) -> None:
+        import jsonschema_rs
+
+        jsonschema_rs.validate(schema | {"components": self.document["components"]}, data)
+
+    def change(self, line: str, body: dict | None = None, **values: Any) -> Any:
+        """Calls an operation and waits for the end of its request."""
+        answer = self.call(line, body, **values)
+        if request := answer.get("request"):
+            assert self.call("GET /v2/requests/{id}", id=request["id"], wait=60)["state"] == "done", line
+        return answer
+
+
+def test_every_operation_succeeds_with_an_answer_that_fits_its_schema(platform: Platform) -> None:
+    tour, text = Tour(platform), with_real_names(platform, SHOP)
+    call, change, shop = tour.call, tour.change, "/v2/assemblies/{name}"
+    member = "/v2/organisations/{organisation}/members/{email}"
+    made = {name: call(f"POST /v2/{name}") for name in ("organisations", "people", "keys", "ssh-keys", "catalogue", "check")}
+    call("POST /v2/session", {"token": call("POST /v2/people/{email}/link")["token"]})
+    tour.client.cookies.clear()
+    call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})
+
+    launch = change("POST /v2/assemblies", {"text": text})["launch"]
+    wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")
+    wait_for(lambda: not call("GET /v2/search/logs")["items"], 60, "the analytics to have lines")
+    call("GET /v2/search/logs/around", id=call("GET /v2/search/logs")["items"][0]["id"])
+    call(f"GET {shop}/progress/stream", launch=launch, after=launch)
+    change(f"PUT {shop}/policies/{{policy}}")
+    for line in sorted(tour.left):
+        if re.match("GET|PATCH|PUT .*members|POST .*(plan|policy-test|stream)", line):
+            call(line)
+    call("POST /v2/queues/{name}/{queue}/retry", {"position": 1})
+    call("POST /v2/queues/{name}/{queue}/discard")
+    call("DELETE /v2/queues/{name}/{queue}")
+    change(f"DELETE {shop}/policies/{{policy}}")
+    change(f"POST {shop}/rollback")
+    change(f"POST {shop}/policies", {"remove": ["mend"]})
+    call(f"PUT {shop}", {"text": text.replace("10ms", "5m")})
+    for action in ("cancel", "scale", "stop", "start"):
+        change(f"POST {shop}/{action}")
+    change("POST /v2/instances/{id}/move", {"withoutData": True})
+    call("POST /v2/nodes/{node}/drain")
+    call("DELETE /v2/nodes/{node}/drain")
+    change(f"DELETE {shop}")
+    volume = next(each for each in call("GET /v2/volumes")["items"] if each["kind"] == "volume")
+    call("POST /v2/volumes/delete", {"directories": [volume["directory"]], "node": volume["node"]})
+
+    for name in ("keys", "ssh-keys"):
+        call(f"DELETE /v2/{name}/{{id}}", id=made[name]["id"])
+    call("DELETE /v2/organisations/{organisation}", organisation=made["organisations"]["name"])
+    for path in (member, "/v2/people/{email}", "/v2/catalogue/{organisation}/{name}"):
+        call(f"DELETE {path}")
+    call("PUT /v2/session/password")
+    call("DELETE /v2/session")
+    # These need a lost node and a node of another cluster. Their answer has the type of the end of a drain.
+    assert tour.left == {"DELETE /v2/nodes/{node}", "POST /v2/nodes/{node}/adopt"}
+
+
+def aim(document: dict) -> None:
+    """Makes random requests reach things that exist, and end soon."""
+    for line, operation in operations(document).items():
+        method, path = line.split()
+        if stream_of(operation) or line == "DELETE /v2/session":
+            del document["paths"][path][method.lower()]
+        operation["parameters"] = [each for each in operation["parameters"] if each["name"] != "wait"]
+        for parameter in operation["parameters"]:
+            if method == "DELETE":
+                parameter.pop("example", None)
+            elif "example" in parameter:
+                parameter["schema"] = {"anyOf": [{"const": parameter["example"]}, parameter["schema"]]}
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param("--phases fuzzing --mode positive --max-examples 3 --seed 1", id="short"),
+        pytest.param("--phases examples,coverage", id="bounds", marks=pytest.mark.long),
+        pytest.param("--phases fuzzing --max-examples 15", id="fresh", marks=pytest.mark.long),
+    ],
+)
+def test_generated_requests_cause_no_server_error(platform: Platform, options: str) -> None:
+    client, document = platform.client(), strict_document(platform)
+    assert client.post("/v2/assemblies", json={"text": with_real_names(platform, SHOP)}).status_code in (201, 409)
+    client.post("/v2/people", json={"email": "ada@example.org"})
+    aim(document)
+    (platform.directory / "openapi.json").write_text(json.dumps(document))
+    argv = [
+        sys.executable, "-m", "schemathesis.cli", "run", "openapi.json", "--url", platform.url, "--checks", CHECKS,
+        "--header", f"Authorization: Bearer {client.token}", "--suppress-health-check", "all", "--warnings", "off", "--no-shrink",
+        "--generation-with-security-parameters", "false", "--max-redirects", 0, "--request-timeout", 60, *options.split(),
+    ]  # fmt: skip
+    done = subprocess.run(map(str, argv), cwd=platform.directory, env=clean_environment(no_proxy="*"), capture_output=True, text=True)
+    print(done.stdout, done.stderr)
+    assert done.returncode == 0 and f"Tested: {len(operations(document))}" in done.stdout
+    assert client.get("/v2/people").ok, "the run lost its rights on the way"
+    assert '"level":"error"' not in platform.gateway.log_text()
