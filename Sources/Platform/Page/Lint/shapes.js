@@ -26,7 +26,7 @@
  * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[]}} Plan
  * @typedef {{revision: number, etag: string, text?: string, fileName?: string, reason?: string, notes: string[]}} CurrentFile
  *
- * @typedef {{state: string, reason?: string, rollout?: string}} Progress
+ * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string}} Note
  * @typedef {{revision: number, status: string, note?: Note, changes: Change[]}} Revision
  * @typedef {{since: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,

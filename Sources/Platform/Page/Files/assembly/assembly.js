@@ -62,7 +62,7 @@ export function assemblyFrame({ signal, name }) {
           link(withQuery("#/logs", { assembly: name }), "Search its kept logs"))
         : loaded(detail, "this assembly", assembly => [
           drawTroubles(troublesOf(why.value?.findings ?? [], assembly), name),
-          assembly.state?.rollout && h("p.need.busy", {}, plain(assembly.state.rollout, name)),
+          assembly.state?.rollout && h("p.need", { class: !assembly.state.isRolloutStuck && "busy" }, plain(assembly.state.rollout, name)),
           tabs("Assembly", parts.map(([key, title]) => [assemblyLink(name, key), title]), assemblyLink(name, part)),
           h("div.column", { key: part }, drawTab(assembly)),
         ]),

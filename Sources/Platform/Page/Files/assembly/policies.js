@@ -30,10 +30,11 @@ const starters = {
  * Writes a file to start from, under a name that replaces no policy.
  * @param {Assembly} assembly @param {string[]} starter
  */
-function starterFile({ specification: { components, policies = [] } }, [kind, rule]) {
+function starterFile({ counts, specification: { policies = [] } }, [kind, rule]) {
+  const [largest] = Object.keys(counts).sort((a, b) => counts[b] - counts[a]);
   let name = kind;
   for (let number = 2; policies.some(policy => policy.name === name); number++) name = `${kind}-${number}`;
-  return `policies:\n  ${name}:\n    components: [${components[0].name}]\n    ${rule}\n`;
+  return `policies:\n  ${name}:\n    components: [${largest}]\n    ${rule}\n`;
 }
 
 /** @param {PolicyStatus} status */

@@ -7,7 +7,7 @@ import { watched } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { graph, metricsOf } from "../parts/graph.js";
 import { aside, link, loaded, section, table } from "../parts/layout.js";
-import { timeline } from "../parts/timeline.js";
+import { timeline, withoutRepeats } from "../parts/timeline.js";
 import { recentFeedback } from "./graphs.js";
 import { instanceTable, output } from "./instances.js";
 import { LiveLog } from "./log.js";
@@ -16,7 +16,7 @@ import { LiveLog } from "./log.js";
 export function statusTab(visit) {
   const { signal, name } = visit;
   /** @type {Loaded<List<Moment>>} */
-  const moments = watched(signal, name, () => get(path`assemblies/${name}/timeline`, { limit: 7 }));
+  const moments = watched(signal, name, () => get(path`assemblies/${name}/timeline`, { limit: 30 }));
   const feedback = new Resource(signal, () => recentFeedback(name, "5m"), 5);
   const log = new LiveLog(visit, 100);
   return assembly => {
@@ -26,11 +26,11 @@ export function statusTab(visit) {
         section("Instances", instanceTable(assembly, feedback.problem ? {} : feedback.value?.latest),
           aside("Open one to see why it is there")),
         outputs.length > 0
-          && section("Outputs", table(outputs, ([key]) => key, { Name: ([key]) => key, Value: ([, value]) => output(value) })),
+          && section("Outputs", table(outputs, ([key]) => key, { "Name.roomy": ([key]) => key, Value: ([, value]) => output(value) })),
         section("Log", log.draw(), link(assemblyLink(name, "log"), "Search and download"))),
       h("div.column", {},
         loaded(feedback, "the graphs", value => metricsOf(value.series).slice(0, 1).map(metric => graph(value, metric, assembly))),
-        section("What happened", loaded(moments, "the timeline", list => timeline(list.items)),
+        section("What happened", loaded(moments, "the timeline", list => timeline(withoutRepeats(list.items).slice(0, 8))),
           link(assemblyLink(name, "timeline"), "Whole timeline"))));
   };
 }

@@ -3,9 +3,7 @@
 import { h } from "../base/draw.js";
 import { button } from "./forms.js";
 
-/**
- * @param {string} label @param {{value: string} & Record<string, unknown>} props @param {Mistake[]} mistakes
- */
+/** @param {string} label @param {{value: string} & Record<string, unknown>} props @param {Mistake[]} mistakes */
 export function editor(label, props, mistakes) {
   const wrong = new Set(mistakes.map(mistake => mistake.line));
   /** @type {Content[]} */
@@ -15,13 +13,14 @@ export function editor(label, props, mistakes) {
     if (wrong.has(line)) numbers.push(run, h("mark", {}, line));
     run = wrong.has(line) ? "" : `${run}${line}\n`;
   }
-  const onscroll = (/** @type {{target: Element}} */ { target }) => target.previousElementSibling?.scrollTo(0, target.scrollTop);
+  // A paste scrolls before its numbers exist, so they follow after the redraw that scrolling causes.
+  const drawn = (/** @type {Element} */ area) => area.previousElementSibling?.scrollTo(0, area.scrollTop);
   return h("div.stack.editing", {},
     h("div.editor", {},
       h("pre", { "aria-hidden": true }, numbers, run),
       h("textarea", {
-        "aria-label": label, "aria-invalid": mistakes.length > 0, wrap: "off", spellcheck: "false", autocapitalize: "none", onscroll,
-        ...props,
+        "aria-label": label, "aria-invalid": mistakes.length > 0, wrap: "off", spellcheck: "false", autocapitalize: "none",
+        drawn, onscroll() {}, ...props,
       })),
     mistakeList(mistakes, true));
 }

@@ -88,15 +88,19 @@ export function graph({ series: all, stepMilliseconds: step }, metric, assembly)
   const moment = from + (cursor ?? 1) * (until - from);
   const revised = Date.parse(assembly.specification.revision?.time ?? "");
   const isMarked = revised > from && revised < until && assembly.revision > 1;
+  const mark = `revision ${assembly.revision} at ${clock(revised || 0).slice(0, 5)}`;
   const time = day(from) === "today" ? clock : when;
-  const legend = series.map(({ component, points }, index) => {
+  // A component has the same colour in each graph.
+  const components = [...new Set(metricsOf(all).flatMap(name => all.filter(each => each.metric === name).map(each => each.component)))];
+  const tintOf = (/** @type {string} */ component) => `series${components.indexOf(component) % 4}`;
+  const legend = series.map(({ component, points }) => {
     const [at, value] = points.reduce((best, point) => Math.abs(point[0] - moment) < Math.abs(best[0] - moment) ? point : best);
     const isNear = Math.abs(at - moment) <= Math.max(2 * step, 60000);
-    return h("span.legend", { class: `series${index % 4}` }, component, " ", h("b", {}, measure(metric, isNear ? value : undefined)));
+    return h("span.legend", { class: tintOf(component) }, component, " ", h("b", {}, measure(metric, isNear ? value : undefined)));
   });
-  const curves = series.map(({ points }, index) => stretches(points, step).map(stretch => {
+  const curves = series.map(({ component, points }) => stretches(points, step).map(stretch => {
     const d = `M${stretch.map(place).join(" ")}h0`;
-    const tint = `series${index % 4}`;
+    const tint = tintOf(component);
     return [h("path.area", { class: tint, d: `${d}V100H${x(stretch[0][0])}Z` }), h("path.curve", { class: tint, d })];
   }));
   return section(title, h("div.sheet.padded.small", {},
@@ -104,6 +108,6 @@ export function graph({ series: all, stepMilliseconds: step }, metric, assembly)
     h("svg.graph", { ...box, ...reading, "aria-label": `${title}, from ${when(from)} until ${when(until)}` },
       h("path.grid", { d: "M0 0H100M0 50H100M0 100H100" }), curves,
       isMarked && h("path.marker", { d: `M${x(revised)} 0V100` }), cursor !== undefined && h("path.cursor", { d: `M${x(moment)} 0V100` })),
-    h("div.head.quiet", {}, [time(from), cursor !== undefined ? time(moment) : isMarked && `┆ revision ${assembly.revision}`, time(until)]
+    h("div.head.quiet", {}, [time(from), cursor !== undefined ? time(moment) : isMarked && mark, time(until)]
       .map(text => h("span", {}, text)))));
 }

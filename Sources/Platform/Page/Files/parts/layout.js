@@ -41,7 +41,10 @@ export const section = (title, content, extra) => h("section", {}, h("div.head",
 
 /** @param {string} label @param {string[][]} links Pairs of address and text. @param {string} current */
 export function tabs(label, links, current) {
-  const anchors = links.map(([href, text]) => h("a", { key: href, href, "aria-current": href === current && "page" }, text));
+  // On a phone the row scrolls, and the current link must be in sight.
+  const created = (/** @type {HTMLElement} */ text) => text.closest("nav")?.scrollTo(text.offsetLeft - 150, 0);
+  const anchors = links.map(([href, text]) =>
+    h("a", { key: href, href, "aria-current": href === current && "page" }, href === current ? h("span", { created }, text) : text));
   return h("nav.tabs", { "aria-label": label }, anchors);
 }
 

@@ -104,7 +104,7 @@ export class Source {
     ];
     return section(draft.fileName || "File",
       h("div.stack", { class: this.isDragging && "dragging" },
-        draft.base64 ? archive() : editor("File", { ...bind(draft, "text", this.changed), placeholder, rows: 18 }, mistakes),
+        draft.base64 ? archive() : editor("File", { ...bind(draft, "text", this.changed), placeholder, rows: 22 }, mistakes),
         problem && aside("Cannot check the file. ", because(problem)),
         check && !mistakes.length && aside(state("good", check.form === "tosca" ? "A valid TOSCA template" : "A valid assembly file"))),
       row(this.isEmpty && button("Try an example", () => this.replace({ text: example }), { class: "slim" }),

@@ -17,8 +17,8 @@ const shownAtFirst = 4;
  * @type {Values}
  */
 const advice = {
-  failing: "Its log may tell why. An update changes it.",
-  "not-healthy": "Its log may tell why. An update changes it or its check.",
+  failing: "Look for the cause in its log, and mend it by an update.",
+  "not-healthy": "Look for the cause in its log. An update can also change the check.",
   policy: "The graphs show the figures that the policy sees.",
   rollout: "The timeline has each step.",
 };

@@ -35,8 +35,8 @@ function card({ organisation, name, description, format, by, updatedAt }) {
   return h("article.sheet.padded.stack", { key: href },
     h("h2", {}, name), h("p", {}, description),
     aside(`${format === "tosca" ? "TOSCA" : format} · ${organisation} · ${by}, ${ago(updatedAt)}`),
-    row(may("operator") && h("a.button.slim", { href, "aria-label": `Launch… ${name}` }, "Launch…"),
-      may("operator", organisation) && rowButton("Remove…", name, remove)));
+    may("operator", organisation)
+      && row(h("a.button.slim", { href, "aria-label": `Launch… ${name}` }, "Launch…"), rowButton("Remove…", name, remove)));
 }
 
 /** @param {Visit} visit @returns {Draw} */

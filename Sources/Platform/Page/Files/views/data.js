@@ -18,8 +18,7 @@ function volumeTable({ items }) {
   const remove = (/** @type {Volume} */ { directory, node }) => confirmLoss("Delete", directory,
     `All its files on ${node} are deleted for good.`, () => change("POST", "volumes/delete", { directories: [directory], node }));
   return table(items, each => `${each.node} ${each.directory}`, {
-    Name: each => [each.directory, aside(each.kind === "volume" ? "volume" : "directory left behind", `, since ${when(each.since)}`)],
-    "Node.wide": each => nodeLink(each.node),
+    Name: each => [each.directory, aside(`${each.kind} on `, nodeLink(each.node), `, since ${when(each.since)}`)],
     "State.name": each => [
       state(each.state === "in-use" ? "good" : each.state === "missing" ? "bad" : "idle", each.state.replace("-", " ")),
       each.until && aside(`until ${when(each.until)}`),
@@ -33,7 +32,7 @@ function volumeTable({ items }) {
 /** @param {Queue} listed @param {Group} group */
 function drawGroup({ assembly, queue, givenUp }, { name, waiting, open, givenUp: failed }) {
   const release = (/** @type {string} */ how) => change("POST", path`queues/${assembly}/${queue.name}/${how}`, { all: true, group: name });
-  return h("div", { key: name }, `${name}: ${waiting} waiting, ${open} in work`, failed > 0 && h("details", {},
+  return h("div", { key: name }, `${name}: ${waiting} waiting, ${open} open`, failed > 0 && h("details", {},
     h("summary.failed", {}, `${failed} given up`),
     givenUp[name]?.map(message => aside(`Message ${message.position}, after ${count(message.attempts, "attempt")}: ${message.reason}`)),
     mayDelete(assembly) && row(
@@ -47,7 +46,7 @@ function queueTable({ items }) {
   const remove = (/** @type {Queue} */ { assembly, queue }) => confirmLoss("Delete", `the queue ${queue.name}`,
     "All its messages and groups are deleted for good.", () => change("DELETE", path`queues/${assembly}/${queue.name}`));
   return table(items, each => `${each.assembly} ${each.queue.name}`, {
-    Queue: ({ assembly, queue }) =>
+    "Queue.roomy": ({ assembly, queue }) =>
       [`${assembly} · ${queue.name}`, aside(count(queue.next - queue.first, "message"), ", ", bytes(queue.bytes))],
     Groups: each => each.queue.groups.length ? each.queue.groups.map(group => drawGroup(each, group)) : aside("Nobody reads it yet."),
     ".actions": each => mayDelete(each.assembly) && rowButton("Delete…", each.queue.name, () => remove(each)),

@@ -3,11 +3,11 @@
 import { getList } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
-import { when, who } from "../base/words.js";
+import { plain, when, who } from "../base/words.js";
 import { bind, button, choice, debounced, field } from "../parts/forms.js";
 import { aside, head, loaded, row, state, table, tabs } from "../parts/layout.js";
 import { withOverview } from "../parts/outages.js";
-import { timeline } from "../parts/timeline.js";
+import { timeline, withoutRepeats } from "../parts/timeline.js";
 
 /** @type {Values} */
 const tones = { done: "good", failed: "bad", refused: "warn", working: "busy" };
@@ -18,7 +18,8 @@ const top = current => [
 ];
 
 /** @returns {Draw} */
-export const historyView = () => () => [top("#/history"), withOverview("the history", ({ recent }) => timeline(recent, true))];
+export const historyView = () => () =>
+  [top("#/history"), withOverview("the history", ({ recent }) => timeline(withoutRepeats(recent), true))];
 
 /** @param {Visit} visit @returns {Draw} */
 export function auditView({ signal }) {
@@ -38,7 +39,7 @@ export function auditView({ signal }) {
       choice("Outcome", "outcome", [["", "Any"], "done", "refused", "failed", "unknown"], bind(filter, "outcome", search))),
     loaded(deeds, "who did what", ({ items, next }) => [
       table(items, deed => deed.id, {
-        Who: deed => [deed.by, aside(when(deed.time), deed.address && ` from ${deed.address}`)],
+        "Who.roomy": deed => [deed.by, aside(when(deed.time), deed.address && ` from ${deed.address}`)],
         What: deed => [deed.action, aside(deed.subject)],
         "Organisation.wide": deed => deed.organisation,
         "Outcome.name": deed => state(tones[deed.outcome], deed.outcome),
@@ -52,8 +53,7 @@ export function requestsView({ signal }) {
   /** @type {Loaded<List<Order>>} */
   const requests = new Resource(signal, () => getList("requests"), 5);
   return () => [top("#/requests"), loaded(requests, "the requests", ({ items }) => table([...items].reverse(), each => each.id, {
-    Request: each => [`${each.action} ${each.subject}`, aside(each.reason)],
-    Who: each => [who(each), aside(when(each.time))],
+    Request: each => [`${each.action} ${each.subject}`, aside(`${who(each)}, ${when(each.time)}`), aside(plain(each.reason ?? ""))],
     "State.name": each => state(tones[each.state], each.state),
   }, "Nothing was asked of the engine yet."))];
 }

@@ -20,6 +20,12 @@ import { askToKeep } from "./catalogue.js";
  */
 const drafts = new Map();
 
+/**
+ * The last file that this tab has sent for a launch. The gateway can write no TOSCA, and none of a file's comments.
+ * @type {Map<number, {revision: number, upload: Upload}>}
+ */
+const sent = new Map();
+
 /** The form of a launch, or of an update of `current`. */
 class Proposal {
   /** @param {AbortSignal} signal @param {Upload} file @param {string[]} organisations @param {Assembly} [current] */
@@ -27,18 +33,19 @@ class Proposal {
     this.signal = signal;
     this.current = current;
     this.organisations = organisations;
-    this.key = JSON.stringify([session.value?.email, current && versionOf(current), file, organisations]);
+    this.key = JSON.stringify([session.value?.email, current?.launch ?? [file, organisations]]);
     /**
      * The fields of the file and of the form. An input is kept as `input:NAME`.
      * @type {Values}
      */
-    this.draft = drafts.get(this.key) ?? { text: "", ...file, name: current?.name ?? "", organisation: organisations[0] };
-    drafts.set(this.key, this.draft);
+    this.draft = drafts.get(this.key)
+      ?? { text: "", ...file, name: current?.name ?? "", organisation: organisations[0], revision: String(current?.revision) };
     /** @type {Plan | undefined} */
     this.plan = undefined;
     this.edits = 0;
     this.task = new Task();
     this.edited = () => {
+      drafts.set(this.key, this.draft);
       this.edits++;
       this.plan = this.task.problem = undefined;
     };
@@ -56,7 +63,9 @@ class Proposal {
 
   get body() {
     const { draft } = this;
-    const typed = (this.source.check.value?.inputs ?? []).map(({ name }) => [name, draft[`input:${name}`]]);
+    const check = this.source.check.value;
+    const typed = Object.entries(draft).flatMap(([key, value]) => key.startsWith("input:") ? [[key.slice("input:".length), value]] : [])
+      .filter(([name]) => !check?.valid || check.inputs.some(input => input.name === name));
     const resetInputs = typed.filter(([name, value]) => value === "" && this.given(name) !== undefined).map(([name]) => name);
     return {
       ...this.source.upload, name: draft.name.trim() || undefined, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
@@ -81,6 +90,7 @@ class Proposal {
       ? change("PUT", path`assemblies/${name}`, this.body, versionOf({ ...this.current, revision }))
       : change("POST", "assemblies", this.body)).finally(() => this.plan = undefined);
     drafts.delete(this.key);
+    sent.set(answer.launch, { revision: answer.revision ?? 1, upload: this.source.upload });
     const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
     tell(this.current ? `${name} rolls over to revision ${answer.revision}.` : `${name} is launched.`, { warnings: unseen });
     if (!this.signal.aborted) location.hash = assemblyLink(name);
@@ -100,19 +110,22 @@ class Proposal {
   draw() {
     const { draft, task, plan, source, current, organisations } = this;
     const check = source.check.value;
-    const inputs = check?.inputs ?? [];
+    // The gateway's file has the values of inputs filled in, so a field for one would change nothing.
+    const isUsed = (/** @type {Input} */ { name }) => check?.form !== "assembly" || draft.base64 || draft.text.includes(`\${${name}`);
+    const inputs = check?.inputs.filter(input => input.missing || isUsed(input)) ?? [];
     const newest = current && rowOf(current.name)?.revision;
     return task.form(() => this.plan ? this.carryOut(this.plan) : this.foresee(),
-      newest && newest > current.revision && warning(`Revision ${newest} was made meanwhile. The plan shows what your file would undo.`),
+      newest && newest > Number(draft.revision)
+        && warning(`Revision ${newest} was made meanwhile. The plan shows what your file would undo.`),
       h("div.two", {}, source.draw(task.problem?.errors ?? []), h("div.stack", {},
         section("Settings", h("div.sheet.padded.stack", {},
           !current && field("Name", "title", { ...bind(draft, "name", this.edited), placeholder: check?.name ?? "as in the file" }),
           organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation", this.edited)),
-          inputs.length ? inputs.map(input => this.drawInput(input)) : aside("If the file has inputs, they appear here."))),
+          inputs.length ? inputs.map(input => this.drawInput(input)) : aside("If the file uses inputs, they appear here."))),
         h("div", { "aria-live": "polite" }, plan && drawPlan(plan)),
         task.complaint(),
         row(task.submitButton(!plan ? "Show plan" : current ? "Update" : "Launch"),
-          current ? h("a.button", { href: assemblyLink(current.name) }, "Cancel")
+          current ? h("a.button", { href: assemblyLink(current.name), onclick: () => drafts.delete(this.key) }, "Cancel")
             : check?.valid
               && button("Keep in catalogue…", () => askToKeep(source.upload, draft.name || check.name, draft.organisation))))));
   }
@@ -141,12 +154,16 @@ export function updateView({ signal, name }) {
   const start = new Resource(signal, async () => {
     /** @type {[Assembly, CurrentFile]} */
     const [assembly, file] = await Promise.all([get(path`assemblies/${name}`), get(path`assemblies/${name}/file`)]);
-    return { assembly, file, proposal: new Proposal(signal, { text: file.text ?? "", fileName: file.fileName }, [], assembly) };
+    const own = sent.get(assembly.launch);
+    const [upload, notes] = own && (own.revision === assembly.revision || !file.text)
+      ? [own.upload, [`This is the file that you sent for revision ${own.revision}.`]]
+      : [{ text: file.text ?? "", fileName: file.fileName }, file.reason ? [file.reason] : file.notes];
+    return { assembly, notes, proposal: new Proposal(signal, upload, [], assembly) };
   }, 0);
   return () => [
     head(`Update ${name}`, "Edit the file, or paste or drop a new one. You see the plan before anything changes."),
-    loaded(start, "the file", ({ assembly, file, proposal }) => may("operator", assembly.organisation)
-      ? [file.reason && h("p.need.busy", {}, file.reason), proposal.draw(), h("div", {}, file.notes.map(note => aside(note)))]
+    loaded(start, "the file", ({ assembly, notes, proposal }) => may("operator", assembly.organisation)
+      ? [notes.map(note => h("p.need.busy", {}, note)), proposal.draw()]
       : empty(notAllowed)),
   ];
 }

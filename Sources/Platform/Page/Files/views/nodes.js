@@ -110,7 +110,7 @@ export function nodeView({ signal, name }) {
           section("Cores reserved", h("div.sheet.padded", {}, cores(node))),
           section("Memory reserved", h("div.sheet.padded", {}, memory(node)))),
         section("Instances", table(instances, each => each.instance, {
-          Instance: ({ instance }) => link(assemblyLink(assemblyOf(instance)), `${assemblyOf(instance)} · ${shortName(instance)}`),
+          "Instance.roomy": ({ instance }) => link(assemblyLink(assemblyOf(instance)), `${assemblyOf(instance)} · ${shortName(instance)}`),
           "State.name": instanceState,
           "Why here.wide": each => aside(plain(each.placement ?? "", assemblyOf(each.instance))),
         }, "None of your instances is here.")),

@@ -45,7 +45,7 @@ export function overviewView({ signal, query }) {
 
   /** @param {Row[]} all @param {Row[]} rows */
   const list = (all, rows) => table(rows, row => row.name, {
-    Name: row => [link(assemblyLink(row.name), h("b", {}, row.name)), row.organisation !== "default" && aside(row.organisation)],
+    "Name.roomy": row => [link(assemblyLink(row.name), row.name), row.organisation !== "default" && aside(row.organisation)],
     "State.name": row => state(row.tone, condition(row)),
     "Instances.number": row => `${row.running} of ${row.instances}`,
     "Processor.wide": rows.length <= shortList && (row => sparklines?.value?.get(row.name)),

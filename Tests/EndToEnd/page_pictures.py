@@ -1,0 +1,62 @@
+"""Takes pictures of every view of the page: wide and narrow, light and dark.
+
+    .venv/bin/python Tests/EndToEnd/page_pictures.py DIRECTORY
+
+The files sheet-N.png show them side by side. docs/page.png is status-wide-light.png.
+"""
+
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+from browser import NARROW, WIDE, Browser
+from harness import Processes, Server, built
+from launch_harness import find_programs, running_site
+from page_scene import FILES, set_scene, tour
+from platform_harness import Platform
+
+GRAPH_SECONDS = 40
+VIEWS_ON_A_SHEET = 4
+
+
+def take_pictures(page: Browser, directory: Path) -> None:
+    rows = []
+    for view in tour(page):
+        rows.append("<div style='display: flex; gap: 8px; margin: 8px'>")
+        for shape, (width, _) in {"narrow": NARROW, "wide": WIDE}.items():
+            page.resize(width, 960)
+            for scheme in ("dark", "light"):
+                page.prefer(scheme)
+                page.drawn()
+                page.driver.save_screenshot(directory / (name := f"{view}-{shape}-{scheme}.png"))
+                rows[-1] += f"<img src='{name}' height='560'>"
+    page.resize(2000, 570 * VIEWS_ON_A_SHEET)
+    sheet = directory / "sheet.html"
+    for first in range(0, len(rows), VIEWS_ON_A_SHEET):
+        sheet.write_text("<body style='margin: 0; background: grey'>" + "</div>".join(rows[first : first + VIEWS_ON_A_SHEET]))
+        page.driver.get(sheet.as_uri())
+        page.driver.save_screenshot(directory / f"sheet-{first // VIEWS_ON_A_SHEET}.png")
+    sheet.unlink()
+
+
+def main(directory: Path) -> None:
+    directory.mkdir(parents=True, exist_ok=True)
+    server = Server(str(built("gulpd")), "gulpd")
+    with (
+        tempfile.TemporaryDirectory(prefix="gulp-pictures-") as scratch,
+        running_site(server, find_programs(server), Processes(scratch), engines=1, lease=30) as site,
+        Platform(site, analytics=True, flags=["--page-dir", FILES]) as platform,
+        Browser(site.processes) as page,
+    ):
+        set_scene(platform)
+        time.sleep(GRAPH_SECONDS)
+        page.log_in(platform.login_link())
+        page.press("Later")
+        take_pictures(page, directory)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    main(Path(sys.argv[1]).resolve())
