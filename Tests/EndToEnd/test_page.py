@@ -11,7 +11,6 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -359,6 +358,7 @@ def test_a_new_person_gets_a_password_keys_and_the_buttons_of_their_role(page: B
     page.see("No password?")
 
 
+@pytest.mark.long
 def test_drain_move_and_the_deletion_of_data(page: Browser, platform: Platform) -> None:
     launch(platform, SHOP.replace("count: 3", "count: 1"), name="store")
     node = platform.admin.ok("GET", "/v2/assemblies/store")["instances"][0]["node"]
@@ -380,6 +380,7 @@ def test_drain_move_and_the_deletion_of_data(page: Browser, platform: Platform) 
     page.see_no("store.db.0:data")
 
 
+@pytest.mark.long
 def test_given_up_messages_are_retried_and_discarded(page: Browser, platform: Platform) -> None:
     launch(platform, GREETER)
     queues = Client(process_environment(greeter(platform)["report"]["pid"])["MEGAM_QUEUES"])
@@ -396,6 +397,7 @@ def test_given_up_messages_are_retried_and_discarded(page: Browser, platform: Pl
     page.see("No queues")
 
 
+@pytest.mark.long
 def test_an_update_that_finds_no_node_is_foreseen_and_cancelled(page: Browser, platform: Platform) -> None:
     launch(platform, GREETER)
     page.go("#/assemblies/greeter/update")
@@ -507,11 +509,16 @@ def test_a_fleet_without_analytics(
         Platform(site, flags=FLAGS) as platform,
         contextlib.ExitStack() as agents,
     ):
-        page.log_in(platform.login_link())
         for number in range(nodes):
-            agents.callback(SimulatedAgent(number, site.store.members[0].endpoint).ended.set)
-        with ThreadPoolExecutor(4) as pool:
-            list(pool.map(lambda number: launch(platform, script(f"a{number}", "true"), wait=False), range(assemblies)))
+            agent = SimulatedAgent(number, site.store.members[0].endpoint)
+            agents.callback(agent.ended.set)
+        # Copies of one launch's records are much cheaper than launches.
+        launch(platform, script("a0", "true"))
+        records = site.keys("/megam/assemblies/a0/")
+        for number in range(1, assemblies):
+            for key, change in {"spec": {"name": f"a{number}"}, "wanted": {}}.items():
+                agent.put(f"/megam/assemblies/a{number}/{key}", records[f"/megam/assemblies/a0/{key}"].value | change, 0)
+        page.log_in(platform.login_link())
         page.wait(lambda: page.text("td").count("running") == assemblies, "all to run")
 
         # One change touches one row, however many there are.

@@ -8,7 +8,7 @@ const numberFormat = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 }
 export const figure = value => numberFormat.format(value);
 
 /** @param {number} number @param {string} one */
-export const count = (number, one, many = `${one}s`) => `${number.toLocaleString("en")} ${number === 1 ? one : many}`;
+export const count = (number, one, many = `${one}s`) => `${number} ${number === 1 ? one : many}`;
 
 /** @param {number} value */
 export function bytes(value) {

@@ -40,7 +40,7 @@ export function auditView({ signal }) {
     loaded(deeds, "who did what", ({ items, next }) => [
       table(items, deed => deed.id, {
         "Who.roomy": deed => [deed.by, aside(when(deed.time), deed.address && ` from ${deed.address}`)],
-        What: deed => [deed.action, aside(deed.subject)],
+        What: deed => [deed.action, aside([deed.subject, deed.detail].filter(Boolean).join(" · "))],
         "Organisation.wide": deed => deed.organisation,
         "Outcome.name": deed => state(tones[deed.outcome], deed.outcome),
       }, "Nothing matches."),
