@@ -25,7 +25,7 @@ extension MetricsPage {
             }
         }
         add(
-            "megam_node_up", .gauge, "1 while the node's agent sends samples.",
+            "megam_node_up", .gauge, "1 while the node's agent answers.",
             nodes.map { ([("node", $0.record.name)], $0.isUp ? 1 : 0) })
         for (name, family) in families.sorted(by: { $0.key < $1.key }) {
             add(name, .gauge, family.help, family.samples)

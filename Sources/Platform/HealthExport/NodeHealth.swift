@@ -6,7 +6,7 @@ package struct NodeHealth: Sendable {
     static let freshSeconds: Int64 = 60
 
     let record: NodeRecord
-    /// The age of the newest frame; nil if none has come.
+    /// The time since the last sign of life; nil if it is not known.
     let ageSeconds: Int64?
     let isUp: Bool
     /// The node's own figures, in the order of their names.
@@ -15,9 +15,11 @@ package struct NodeHealth: Sendable {
 
     package init(_ record: NodeRecord, frame: Frame?, isReachable: Bool, now: Timestamp) {
         self.record = record
-        ageSeconds = frame.map { max(0, now.milliseconds - $0.time) / 1_000 }
-        isUp = isReachable && ageSeconds ?? .max <= Self.freshSeconds
-        let samples = isUp ? frame?.samples ?? [:] : [:]
+        let frameAge = frame.map { max(0, now.milliseconds - $0.time) / 1_000 }
+        // An agent without runs takes no samples, so its connection is its sign of life.
+        isUp = isReachable
+        ageSeconds = isReachable ? 0 : frameAge
+        let samples = isUp && frameAge ?? .max <= Self.freshSeconds ? frame?.samples ?? [:] : [:]
         var byInstance: [InstanceID: [Figure]] = [:]
         for (name, sample) in samples {
             if let id = InstanceID(name) { byInstance[id] = Figure.list(sample.metrics, isOfNode: false) }

@@ -72,12 +72,15 @@ import Testing
         page.add([node("n", samples), node("\"\\\n", age: 61, samples)])
         let expected = #"""
             megam_node_up{node="n"} 1
-            megam_node_up{node="\"\\\n"} 0
+            megam_node_up{node="\"\\\n"} 1
             megam_instance_cpu_cores{assembly="a",component="b",index="0",node="n"} 0.25
             megam_instance_reported{assembly="a",component="b",index="0",node="n",name="instances"} 7
             megam_node_capacity_cpu_cores{node="n"} 1.5
+            megam_node_capacity_cpu_cores{node="\"\\\n"} 1.5
             megam_node_capacity_memory_bytes{node="n"} 8
+            megam_node_capacity_memory_bytes{node="\"\\\n"} 8
             megam_node_instances{node="n"} 1
+            megam_node_instances{node="\"\\\n"} 0
             """#
         #expect(page.text.split(separator: "\n").filter { $0.first != "#" }.joined(separator: "\n") == expected)
     }
