@@ -109,6 +109,30 @@ def test_a_body_is_asked_for_only_after_the_login_and_within_the_limit(platform:
     assert platform.admin.post("/v2/keys", data=(b" " * 100_000 for _ in range(20))).status_code == 413
 
 
+def test_a_body_that_breaks_off_changes_nothing(platform: Platform) -> None:
+    admin = platform.admin
+    headers = [f"Authorization: Bearer {admin.token}", "Content-Type: application/json", "Content-Length: 99", "Expect: 100-continue"]
+    with send_head(platform.gateway, "POST /v2/people", *headers) as connection:
+        connection.recv(100)
+        connection.sendall(b'{"email": "half@example.org"}')
+
+    def statuses() -> list[int]:
+        return [each["status"] for each in admin.items("/v2/audit") if each["path"] == "/v2/people" and "status" in each]
+
+    wait_for(lambda: not statuses(), 60, "the call to be audited")
+    assert statuses() == [400]
+
+
+def test_odd_requests_get_an_answer(platform: Platform) -> None:
+    for line, status in [("OPTIONS *", 404), ("TRACE /v2/health", 405), ("GET /a b", 400), ("GET /v2/health?%", 400)]:
+        with send_head(platform.gateway, line) as connection:
+            assert int(connection.recv(100).split()[1]) == status, line
+    # Java's client offers this upgrade with every request.
+    offer = {"Connection": "Upgrade, HTTP2-Settings", "Upgrade": "h2c", "HTTP2-Settings": ""}
+    for name in ("java1", "java2"):
+        assert platform.admin.ok("POST", "/v2/organisations", json={"name": name}, headers=offer, timeout=20)["name"] == name
+
+
 def test_answers_without_a_body_leave_the_connection_usable(platform: Platform) -> None:
     tag = platform.admin.get("/v2/openapi.json").headers["ETag"]
     lines = ["HEAD /v2/stream", "HEAD /v2/health", "GET /v2/openapi.json", "OPTIONS /v2/health"]

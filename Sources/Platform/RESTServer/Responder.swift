@@ -36,7 +36,9 @@ final class Responder: Sendable {
             "answered \(head.method) \(head.path)", metadata: ["status": "\(reply.status)", "peer": "\(head.peer)"])
 
         var headers = browsers.headers(of: reply, to: head)
-        let isLast = body.isWithheld || head.headers["connection"]?.lowercased() == "close"
+        // NIO reads no further request after the offer of an upgrade, even if the offer is ignored.
+        let isLast =
+            body.isWithheld || head.headers["connection"]?.lowercased() == "close" || head.headers["upgrade"] != nil
         if isLast { headers["connection"] = "close" }
         try await send(reply, headers: headers, to: head, by: writer)
         if isLast { channel.close(mode: .output, promise: nil) }
