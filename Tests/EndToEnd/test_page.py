@@ -429,6 +429,48 @@ def test_a_lost_node_comes_first_with_the_next_step(page: Browser, platform: Pla
     page.see("3 of 3 up")
 
 
+@pytest.mark.long
+def test_an_admin_edits_and_deletes_people_and_organisations(page: Browser, platform: Platform) -> None:
+    platform.admin.ok("POST", "/v2/organisations", json={"name": "brief"})
+    platform.admin.ok("POST", "/v2/people", json={"email": "old@example.org"})
+    page.press("People", "old@example.org", "Edit…")
+    page.fill("Email", "new@example.org")
+    page.confirm("Save")
+    page.see("new@example.org", "h1")
+    page.press("New login link")
+    assert page.value(SECRET).startswith(f"{platform.url}/#/login?token=")
+    page.press("Close", "People", "brief", "Add a member…")
+    page.fill("Email", "new@example.org")
+    page.confirm("Save", "Remove… new@example.org", "Remove")
+    page.confirm("Delete…", "Delete", "new@example.org", "Delete…", "Delete")
+    page.see("default", "td")
+    assert not re.search("brief|new@", page.text("td"))
+
+
+@pytest.mark.long
+def test_the_kept_past_has_pages_times_and_graphs(page: Browser, platform: Platform) -> None:
+    launch(platform, script("past", "seq -f 'item %g' 150; exec sleep 999"))
+    wait_until(lambda: platform.admin.ok("GET", "/v2/search/samples?assembly=past")["series"], 150, "a minute of samples")
+    page.go("#/logs?assembly=past&text=item&span=between&from=2020-01-01T00:00")
+    page.press("Older lines")
+    page.see("150 lines")
+    page.go("#/logs?assembly=past&span=between&until=2020-01-01T00:00")
+    page.see("No kept line matches")
+    page.go("#/assemblies/past/graphs")
+    page.choose("Time", "The last week")
+    page.see("is the mean")
+    page.see("Memory")
+
+
+def test_a_pasted_tosca_template_is_there_for_its_update(page: Browser) -> None:
+    page.press("Launch…")
+    page.fill("File", template := re.sub(r".*interfaces.*\n", "", TEMPLATE))
+    page.press("Show plan", "Launch")
+    page.see("running · 1 of 1")
+    page.press("Update…")
+    assert page.value("File") == template
+
+
 class FileServer(Service):
     def argv(self) -> list[object]:
         return [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", *self.flags, self.port]

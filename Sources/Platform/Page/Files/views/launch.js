@@ -21,8 +21,8 @@ import { askToKeep } from "./catalogue.js";
 const drafts = new Map();
 
 /**
- * The last file that this tab has sent for a launch. The gateway can write no TOSCA, and none of a file's comments.
- * @type {Map<number, {revision: number, upload: Upload}>}
+ * The last file that this tab has sent, by person and launch. The gateway can write no TOSCA, and none of a file's comments.
+ * @type {Map<string, {revision: number, upload: Upload}>}
  */
 const sent = new Map();
 
@@ -90,7 +90,7 @@ class Proposal {
       ? change("PUT", path`assemblies/${name}`, this.body, versionOf({ ...this.current, revision }))
       : change("POST", "assemblies", this.body)).finally(() => this.plan = undefined);
     drafts.delete(this.key);
-    sent.set(answer.launch, { revision: answer.revision ?? 1, upload: this.source.upload });
+    sent.set(`${session.value?.email} ${answer.launch}`, { revision: answer.revision ?? 1, upload: this.source.upload });
     const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
     tell(this.current ? `${name} rolls over to revision ${answer.revision}.` : `${name} is launched.`, { warnings: unseen });
     if (!this.signal.aborted) location.hash = assemblyLink(name);
@@ -154,7 +154,7 @@ export function updateView({ signal, name }) {
   const start = new Resource(signal, async () => {
     /** @type {[Assembly, CurrentFile]} */
     const [assembly, file] = await Promise.all([get(path`assemblies/${name}`), get(path`assemblies/${name}/file`)]);
-    const own = sent.get(assembly.launch);
+    const own = sent.get(`${session.value?.email} ${assembly.launch}`);
     const [upload, notes] = own && (own.revision === assembly.revision || !file.text)
       ? [own.upload, [`This is the file that you sent for revision ${own.revision}.`]]
       : [{ text: file.text ?? "", fileName: file.fileName }, file.reason ? [file.reason] : file.notes];
