@@ -167,6 +167,14 @@ def end_runs(tag):
     return list(ended.values())
 
 
+def end_components_in(directory: Path) -> None:
+    """Kills the components whose agents lay there, also those without a tag in their names. Their guards then end."""
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        if process_environment(pid).get("MEGAM_OUTPUTS", "").startswith(f"{directory}/"):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGKILL)
+
+
 # The site.
 
 
@@ -369,7 +377,9 @@ class Site:
             with contextlib.suppress(OSError):
                 if link.readlink().is_relative_to(self.processes.directory):
                     link.unlink()
-        return end_runs(self.tag)
+        ended = end_runs(self.tag)
+        end_components_in(self.processes.directory)
+        return ended
 
     # The store.
 
