@@ -499,3 +499,22 @@ if hasJemalloc {
     package.targets.append(
         .executableTarget(name: "index-memory", dependencies: ["CJemalloc", "Store"], path: "Tests/Counts/IndexMemory"))
 }
+
+// SwiftPM rebuilds a module only when a dependency that it lists has changed. But compiled code also relies on the
+// layout of types further down, and crashes if that is stale. So each target lists all our libraries below it.
+let libraries = Dictionary(uniqueKeysWithValues: package.targets.filter { $0.type == .regular }.map { ($0.name, $0) })
+
+@MainActor func listedLibraries(of target: Target) -> [Target] {
+    target.dependencies.compactMap { if case .byNameItem(let name, _) = $0 { libraries[name] } else { nil } }
+}
+
+for target in package.targets {
+    var waiting = listedLibraries(of: target)
+    var listed = Set(waiting.map(\.name))
+    while let library = waiting.popLast() {
+        for lower in listedLibraries(of: library) where listed.insert(lower.name).inserted {
+            target.dependencies.append(.byName(name: lower.name))
+            waiting.append(lower)
+        }
+    }
+}
