@@ -217,8 +217,15 @@ actor NodeLoop {
             return []
         }
         let timeToLive = registration.keeper.timeToLive
-        renewAt = now.boot + timeToLive / 6
-        return [.leaseCertain(until: Self.certain(registration.keeper) - Self.margin(timeToLive))]
+        let certain = Self.certain(registration.keeper)
+        renewAt = now.boot + Self.pause(leaseLeft: certain - now.boot, of: timeToLive)
+        return [.leaseCertain(until: certain - Self.margin(timeToLive))]
+    }
+
+    /// The pause before the next look at the lease. It is short while the keeper's renewal is late, because one that
+    /// succeeds shortly before the guards' deadline must still reach them.
+    static func pause(leaseLeft left: Duration, of timeToLive: Duration) -> Duration {
+        timeToLive / (left < timeToLive / 2 ? 50 : 6)
     }
 
     /// The time that a guard needs to be scheduled, to kill its run and to see it dead.

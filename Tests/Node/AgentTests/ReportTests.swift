@@ -88,6 +88,16 @@ import Testing
         #expect(pauses == [20, 40, 80, 640, 1_000, 1_000].map { .milliseconds($0) })
     }
 
+    @Test func aLateRenewalOfTheLeaseIsSeenBeforeTheGuardsDeadline() {
+        let lease = Duration.seconds(5)
+        let renewedWithLeft = NodeLoop.margin(lease) + .milliseconds(200)
+        for phase in 0..<20 {
+            var left = lease - .milliseconds(50 * phase)
+            while left > renewedWithLeft { left -= NodeLoop.pause(leaseLeft: left, of: lease) }
+            #expect(left > NodeLoop.margin(lease))
+        }
+    }
+
     @Test func outputsThatAreNoneAreIgnored() {
         let text = "a=1\nb = 2\n=x\nnothing\nurl=http://h:1/?a=b\r\na=3\nbell=\u{7}\n9=x\n\u{e9}=x\nlast=yes"
         #expect(Outputs.parse(Array(text.utf8)) == ["a": "3", "url": "http://h:1/?a=b", "last": "yes"])
