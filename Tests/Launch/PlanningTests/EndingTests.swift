@@ -117,6 +117,23 @@ import Testing
         #expect(world.state("hello") == .running)
     }
 
+    @Test func aCrashLoopIsToldOnceAndItsEndToo() {
+        var world = World()
+        world.launch("hello", component())
+        for failures in 5...8 {
+            world.report(.waiting, reason: "ended with exit code 1", failures: failures)
+            world.pass(milliseconds: 10_000)
+            world.report(.starting, failures: failures)
+            world.pass(milliseconds: 10_000)
+        }
+        #expect(world.reason("hello").contains("8 times"))
+        world.report(.failed, reason: "gave up")
+        world.pass(milliseconds: 10_000)
+        let texts = world.events("hello").map(\.text)
+        let counts = ["does not stay up", "gave up"].map { words in texts.count { $0.contains(words) } }
+        #expect(counts == [1, 1])
+    }
+
     @Test func aComponentWithAUserGoesToANodeWhoseAgentCanRunItAsThatUser() {
         var world = World(nodes: ["n1"])
         var web = component()

@@ -61,8 +61,17 @@ struct Holding {
         guard report.isTroubling else { return nil }
         let ends =
             "it ended \(report.failures ?? 0) times in a row" + (report.lastEnd.map { ", last: \($0.text)" } ?? "")
-        return "does not stay up: \((report.reason ?? ends).shortened); it is started again and again, see "
+        return "\(Self.crashLoop) \((report.reason ?? ends).shortened); it is started again and again, see "
             + "\"megam logs \(instance.assembly)\"; to change the file, use \"megam update FILE\""
+    }
+
+    private static let crashLoop = "does not stay up:"
+
+    /// Whether two reasons say of the same instance and node that it does not stay up. The rest of such a sentence
+    /// changes twice with each restart.
+    static func isSameCrashLoop(_ one: String, _ other: String) -> Bool {
+        let head = one.prefix { $0 != ":" } + ":"
+        return head.hasSuffix(crashLoop) && other.hasPrefix(head)
     }
 
     var claim: Step.Reservation {

@@ -100,6 +100,7 @@ struct StepDraft {
         if outcome.state != old {
             record.since = now
         } else if let reason = outcome.reason, reason != record.reason, outcome.tellings.isEmpty,
+            !Holding.isSameCrashLoop(reason, record.reason ?? ""),
             admitUnrest(isCounted: false, limit: Self.unrestLimit / 2)
         {
             outcome.tell(outcome.state, reason)
