@@ -131,11 +131,14 @@ def test_kills_lose_and_double_nothing(platform: Platform) -> None:
 
 def test_an_absence_is_made_up_for_and_its_gaps_are_marked(platform: Platform) -> None:
     site, admin = platform.site, platform.admin
-    doomed = site.launch("doomed", site.shell("web", "echo up; exec sleep 1000"), wait=False)
+    doomed, reborn = (site.launch(name, site.shell("web", "echo up; exec sleep 1000"), wait=False) for name in ["doomed", "reborn"])
     wait_found(platform, doomed, "up")
+    wait_found(platform, reborn, "up")
     assert platform.analytics.stop() == 0
     assert admin.get(LOGS).json()["part"] == "analytics" and "is away" in site.megam("search", expect=1).err
     site.megam("destroy", doomed, "--wait")
+    site.megam("destroy", reborn, "--wait")
+    site.megam("launch", site.write({"name": reborn, "components": [site.shell("web", "echo again; exec sleep 1000")]}))
     crash = site.shell("web", "echo crash; false", restart={"when": "on-failure", "attempts": 4, "backoff": "10ms"})
     unseen = site.launch("unseen", crash, wait=False)
     scaled = site.launch("scaled", site.shell("web", "echo up; exec sleep 1000", count=2, ready_after="10ms"))
@@ -145,10 +148,37 @@ def test_an_absence_is_made_up_for_and_its_gaps_are_marked(platform: Platform) -
     wait_for(lambda: whole_log(admin, scaled, text="up") != ["up", "up"], 60, "the lines of both instances")
     wait_found(platform, doomed, '"gap: the node deleted this log"')
     wait_found(platform, unseen, '"attempts 1 to 2"')
+    wait_found(platform, reborn, "again")
+    up, gap, again = admin.items(LOGS, assembly=reborn, order="oldest")
+    assert gap["text"].startswith("gap:") and up["launch"] == gap["launch"] != again["launch"]
     # While the analytics is there, the agent keeps quick runs for it.
     seen = site.launch("seen", crash, wait=False)
     wait_found(platform, seen, '"attempt 5"')
     assert whole_log(admin, seen).count("crash") == 5
+
+
+def test_logs_that_are_moved_or_rotated_in_an_absence(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=2, engines=1, lease=30) as site, Platform(site, analytics=True) as platform:
+        admin, printer = platform.admin, Printer(site)
+        web = site.shell("web", "trap 'echo bye; exit' TERM; echo up; sleep 1000 & wait", ready_after="10ms")
+        moved, rotated = site.launch("moved", web), site.launch("big", printer.component)
+        printer.print(["up"])
+        wait_for(lambda: len(admin.items(LOGS, text="up")) < 2, 60, "the first lines")
+        home = admin.items(LOGS, assembly=moved)[0]["node"]
+        assert platform.analytics.stop() == 0
+        printer.print([" " * 65536] * 330 + ["last"])
+        away = "n2" if home == "n1" else "n1"
+        for node in [away, home]:
+            site.megam("move", f"{moved}.web.0", "--to", node, "--wait")
+        platform.analytics.start()
+
+        def story(name: str, **filters: Any) -> list[str]:
+            return [line.removeprefix("-- ").split()[0] for line in whole_log(admin, name, **filters)]
+
+        wait_found(platform, rotated, "last")
+        assert story(rotated, text='"kept no more"', level="warn") == ["gap:"]
+        wait_for(lambda: len(admin.items(LOGS, text="up")) < 4, 60, "the lines of all runs")
+        assert story(moved, node=home) == ["up", "bye", "attempt", "up"] and story(moved, node=away) == ["up", "bye", "attempt"]
 
 
 def test_samples_outlast_the_agents_memory(platform: Platform) -> None:
@@ -156,12 +186,18 @@ def test_samples_outlast_the_agents_memory(platform: Platform) -> None:
     policies = {"busy": {"scale": {"metric": "memory", "target": "1GiB", "minimum": 1, "maximum": 2}}}
     name = site.launch("sampled", Printer(site).component, policies=policies)
 
-    def subjects(**filters: str) -> list[str]:
-        series = admin.ok("GET", "/v2/search/samples", params={"metric": "memory", **filters})["series"]
+    def subjects(client: Client = admin, **filters: str) -> list[str]:
+        series = client.ok("GET", "/v2/search/samples", params={"metric": "memory", **filters})["series"]
         return [each["subject"] for each in series if each["points"][0][1] > 0]
 
     wait_for(lambda: subjects(assembly=name) != [f"{name}.web"], 60, "a graph")
     assert subjects(node="n1") == ["n1"]
+    admin.ok("POST", "/v2/organisations", json={"name": "other"})
+    for organisation in ["default", "other"]:
+        admin.ok("POST", "/v2/people", json={"email": f"{organisation}@example.org", "organisation": organisation})
+        person = platform.client(f"{organisation}@example.org")
+        for scope in [{}, {"assembly": name}, {"instance": f"{name}.web.0"}, {"component": "web", "node": "n1"}]:
+            assert bool(subjects(person, **scope)) == (organisation == "default")
     site.megam("stop", name, "--wait")
     site.agents[0].kill().start()
     site.wait_up()

@@ -7,6 +7,8 @@ import LaunchModel
 
 /// Stores one node's lines: it finds their launch, hides its secrets and marks gaps. Discard it after an error.
 struct LineIntake {
+    private static let lostEnd = gap("gap: the node deleted this log before its end was collected", at: 0)
+
     private let node: String
     private let analytics: Analytics
     private var launches: LaunchBook
@@ -25,12 +27,14 @@ struct LineIntake {
     mutating func store(_ response: Megam_CollectResponse) async throws {
         let arrival = ContinuousClock.now
         var batches: [AnalyticsArchive.Batch] = []
-        for batch in response.batches { batches.append(try await prepare(batch, arrival: arrival)) }
+        for batch in response.batches {
+            if let last = cutShort(by: batch) { batches.append(([Self.lostEnd], last)) }
+            batches.append(try await prepare(batch, arrival: arrival))
+        }
         for instance in response.gone.compactMap({ InstanceID($0) }) {
             guard var bookmark = bookmarks.removeValue(forKey: instance), !bookmark.isGone else { continue }
             bookmark.isGone = true
-            let gap = Self.gap("gap: the node deleted this log before its end was collected", at: 0)
-            batches.append((bookmark.cursor.isOver ? [] : [gap], bookmark))
+            batches.append((bookmark.cursor.isOver ? [] : [Self.lostEnd], bookmark))
         }
         guard !batches.isEmpty else { return }
         while await !analytics.status.attempt(.lines, { try await analytics.archive.append(batches) }) {
@@ -40,6 +44,15 @@ struct LineIntake {
             analytics.status.count(
                 lines: lines.count, gaps: lines.count { $0.stream == .agent && $0.text.hasPrefix("gap:") })
         }
+    }
+
+    /// Returns the bookmark of an unfinished log whose place another one has taken, as after a destroy and a new launch.
+    private func cutShort(by batch: Megam_LogBatch) -> Bookmark? {
+        // A polled agent's batch has attempt 0 if it holds the last lines of the token before.
+        guard batch.attempt > 0, let last = InstanceID(batch.end.instance).flatMap({ bookmarks[$0] }),
+            !last.isGone, !last.cursor.isOver
+        else { return nil }
+        return last.cursor.token == batch.token && ["", batch.end.origin].contains(last.origin) ? nil : last
     }
 
     private mutating func prepare(_ batch: Megam_LogBatch, arrival: ContinuousClock.Instant) async throws
