@@ -40,7 +40,7 @@ def platform(request: pytest.FixtureRequest, site: Site) -> Iterator[Platform]:
 
 @pytest.fixture(scope="module")
 def second(platform: Platform) -> Gateway:
-    return platform.add_gateway()
+    return platform.add_gateway("--trusted-proxy", "127.0.0.0/8")
 
 
 def run(*argv: Any, expect: int = 0, **options: Any) -> str:
@@ -150,6 +150,20 @@ def test_wrong_passwords_are_throttled_and_do_not_tell_who_exists(platform: Plat
     assert int(log_in(platform.url, email=email, password=PASSWORD).headers["Retry-After"]) > 0
     sql(platform, "UPDATE attempts SET expires_at = expires_at - 300000")
     assert log_in(platform.url, email=email, password=PASSWORD).ok
+
+
+def test_logins_are_limited_by_email_and_by_the_address_that_a_trusted_proxy_names(platform: Platform, second: Gateway) -> None:
+    def status(url: str, who: str, forwarded: str) -> int:
+        login = {"email": f"{who}@example.org", "password": "wrong"}
+        return Client(url).post("/v2/session", json=login, headers={"X-Forwarded-For": forwarded}).status_code
+
+    account = hashlib.sha256(b"target@example.org").hexdigest()
+    rows = [f"('{account}', '{n}', {1 << 50}), ('{n}', '192.0.2.1', {1 << 50})" for n in range(49)]
+    sql(platform, "INSERT INTO attempts VALUES " + ", ".join(rows))
+    assert [status(second.url, "target", f"192.0.2.{n}") for n in (2, 3)] == [401, 429]
+    assert [status(second.url, f"p{n}", f"192.0.2.{n}, 192.0.2.1") for n in (4, 5)] == [401, 429]
+    assert status(platform.url, "p6", "192.0.2.1") == 401
+    assert [entry["address"] for entry in platform.admin.items("/v2/audit", by="(unknown)")[:2]] == ["127.0.0.1", "192.0.2.1"]
 
 
 @pytest.mark.parametrize("end", ["logout", "revoke", "disable", "remove"])

@@ -11,10 +11,11 @@ from dataclasses import dataclass
 from typing import Any
 
 import pytest
+from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server, free_ports
 from launch_harness import Programs, running_site, wait_for
 from platform_harness import Client, Events, Platform
-from requests import Response
+from requests import ReadTimeout, Response
 
 SECRETS = ["first-Zq7x", "second-Zq7x", "usual-Zq7x"]
 VAULT = """
@@ -311,6 +312,7 @@ def test_volumes_and_requests_stay_with_their_organisation_after_a_destroy(world
     assert volume in str(client.ok("GET", f"{path}/destroy-preview?volumes")["deletes"])
     world.platform.site.megam("destroy", name, "--wait")
     assert outsider.items("/v2/volumes") == [] and outsider.post("/v2/assemblies", json=again).status_code == 409
+    assert "of the organisation acme" in world.platform.admin.post("/v2/assemblies", json=again).text
     client.ok("POST", "/v2/volumes/delete", json={"directories": [volume]})
     wait(client, f"/v2/volumes?assembly={name}", lambda page: not page["items"])
 
@@ -320,3 +322,57 @@ def test_volumes_and_requests_stay_with_their_organisation_after_a_destroy(world
         events = person.get(f"/v2/events?from={start}").text
         assert "it was launched" in events and other not in events
     done(outsider, "DELETE", path)
+
+
+def test_queues_keep_their_name_even_after_the_requests_are_dropped(world: World) -> None:
+    client, admin, site = world.operator, world.platform.admin, world.platform.site
+    name, path = launch(world, "queued", text=PLAIN.replace("echo other", "curl -d x $MEGAM_QUEUES/jobs"))
+    again = {"text": PLAIN, "name": name}
+    wait(client, f"/v2/queues?assembly={name}", lambda page: page["items"])
+    done(client, "DELETE", path)
+    wait_for(lambda: site.keys(f"/megam/assemblies/{name}/"), 60, "the destroy")
+    assert [world.outsider.post(to, json=again).status_code for to in ("/v2/plan", "/v2/assemblies")] == [409, 409]
+    client.ok("POST", "/v2/assemblies", json=again)
+    done(client, "DELETE", path)
+    wait_for(lambda: site.keys(f"/megam/assemblies/{name}/"), 60, "the destroy")
+    for request in client.items("/v2/requests", assembly=name):
+        site.store.members[0].kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=f"/megam/requests/{request['id']}".encode()), timeout=30)
+    assert "ask an admin" in world.outsider.post("/v2/assemblies", json=again).text
+    admin.ok("POST", "/v2/plan", json=again)
+    admin.ok("DELETE", f"/v2/queues/{name}/jobs")
+    world.outsider.ok("POST", "/v2/plan", json=again)
+
+
+def test_policies_recordings_and_secret_inputs_have_bounds(world: World) -> None:
+    path, deep = f"/v2/assemblies/{world.vault}", {"text": "policies: " + "[" * 30 + "]" * 30}
+    for method, to, body, limit in [
+        ("POST", f"{path}/policy-test", deep, "24 levels"),
+        ("POST", f"{path}/policies", deep, "24 levels"),
+        ("PUT", f"{path}/policies/mend", deep, "24 levels"),
+        ("POST", f"{path}/policy-test", {"recording": "\n" * 500_001}, "500,000 lines"),
+        ("POST", "/v2/check", {"text": PLAIN, "inputs": {"token": "line\n" * 2_000}}, "2,000 lines"),
+    ]:
+        assert limit in world.operator.request(method, to, json=body).text, to
+
+
+def test_a_long_replay_ends_when_its_client_leaves(world: World) -> None:
+    run = {"token": 1, "startedAt": "2026-01-01T00:00:00Z", "metrics": {"healthy": 1}}
+    month = {"node": "n1", "time": "2026-02-01T00:00:00Z", "spanMilliseconds": 31 * 86_400_000}
+    month["instances"] = {f"{world.vault}.web.{index}": run for index in range(500)}
+    path = f"/v2/assemblies/{world.vault}/policy-test"
+    with pytest.raises(ReadTimeout):
+        world.viewer.post(path, json={"recording": json.dumps(month)}, timeout=(60, 0.5))
+    wait_for(lambda: 'policy-test",status="499"' not in world.viewer.get("/metrics").text, 60, "the replay to end")
+    world.viewer.ok("POST", path, json={"recording": json.dumps(month | {"spanMilliseconds": 1_000})})
+
+
+def test_an_admin_forgets_and_adopts_nodes(world: World) -> None:
+    site, admin = world.platform.site, world.platform.admin
+    node = site.keys()["/megam/nodes/n1"].value | {"name": "gone"}
+    refusal = {"reason": "it has other data", "address": "127.0.0.1", "since": "2026-01-01T00:00:00Z"}
+    for key, value in ((b"/megam/nodes/gone", node), (b"/megam/agents/stray/refusal", refusal)):
+        site.store.members[0].kv.Put(rpc_pb2.PutRequest(key=key, value=json.dumps(value).encode()), timeout=30)
+    assert [admin.delete(f"/v2/nodes/{name}").status_code for name in ("n1", "gone", "gone")] == [409, 200, 404]
+    assert [list(person.ok("GET", "/v2/nodes")["refusals"]) for person in (admin, world.operator)] == [["stray"], []]
+    admin.ok("POST", "/v2/nodes/stray/adopt")
+    assert site.keys()["/megam/agents/stray/adoption"].value["by"] == "admin@localhost"

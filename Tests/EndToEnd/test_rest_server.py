@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import select
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -107,6 +108,16 @@ def test_a_body_is_asked_for_only_after_the_login_and_within_the_limit(platform:
         with send_head(platform.gateway, "POST /v2/check", *headers) as connection:
             assert int(connection.recv(100).split()[1]) == status
     assert platform.admin.post("/v2/keys", data=(b" " * 100_000 for _ in range(20))).status_code == 413
+
+
+def test_uploads_share_a_budget_that_returns_when_they_break_off(platform: Platform) -> None:
+    headers = [f"Authorization: Bearer {platform.admin.token}", f"Content-Length: {66 << 20}"]
+    with contextlib.ExitStack() as stack:
+        uploads = [stack.enter_context(send_head(platform.gateway, "POST /v2/check", *headers)) for _ in range(4)]
+        for upload in uploads:
+            upload.sendall(bytes(65 << 20))
+        assert select.select(uploads, [], [], 60)[0][0].recv(100).split()[1] == b"429"
+    wait_for(lambda: not platform.admin.post("/v2/check", json={"text": "#" * 70_000}).ok, 60, "the budget to return")
 
 
 def test_a_body_that_breaks_off_changes_nothing(platform: Platform) -> None:

@@ -103,6 +103,17 @@ public struct Upload: Codable, Sendable {
         return Data(base64Encoded: Data(digits)).map { Array($0) }
     }
 
+    /// Hides the secret inputs. Inputs beyond the limits are refused unread, so nothing can quote them.
+    package var redaction: Redaction { Redaction(inputs: excessOfInputs == nil ? inputs ?? [:] : [:]) }
+
+    private var excessOfInputs: String? {
+        let bytes = (inputs ?? [:]).reduce(0) { $0 + 64 + $1.key.utf8.count + $1.value.utf8.count }
+        guard bytes <= AssemblyFile.maximumBytes else { return "the inputs pass 1 MiB; put large data into files" }
+        // Every text of every answer is searched for each line of a secret.
+        let lines = Redaction.secrets(among: inputs ?? [:]).values.reduce(0) { $0 + 1 + $1.count(where: \.isNewline) }
+        return lines > 2_000 ? "the secret inputs pass 2,000 lines; put large data into files" : nil
+    }
+
     private var shownName: String { fileName.flatMap { Self.isPath($0) ? $0 : nil } ?? Self.usualFileName }
 
     private static func isPath(_ text: String) -> Bool {
@@ -119,9 +130,7 @@ public struct Upload: Codable, Sendable {
         for (field, path) in [("fileName", fileName), ("entry", entry), ("name", name)] {
             try require(path.map(Self.isPath) ?? true, field, "`\(field)` has 1 to 1,024 bytes and no NUL; correct it")
         }
-        let inputBytes = (inputs ?? [:]).reduce(0) { $0 + 64 + $1.key.utf8.count + $1.value.utf8.count }
-        try require(
-            inputBytes <= AssemblyFile.maximumBytes, "inputs", "the inputs pass 1 MiB; put large data into files")
+        if let excess = excessOfInputs { throw SourceError(file: shownName, field: "inputs", excess) }
         if let excerpt { return try SourceFile(excerpt) }
         guard let bytes = text.map({ Array($0.utf8) }) ?? base64.flatMap(Self.bytes(ofBase64:)) else {
             throw SourceError(file: shownName, field: "base64", "`base64` is not valid base64; encode the file again")

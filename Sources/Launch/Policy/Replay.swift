@@ -24,18 +24,20 @@ public struct Replay {
     /// Returns the decisions that a policy of a sound specification would have made.
     ///
     /// - Parameter recording: the frames of each node.
+    /// - Parameter checkpoint: is called before each step, and ends the replay by throwing.
     public static func decisions(
-        of policy: Policy, in specification: AssemblySpecification, recording: [String: [Frame]]
-    )
-        -> [Steering.Decision]
-    {
+        of policy: Policy, in specification: AssemblySpecification, recording: [String: [Frame]],
+        checkpoint: () throws -> Void = {}
+    ) rethrows -> [Steering.Decision] {
         var specification = specification
         specification.policies = [policy]
         var replay = Replay(policy: policy, pilot: Pilot(specification))
-        return replay.run(recording)
+        return try replay.run(recording, checkpoint)
     }
 
-    private mutating func run(_ recording: [String: [Frame]]) -> [Steering.Decision] {
+    private mutating func run(_ recording: [String: [Frame]], _ checkpoint: () throws -> Void) rethrows -> [Steering
+        .Decision]
+    {
         var tapes = recording.sorted { $0.key < $1.key }.map {
             (node: $0.key, frames: $0.value.sorted { $0.time < $1.time }[...])
         }
@@ -45,6 +47,7 @@ public struct Replay {
         var decisions: [Steering.Decision] = []
         var now = max(start, end - Self.longestMilliseconds)
         while now < end {
+            try checkpoint()
             var recorded: [Recorded] = []
             var step: Int64 = 10_000
             for index in tapes.indices {

@@ -29,8 +29,7 @@ final class Responder: Sendable {
         let head = head(of: request, on: channel)
         let writer = ReplyWriter(channel: channel, stallTimeout: TimeAmount(configuration.idleTimeout))
         let body = BodyReader(request, writer: writer)
-        // A change is not cancelled half way when its client leaves.
-        let (reply, route) = head.onlyReads ? await answer(head, body) : await Task { await answer(head, body) }.value
+        let (reply, route) = await answer(head, body)
         metrics.count(route, status: reply.status, duration: .now - start)
         logger.debug(
             "answered \(head.method) \(head.path)", metadata: ["status": "\(reply.status)", "peer": "\(head.peer)"])

@@ -42,7 +42,9 @@ public struct PolicyTrial: Sendable {
     }
 
     /// Replays the recording, or throws if it has nothing of the assembly.
-    public func replay(_ recording: Recording) throws -> Replayed {
+    ///
+    /// - Parameter checkpoint: is called before each step, and ends the replay by throwing.
+    public func replay(_ recording: Recording, checkpoint: () throws -> Void = {}) throws -> Replayed {
         let frames = ownFrames(in: recording)
         guard let start = frames.map(\.start).min(), let end = frames.map(\.time).max() else {
             try Recording.requireWhole(gaps: recording.gaps)
@@ -51,8 +53,10 @@ public struct PolicyTrial: Sendable {
         return Replayed(
             from: Timestamp(milliseconds: max(start, end - Replay.longestMilliseconds)),
             until: Timestamp(milliseconds: end),
-            decisions: policies.flatMap { Replay.decisions(of: $0, in: specification, recording: recording.frames) }
-                .sorted { $0.time < $1.time })
+            decisions: try policies.flatMap {
+                try Replay.decisions(of: $0, in: specification, recording: recording.frames, checkpoint: checkpoint)
+            }
+            .sorted { $0.time < $1.time })
     }
 
     /// Returns a sentence for each metric that a policy needs and the recording lacks.

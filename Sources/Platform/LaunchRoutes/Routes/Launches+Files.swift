@@ -1,6 +1,7 @@
 import AssemblySources
 import LaunchModel
 import LiveView
+import MessageQueues
 import Operations
 import REST
 
@@ -59,6 +60,7 @@ extension Launches {
         return try await explaining(hiding: Redaction([specification])) {
             var warnings = loaded.warnings
             var launched = try await store(as: caller).launch(specification, organisation: organisation) {
+                try await requireNoForeignData(specification.name, for: organisation, caller)
                 warnings += try await deliverFiles(of: loaded)
             }
             launched.warnings = (warnings + launched.warnings).map(Redaction([specification]).hide)
@@ -71,6 +73,7 @@ extension Launches {
         let picture = try await picture()
         try requireNotForeign(name, to: caller, in: picture)
         if picture.entries[name] != nil { return try await grant(.operator, on: name, to: caller) }
+        try await requireNoForeignData(name, for: nil, caller)
         var store = store(as: caller)
         store.expectation = Expectation(name, launch: nil)
         return Grant(name: name, organisation: "", picture: picture, store: store)
@@ -94,26 +97,43 @@ extension Launches {
         return named
     }
 
-    /// A launch finds the volumes that its name has left, so those keep the name for their organisation.
     private func requireNotForeign(_ name: String, to caller: Caller, in picture: Picture) throws {
-        guard let owner = picture.owner(of: name) else { return }
-        let isForeign =
-            picture.entries[name] != nil
-            ? !caller.may(.viewer, in: owner)
-            : !caller.may(.operator, in: owner)
-                && picture.data.contains { $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting }
-        guard isForeign else { return }
-        let text = "the name \(name) is taken; launch under another name"
-        throw Problem(409, text, errors: [Problem.Detail(field: "name", message: text)])
+        if let owner = picture.organisation(of: name), !caller.may(.viewer, in: owner) { throw Self.taken(name) }
+    }
+
+    /// A launch finds the volumes and queues that its name has left, so those keep the name for their organisation.
+    ///
+    /// - Parameter organisation: that of the launch; nil for any in which the caller operates.
+    private func requireNoForeignData(_ name: String, for organisation: String?, _ caller: Caller) async throws {
+        let picture = try await picture()
+        let owner = picture.owner(of: name)
+        let mayInherit = owner.map { $0 == (organisation ?? $0) && caller.may(.operator, in: $0) } ?? caller.isAdmin
+        guard !mayInherit, Names.complaint(about: name) == nil else { return }
+        let volumes = picture.data.filter {
+            $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting
+        }
+        let queues = try await explaining { try await MessageQueues(client, assembly: name).statuses() }
+        if volumes.isEmpty, queues.isEmpty { return }
+        guard let owner else {
+            throw Self.taken(name, " by old volumes or queues; ask an admin to launch it or to delete them, or")
+        }
+        guard caller.may(.viewer, in: owner) else { throw Self.taken(name) }
+        throw Self.taken(name, " by volumes or queues of the organisation \(owner); launch it there, delete them, or")
+    }
+
+    private static func taken(_ name: String, _ explanation: String = ";") -> Problem {
+        let text = "the name \(name) is taken\(explanation) launch under another name"
+        return Problem(409, text, errors: [Problem.Detail(field: "name", message: text)])
     }
 
     private func check(_ call: Call, _ upload: Upload) async throws -> CheckResult {
-        try Redaction(inputs: upload.inputs ?? [:]).hide(in: await upload.check())
+        let result = await upload.check()
+        return try await ReadingThreads.run { try upload.redaction.hide(in: result) }
     }
 
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
         let organisation = try await choose(upload.organisation, for: call.caller)
-        let loaded = try await explaining(hiding: Redaction(inputs: upload.inputs ?? [:])) { try await upload.load() }
+        let loaded = try await explaining(hiding: upload.redaction) { try await upload.load() }
         call.audit(subject: loaded.specification.name, organisation: organisation)
         let launched = try await launch(loaded, organisation: organisation, as: call.caller)
         call.setHeader("Location", "/v2/assemblies/\(launched.name)")
@@ -167,7 +187,7 @@ extension Launches {
             if let grant { return (loaded, grant) }
             return (loaded, try await grantFor(loaded.specification.name))
         } catch {
-            let redaction = grant.map { $0.picture.redaction(of: $0.name, inputs: given) } ?? Redaction(inputs: given)
+            let redaction = grant.map { $0.picture.redaction(of: $0.name, inputs: given) } ?? upload.redaction
             return try await explaining(hiding: redaction) { throw error }
         }
     }

@@ -69,6 +69,17 @@ extension Launches {
         ]
     }
 
+    /// Returns a file of policies that keeps the bounds of an upload.
+    private static func checkedFile(text: String?, base64: String?, name: String?) async throws -> [UInt8] {
+        try await explaining {
+            try await ReadingThreads.run {
+                let content = try bytes(text: text, base64: base64)
+                try YAMLBounds.check(content, file: name ?? usualFileName)
+                return content
+            }
+        }
+    }
+
     private static func bytes(text: String?, base64: String?) throws -> [UInt8] {
         if let text, base64 == nil { return Array(text.utf8) }
         guard text == nil, let base64 else {
@@ -96,7 +107,7 @@ extension Launches {
 
     private func changePolicies(_ call: Call, _ order: PolicyOrder) async throws -> Revised {
         guard let remove = order.remove else {
-            let bytes = try Self.bytes(text: order.text, base64: order.base64)
+            let bytes = try await Self.checkedFile(text: order.text, base64: order.base64, name: order.fileName)
             return try await change(call) {
                 try await $0.setPolicies(of: $1, bytes, file: order.fileName ?? Self.usualFileName)
             }
@@ -108,7 +119,8 @@ extension Launches {
     }
 
     private func setPolicy(_ call: Call, _ file: PolicyFile) async throws -> Revised {
-        let (bytes, policy) = (try Self.bytes(text: file.text, base64: file.base64), call[Self.policy])
+        let bytes = try await Self.checkedFile(text: file.text, base64: file.base64, name: file.fileName)
+        let policy = call[Self.policy]
         return try await change(call) { store, name in
             try await store.revise(name, cause: .policy) {
                 guard
@@ -128,8 +140,9 @@ extension Launches {
 
     private func replay(_ call: Call, _ order: TrialOrder) async throws -> TrialResult {
         let dossier = try await dossier(call)
-        let proposed = try (order.text ?? order.base64).map { _ in
-            try Self.bytes(text: order.text, base64: order.base64)
+        var proposed: [UInt8]?
+        if order.text != nil || order.base64 != nil {
+            proposed = try await Self.checkedFile(text: order.text, base64: order.base64, name: order.fileName)
         }
         guard let span = try? Quantity.duration(order.since ?? "1d"), span > 0 else {
             throw Problem.invalid("since", "must be a duration such as 1h")
@@ -138,10 +151,14 @@ extension Launches {
         var specification = dossier.assembly.specification
         specification.inputs = specification.inputs.mapValues(dossier.redaction.hide)
         return try await explaining(hiding: dossier.redaction) {
-            let trial = try PolicyTrial(
-                specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
+            let trial = try await ReadingThreads.run { [specification, proposed] in
+                try PolicyTrial(
+                    specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
+            }
             var recording =
-                if let text = order.recording { try Self.parse(recording: text) } else {
+                if let text = order.recording {
+                    try await ReadingThreads.run { try Self.parse(recording: text) }
+                } else {
                     await recording(of: dossier, subjects: trial.subjects, metrics: trial.metrics, last: span)
                 }
             var warnings: [String] = []
@@ -150,15 +167,18 @@ extension Launches {
                     to: &recording.frames, assembly: dossier.assembly.name, launch: dossier.assembly.launch,
                     metrics: trial.metrics, lastMilliseconds: span)
             }
-            let replayed = try trial.replay(recording)
+            let (replayed, lacks) = try await Replays.run(trial, on: recording)
             return try dossier.redaction.hide(
                 in: TrialResult(
                     from: replayed.from, until: replayed.until, decisions: replayed.decisions,
-                    warnings: warnings + trial.warnings(about: recording), gaps: recording.gaps))
+                    warnings: warnings + lacks, gaps: recording.gaps))
         }
     }
 
     private static func parse(recording text: String) throws -> Recording {
+        guard text.utf8.count(where: { $0 == UInt8(ascii: "\n") }) <= 500_000 else {
+            throw Problem.invalid("recording", "may have at most 500,000 lines")
+        }
         var recording = Recording()
         let lines = Array(text.utf8).split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         for (number, line) in zip(1..., lines) where line.contains(where: { $0 > UInt8(ascii: " ") }) {

@@ -110,7 +110,7 @@ public struct Route: Sendable {
     /// Leaves the route out of OpenAPI, and ignores unknown parameters.
     public func hidden() -> Route { with(\.isHidden, true).ignoringUnknownParameters() }
 
-    /// Marks a POST that changes nothing.
+    /// Marks a POST that changes nothing. It is cancelled when its client leaves.
     public func unaudited() -> Route { with(\.isAudited, false) }
 
     /// Adds a longer text for OpenAPI.

@@ -60,8 +60,13 @@ public struct RouteTable: Sendable {
             // A route for all other paths must not turn a 405 into a 404, nor a 404 into a 405.
             if route.pattern.kinds.last == .rest, route.method != method || !allowed.isEmpty { continue }
             if route.method == method {
-                var exchange = Exchange(self, route, head, captures: captures, readBody: readBody, report: report)
-                return (await exchange.run(), route)
+                let run: @Sendable () async -> Reply = {
+                    var exchange = Exchange(self, route, head, captures: captures, readBody: readBody, report: report)
+                    return await exchange.run()
+                }
+                // A change is not cancelled half way when its client leaves.
+                let isChange = route.isAudited && !head.onlyReads
+                return (isChange ? await Task { await run() }.value : await run(), route)
             }
             allowed.formUnion(route.method == .get ? ["GET", "HEAD"] : [route.method.rawValue])
         }
