@@ -332,6 +332,7 @@ def test_queues_keep_their_name_even_after_the_requests_are_dropped(world: World
     done(client, "DELETE", path)
     wait_for(lambda: site.keys(f"/megam/assemblies/{name}/"), 60, "the destroy")
     assert [world.outsider.post(to, json=again).status_code for to in ("/v2/plan", "/v2/assemblies")] == [409, 409]
+    assert f"queues of {name}" in admin.delete("/v2/organisations/acme").text
     client.ok("POST", "/v2/assemblies", json=again)
     done(client, "DELETE", path)
     wait_for(lambda: site.keys(f"/megam/assemblies/{name}/"), 60, "the destroy")
@@ -341,6 +342,16 @@ def test_queues_keep_their_name_even_after_the_requests_are_dropped(world: World
     admin.ok("POST", "/v2/plan", json=again)
     admin.ok("DELETE", f"/v2/queues/{name}/jobs")
     world.outsider.ok("POST", "/v2/plan", json=again)
+
+
+def test_a_binary_message_hides_its_secret(world: World) -> None:
+    text = VAULT.replace("for ${password}", "$(printf '\\377')${password}")
+    name, inputs = world.platform.site.name("bytes"), {"password": SECRETS[0], "port": free_ports(1)[0]}
+    world.operator.ok("POST", "/v2/assemblies", json={"text": text, "name": name, "inputs": inputs})
+    page = wait(world.viewer, f"/v2/queues?assembly={name}", lambda page: "bodyBase64" in str(page))
+    ((message,),) = page["items"][0]["givenUp"].values()
+    assert base64.b64decode(message["bodyBase64"]).endswith(b"(secret)")
+    done(world.operator, "DELETE", f"/v2/assemblies/{name}?volumes")
 
 
 def test_policies_recordings_and_secret_inputs_have_bounds(world: World) -> None:

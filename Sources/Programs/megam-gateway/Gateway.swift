@@ -30,6 +30,7 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     // An organisation stays while it owns something, which a later one of its name would inherit.
     parts.routes += accounts.routes { organisation in
         try await camp.requireNoPlans(of: organisation)
+        try await launches.requireNoLeftData(of: organisation)
         return try await launches.assemblyNames(of: organisation)
     }
 

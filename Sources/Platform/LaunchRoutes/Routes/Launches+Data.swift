@@ -1,4 +1,5 @@
 import AssemblySources
+import Foundation
 import Inspection
 import LaunchModel
 import LiveView
@@ -45,6 +46,16 @@ extension Launches {
         ]
     }
 
+    /// Throws a 409 if a destroyed assembly of the organisation has left a volume or a queue.
+    public func requireNoLeftData(of organisation: String) async throws {
+        let picture = try await picture()
+        let volumes = picture.data.filter { $0.kind == .volume && $0.state != .deleting }.map(\.instance.assembly)
+        let queues = try await explaining { try await LaunchStore(client: client).queues() }.map(\.assembly)
+        for name in volumes + queues where picture.entries[name] == nil && picture.owner(of: name) == organisation {
+            throw Problem.conflict("\(organisation) still has volumes or queues of \(name); delete them first")
+        }
+    }
+
     private func volumes(_ call: Call) async throws -> Listing<NodeData> {
         let (picture, scope, only) = (try await picture(), call.caller.scope, call[Parameters.assembly])
         let rows = picture.data.filter {
@@ -75,18 +86,19 @@ extension Launches {
         let (name, queue, group) = (call[Parameters.assembly], call[Self.onlyQueue], call[Self.group])
         if name == nil, queue != nil { throw Problem.invalid("assembly", "is needed with `queue`") }
         if queue == nil, group != nil { throw Problem.invalid("queue", "is needed with `group`") }
+        let picture = try await picture()
         let found: [ListedQueue]
         if let name {
             found = try await perform(grant(.viewer, on: name, to: call.caller, evenIfDestroyed: true)) {
                 try await $0.queues(of: name, named: queue, group: group)
             }
         } else {
-            let picture = try await picture()
             found = try await explaining { try await store(as: call.caller).queues() }
                 .filter { call.caller.scope.includes(picture.owner(of: $0.assembly)) }
                 .map { try picture.redaction(of: $0.assembly).hide(in: $0) }
         }
-        return try call.page(found) { "\($0.assembly) \($0.queue.name)" }
+        let shown = found.map { $0.hidingSecretsInBytes(picture.redaction(of: $0.assembly)) }
+        return try call.page(shown) { "\($0.assembly) \($0.queue.name)" }
     }
 
     private func deleteQueue(_ call: Call) async throws -> [String: String] {
@@ -112,5 +124,21 @@ extension Launches {
             }
             return [retry ? "retried" : "discarded": count]
         }
+    }
+}
+
+extension ListedQueue {
+    /// A redaction does not see through the base64 of a message that is not UTF-8.
+    fileprivate func hidingSecretsInBytes(_ redaction: Redaction) -> Self {
+        var shown = self
+        for (group, messages) in givenUp where !redaction.isEmpty {
+            for (index, message) in messages.enumerated() {
+                guard let bytes = message.bodyBase64.flatMap({ Data(base64Encoded: $0) }) else { continue }
+                let text = String(decoding: bytes, as: UTF8.self)
+                let hidden = redaction.hide(text)
+                if hidden != text { shown.givenUp[group]?[index].bodyBase64 = Data(hidden.utf8).base64EncodedString() }
+            }
+        }
+        return shown
     }
 }
