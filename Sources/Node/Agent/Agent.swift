@@ -70,7 +70,9 @@ public final class Agent: Sendable {
     /// The store may be unreachable at any time. While its port is in use, the agent supervises its runs but does not
     /// register the node. Any other error is fatal, such as a data directory that cannot be read.
     public func run() async throws {
-        let options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
+        var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
+        // After a cut, the pause before the next connection must not use up the rest of a short lease.
+        options.backOff = (.zero...configuration.leaseTTL / 10).clamped(to: options.backOff)
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
         let context = NodeContext(configuration, data: data, client: client, logger: logger)
         let result: Result<Void, any Error>
