@@ -82,8 +82,8 @@ private func scaling(_ more: String = "", count: Int = 1) throws -> Bench {
         bench.sick = scales ? [] : [0]
         _ = bench.run(20, load: 1) + bench.run(40, load: 20) + bench.run(80, load: 1)
         let specification = bench.pilot.specification
-        let replayed = Replay.decisions(
-            of: try #require(specification.policies?[0]), in: specification, recording: ["n1": bench.frames])
+        let replayed = try Replay.decisions(
+            of: #require(specification.policies?[0]), in: specification, recording: ["n1": bench.frames])
         #expect(replayed.count > 3 && replayed.map(\.time) == bench.situation.steering.decisions.map(\.time))
     }
 }
