@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 from harness import Processes, Server
-from launch_harness import Programs, running_site, wait_for
-from platform_harness import Client, Events, Platform
+from launch_harness import Programs, holds_for, running_site, wait_for
+from platform_harness import Client, Events, Gateway, Platform
 
 
 @pytest.fixture(scope="module")
@@ -114,6 +114,21 @@ def test_without_the_analytics_only_the_search_is_missing(platform: Platform, sh
         platform.analytics.start()
         wait_part(events, "analytics", "ok")
     wait_for(lambda: len(admin.get(search).json().get("items", [])) != 2, 60, "each line to be found once")
+
+
+def test_a_gateway_outlives_the_only_member_that_it_was_given(platform: Platform, shop: str) -> None:
+    member = platform.site.store.members[0]
+    gateway = Gateway(platform.site.processes, member.endpoint, platform.database).start()
+    client, path = Client(gateway.url, platform.admin.token), f"/v2/assemblies/{shop}"
+    try:
+        wait_ok(client, path)
+        # It asks for the other members a second after its start.
+        holds_for(lambda: missing_part(client.get(path)), 4, "it serves")
+        member.kill()
+        wait_ok(client, path)
+    finally:
+        gateway.kill()
+        platform.site.store.start()
 
 
 @pytest.mark.long
