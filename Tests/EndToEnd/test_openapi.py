@@ -125,6 +125,8 @@ def test_every_operation_succeeds_with_an_answer_that_fits_its_schema(platform: 
     call("GET /v2/search/logs/around", id=call("GET /v2/search/logs")["items"][0]["id"])
     call(f"GET {shop}/progress/stream", launch=launch, after=launch)
     change(f"PUT {shop}/policies/{{policy}}")
+    replay = f"/v2/assemblies/{platform.site.name('shop')}/policy-test"
+    wait_for(lambda: "" if (answer := tour.client.post(replay)).ok else answer.text, 60, "feedback to replay")
     for line in sorted(tour.left):
         if re.match("GET|PATCH|PUT .*members|POST .*(plan|policy-test|stream)", line):
             call(line)
