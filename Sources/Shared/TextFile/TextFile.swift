@@ -7,7 +7,7 @@
 /// ``JSONText`` lets a YAML library read what programs write as JSON, and ``LookAlike`` names the characters that are not what they look
 /// like.
 ///
-/// What the text means is for those who ask: `GulpdFlags` and `AssemblyFile`.
+/// The callers, such as `GulpdFlags` and `AssemblyFile`, interpret the text.
 public enum TextFile {
     /// The text of a file, of which `bytes` is all.
     public static func decode(_ bytes: [UInt8]) throws(TextFileError) -> String {
