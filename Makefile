@@ -1,8 +1,6 @@
 # make run, make test: see README.md.
 
 SWIFT ?= swift
-RUN_PRODUCTS = gulpd gulp-guard megamd megam gulpctl megam-gateway megam-analytics
-RELEASE_PRODUCTS = $(RUN_PRODUCTS) simulate judge-history bench gulpd-unsynced index-memory
 SEEDS ?= 500
 FRESH_SEEDS ?= 100
 FUZZ_SECONDS ?= 60
@@ -193,13 +191,13 @@ build: deps
 
 # Tests/run.py sets GULP_BUILT when it has built all: looking again takes a quarter of a minute.
 release: deps
-	@[ -n "$(GULP_BUILT)" ] || for product in $(RELEASE_PRODUCTS); do $(SWIFT) build -c release --product $$product || exit 1; done
+	@[ -n "$(GULP_BUILT)" ] || $(SWIFT) build -c release --target TestedPrograms
 
 release-bench: release-run
 	$(SWIFT) build -c release --product bench
 
 release-run: deps
-	@[ -n "$(GULP_BUILT)" ] || for product in $(RUN_PRODUCTS); do $(SWIFT) build -c release --product $$product || exit 1; done
+	@[ -n "$(GULP_BUILT)" ] || $(SWIFT) build -c release --target ShippedPrograms
 
 deps:
 	@bash cluster/install-deps.sh run

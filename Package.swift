@@ -283,7 +283,9 @@ addWing(
         .target(name: "Containers", dependencies: ["Docker", "NodeKit", "Retry", "WebClient"] + nio),
         .testTarget(name: "ContainersTests", dependencies: ["Containers", "SeededRandom"]),
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
-        .target(name: "Telemetry", dependencies: ["AgentAPI", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
+        .target(
+            name: "Telemetry",
+            dependencies: ["AgentAPI", "ByteCoding", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
         .testTarget(name: "TelemetryTests", dependencies: ["SeededRandom", "Telemetry"]),
         .target(name: "CGuard"),
         .target(name: "LifecycleRunner", dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "NodeKit"]),
@@ -393,6 +395,9 @@ addWing(
 addWing(
     "Programs",
     [
+        .target(
+            name: "ShippedPrograms",
+            dependencies: ["gulpd", "gulp-guard", "megamd", "megam", "gulpctl", "megam-gateway", "megam-analytics"]),
         .executableTarget(
             name: "gulpd",
             dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy", "ServiceRecords"]
@@ -479,6 +484,11 @@ addWing(
 package.targets += [
     // For the tests of lost writes alone: it breaks a promise on purpose.
     .executableTarget(name: "gulpd-unsynced", dependencies: ["MemberProcess", "StandardLog"], path: "Tests/Unsynced"),
+    .target(
+        name: "TestedPrograms",
+        dependencies: ["ShippedPrograms", "simulate", "judge-history", "bench", "gulpd-unsynced"]
+            + (hasJemalloc ? ["index-memory"] : []),
+        path: "Tests/TestedPrograms"),
     // Fuzzing targets look inside the modules, so they need `-enable-testing` when they are built in release.
     .target(
         name: "FuzzTargets",
