@@ -84,6 +84,14 @@ def test_a_csar_reads_the_same_however_it_is_packed(check: Check, tmp_path: Path
         assert errors(check(path)).startswith(path.removesuffix("/main.yaml") + "/lib/types.yaml:2:21: node_types.T.derived_from:")
 
 
+def test_a_packed_csar_imports_through_a_linked_folder(check: Check, tmp_path: Path) -> None:
+    (tmp_path / "app/lib-2").mkdir(parents=True)
+    (tmp_path / "app/lib").symlink_to("lib-2")
+    (tmp_path / "app/main.yaml").write_text(VERSION + "imports: [lib/types.yaml]\ntopology_template: {node_templates: {a: {type: T}}}\n")
+    (tmp_path / "app/lib-2/types.yaml").write_text("node_types: {T: {derived_from: Compute}}\n")
+    assert check(shutil.make_archive(str(tmp_path / "app"), "tar", tmp_path / "app"))["nodes"] == [{"name": "a", "type": "T"}]
+
+
 def test_files_that_cannot_be_read_are_errors(check: Check, tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe")
     (tmp_path / "page.csar").write_text("<html>Not found</html>")

@@ -70,7 +70,10 @@ package struct FileTree: Sendable {
         var files: [String: [UInt8]] = [:]
         for (path, content) in contents where content != .folder { files[path] = content.bytes ?? file(at: path) }
         let whole = TemplateFiles(files)
-        func place(_ path: String) -> String { TemplateFiles.path("/\(folder)\(path)", from: "") }
+        func place(_ path: String) -> String {
+            let written = TemplateFiles.path("/\(folder)\(path)", from: "")
+            return resolve(written) ?? written
+        }
         return TemplateFiles(
             read: { try whole.read(place($0)) }, exists: { whole.exists(place($0)) }, list: { whole.list(place($0)) })
     }

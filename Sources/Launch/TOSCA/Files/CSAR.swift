@@ -22,16 +22,18 @@ enum CSAR {
         for name in ["TOSCA-Meta-File-Version", "CSAR-Version", "Created-By"] where values[name.lowercased()] == nil {
             report.warn(whole, "should have a line \(name)")
         }
-        if let version = values["csar-version"], !["1.0", "1.1"].contains(version.name) {
+        if let version = values["csar-version"], !["1.0", "1.1"].contains(version.name.filter { $0 != "\"" }) {
             report.warn(version, "should be 1.1; the package is read as one of that version")
         }
         guard let entry = values["entry-definitions"] else {
             report.error(whole, "lacks the line `Entry-Definitions: FILE`, which names the template; add it")
             return []
         }
-        var wanted = [(entry.name, entry)]
+        var wanted = [(entry.name.filter { $0 != "\"" }, entry)]
         if let others = values["other-definitions"] {
-            wanted += others.name.split(separator: " ").map { (String($0), others) }
+            // Every second part lies within quotes, and is one name with its spaces.
+            wanted += others.name.split(separator: "\"", omittingEmptySubsequences: false).enumerated()
+                .flatMap { $0.isMultiple(of: 2) ? $1.split(separator: " ") : [$1] }.map { (String($0), others) }
         }
         let paths = wanted.compactMap { written, element in
             let path = files.find(written, from: "")
@@ -74,7 +76,7 @@ enum CSAR {
         for (name, words, number) in lines.reversed() {
             let place = Element.Place(file: file, line: number, trail: Element.Trail(nil, name))
             values[name.lowercased()] = Element(
-                .scalar(words.joined(separator: " ").filter { $0 != "\"" }, isPlain: false), at: place)
+                .scalar(words.joined(separator: " "), isPlain: false), at: place)
         }
         return values
     }

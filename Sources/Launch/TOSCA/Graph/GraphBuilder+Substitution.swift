@@ -53,8 +53,10 @@ extension GraphBuilder {
 
     private func handValues(of node: NodeInstance, to inner: Graph) {
         // Before version 1.2 there were no mappings of properties: they went to the inputs of the same names.
+        let mapped = Set(inner.mappings.properties.values)
+        let unmapped = inner.inputs.filter { !mapped.contains($1) }
         for (name, slot) in node.properties.byName {
-            guard let receiver = inner.mappings.properties[name] ?? inner.inputs[name] else { continue }
+            guard let receiver = inner.mappings.properties[name] ?? unmapped[name] else { continue }
             if case .shared = receiver.source {
                 report.error(
                     receiver.definition.element,

@@ -267,7 +267,8 @@ final class GraphBuilder {
             let problems = Report()
             let value =
                 isCollection ? Composer.compose(Array(text.utf8), file: name, report: problems)?.literal : .string(text)
-            slot.source = value.map(Slot.Source.given) ?? .broken
+            // An empty text is no list and no map, so it counts as not given.
+            if value != .null { slot.source = value.map(Slot.Source.given) ?? .broken }
             for problem in problems.errors {
                 report.error(slot.element, "--input \(name) is not YAML or JSON: \(problem.text)")
             }

@@ -96,7 +96,7 @@ final class Matcher {
                 "\(target.name) has no capability of type \(wanted), which \(need.name) asks for; name a node that has one",
                 see: related)
         }
-        node.appliedFilters += need.filter
+        node.appliedFilters += need.filter + need.filter.flatMap { $0.applied(to: target) }
         if !trial.passes(target, need.filter, in: node.scope) {
             report.error(
                 place, "\(target.name) does not pass the node_filter; change one of them",
@@ -161,6 +161,7 @@ final class Matcher {
                     "several nodes fit the requirement \(need.name) of \(node.name); \(first.node.name) is taken, as it comes first"
                 )
             }
+            node.appliedFilters += need.filter.flatMap { $0.applied(to: first.node) }
             return link(node, need, first.node, first)
         }
         if need.isOptional { return nil }

@@ -8,6 +8,22 @@ struct PropertyFilter {
     var clauses: [Clause]
     /// The property's type, if the type of the wanted node tells it.
     var schema: Schema
+
+    /// The properties of a node that the filter is about. One of them must meet it.
+    func slots(of node: NodeInstance) -> [Slot] {
+        let owners: [Instance] =
+            capability.map { name in
+                node.capabilities[name].map { [$0] } ?? node.capabilities.values.filter { $0.type?.isA(name) == true }
+            } ?? [node]
+        return owners.compactMap { $0.properties[property] }
+    }
+
+    /// The filter with the types that its property has in a node.
+    func applied(to node: NodeInstance) -> [PropertyFilter] {
+        slots(of: node).map {
+            PropertyFilter(capability: capability, property: property, clauses: clauses, schema: $0.definition.schema)
+        }
+    }
 }
 
 extension TypeCatalog {
@@ -51,14 +67,7 @@ extension Evaluator {
     func passes(_ node: NodeInstance, _ filters: [PropertyFilter], in scope: Scope) -> Bool {
         report.muted {
             filters.allSatisfy { filter in
-                var owners: [Instance] = [node]
-                if let name = filter.capability {
-                    owners =
-                        node.capabilities[name].map { [$0] }
-                        ?? node.capabilities.values.filter { $0.type?.isA(name) == true }
-                }
-                return owners.contains { owner in
-                    guard let slot = owner.properties[filter.property] else { return false }
+                filter.slots(of: node).contains { slot in
                     guard let value = value(of: slot), value.unknowns.isEmpty else { return true }
                     let schema = slot.definition.schema.flattened
                     return value != .null

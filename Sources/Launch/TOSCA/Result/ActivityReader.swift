@@ -16,7 +16,8 @@ struct ActivityReader {
         workflowNames = Set(writtenWorkflows.map(\.key.name))
     }
 
-    func policy(_ instance: Grouping) -> Topology.Policy {
+    /// Returns nil for a policy whose targets are only empty groups, because one without targets is about all nodes.
+    func policy(_ instance: Grouping) -> Topology.Policy? {
         var policy = Topology.Policy(name: instance.name, at: instance.element.position)
         policy.type = instance.type?.ancestry ?? Ancestry()
         policy.targets = writer.leafNames(of: instance)
@@ -26,6 +27,15 @@ struct ActivityReader {
         var inherited = instance.type?.members.triggers ?? [:]
         for (name, _) in own { inherited[name] = nil }
         policy.triggers = (inherited.byName + own).map { trigger($0, $1, in: instance.scope) }
+        guard policy.targets.isEmpty, policy.triggers.allSatisfy({ $0.target == nil }) else { return policy }
+        if let targets = instance.fields["targets"], targets.items?.isEmpty != true {
+            if !report.hasErrors { report.warn(targets, "holds no node, so the policy is left out") }
+            return nil
+        }
+        // The policy of a substitute is not about the outer template's nodes.
+        if graph.outer != nil, report.spend(graph.nodes.count, at: instance.element) {
+            policy.targets = graph.nodes.flatMap(\.leaves).map(\.name)
+        }
         return policy
     }
 

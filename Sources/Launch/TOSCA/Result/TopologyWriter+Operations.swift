@@ -33,6 +33,8 @@ extension TopologyWriter {
                 for (name, input) in own where input.schema.element == nil {
                     own[name]?.schema = interface.inputs[name]?.schema ?? input.schema
                 }
+                // The operation's definition also holds for a value that the interface gives.
+                for (name, input) in own where input.value == nil { own[name]?.value = interface.inputs[name]?.value }
                 let inputs = shared.merging(values(of: own, in: scope)) { $1 }
                 guard let primary = definition.primary else { continue }
                 var operation = Topology.Operation(interface: interfaceName, name: name, implementation: file(primary))

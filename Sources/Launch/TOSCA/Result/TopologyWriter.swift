@@ -36,7 +36,7 @@ final class TopologyWriter {
             topology.relationships += zip(graph.links, relationships).flatMap(reroute)
             topology.groups += graph.groups.map(group)
             let reader = ActivityReader(graph: graph, writer: self)
-            topology.policies += graph.policies.map(reader.policy)
+            topology.policies += graph.policies.compactMap(reader.policy)
             topology.workflows += reader.workflows()
             checkUnusedValues(of: graph)
         }

@@ -128,7 +128,8 @@ struct Composer {
                     merged += source.entries ?? []
                 }
             } else if let name = key.text, let first = seen[name] {
-                let isHarmless = first.literal == value.literal
+                // Comparing sizes first keeps many small repeats of a large value from costing its size each.
+                let isHarmless = first.size == value.size && first.literal == value.literal
                 report.add(isError: !isHarmless, key, "is given more than once; leave one of them", see: [first])
             } else {
                 seen[key.name] = value

@@ -62,6 +62,8 @@ final class Element: Sendable {
     var name: String { if case .scalar(let text, _) = content { text } else { "" } }
     /// The text of a scalar that is not null.
     var text: String? { if case .scalar(let text, _) = content, !isNull { text } else { nil } }
+    /// Whether it is a key that authors and other tools use for their own ends.
+    var isExtension: Bool { name.hasPrefix("_") || name.hasPrefix("x-") }
     var nonNull: Element? { isNull ? nil : self }
 
     var isNull: Bool {
@@ -79,7 +81,7 @@ final class Element: Sendable {
         entries.map { !$0.isEmpty && $0.allSatisfy { keys.contains($0.key.name) } } ?? false
     }
 
-    /// The value without a type and without functions. A number that would print otherwise (`007`) stays a string.
+    /// The value without a type and without functions. A scalar that would print otherwise (`007`, `True`) stays a string.
     var literal: Term {
         switch content {
         case .list(let items): return .list(items.map(\.literal))
@@ -88,7 +90,7 @@ final class Element: Sendable {
             guard isPlain else { return .string(text) }
             if isNull { return .null }
             if let number = Int(text) { return String(number) == text ? .integer(number) : .string(text) }
-            if let truth = Bool(text.lowercased()) { return .boolean(truth) }
+            if let truth = Bool(text) { return .boolean(truth) }
             return Primitive.float(text) == nil ? .string(text) : .float(text)
         }
     }

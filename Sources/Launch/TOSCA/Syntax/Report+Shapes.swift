@@ -17,9 +17,7 @@ extension Report {
                 if key.name == "description", value.text == nil {
                     warn(key, "should be a text, but is \(value.summary)")
                 }
-            } else if key.name.hasPrefix("_") || key.name.hasPrefix("x-")
-                || ["description", "metadata"].contains(key.name)
-            {
+            } else if key.isExtension || ["description", "metadata"].contains(key.name) {
                 if key.name != "description" { warn(key, "is no keyname of TOSCA in this place, and is ignored") }
             } else {
                 error(key, unknown("keyname", key.name, among: known))

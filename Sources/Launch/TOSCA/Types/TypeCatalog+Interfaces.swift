@@ -51,10 +51,12 @@ extension TypeCatalog {
         let keys = TypeKind.interface.keys + ["type"]
         refine(parameters: &interface.inputs, by: element["inputs"])
         // Version 1.3 moved the operations under a key of their own, but many of its files keep the older form.
-        let direct = report.entries(element).filter { !keys.contains($0.key.name) && !$0.key.name.hasPrefix("_") }
+        let direct = report.entries(element).filter { !keys.contains($0.key.name) && !$0.key.isExtension }
+        // A type that adds operations may add similar ones, so only declared names can be misspelt there.
+        let declared = newOperations == .tolerated ? interface.type?.members.interface : nil
+        let known = Array((declared ?? interface).operations.keys)
         for (key, value) in report.unique(direct + report.named(element["operations"], as: .map)) {
             if interface.operations[key.name] == nil, newOperations != .declared {
-                let known = Array(interface.operations.keys)
                 let near = report.nearest(to: key.name, among: known + keys)
                 if newOperations == .refused || near.map({ abs($0.count - key.name.count) <= 1 }) == true {
                     report.error(

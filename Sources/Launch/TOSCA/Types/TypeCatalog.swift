@@ -18,6 +18,8 @@ final class TypeCatalog {
     private var own: [TypeKind: [String: [TypeDefinition]]] = [:]
     private var normative: [String: TypeDefinition] = [:]
     private var imports: [String: [(path: String, prefix: String?)]] = [:]
+    /// By file, the imports to which that file itself gives a prefix.
+    private var ownPrefixes: [String: [String: [String]]] = [:]
     private var namespaces: [String: Namespace] = [:]
     private let mainPath: String
     private let failedImport: Element?
@@ -28,6 +30,9 @@ final class TypeCatalog {
         failedImport = documents.compactMap(\.failedImport).first
         for document in documents {
             imports[document.path] = document.imports
+            for case (let path, let prefix?) in document.imports {
+                ownPrefixes[document.path, default: [:]][prefix, default: []].append(path)
+            }
             repositories.merge(document.repositories) { first, _ in first }
         }
         for kind in TypeKind.allCases { declareTypes(of: kind) }
@@ -98,6 +103,8 @@ final class TypeCatalog {
 
     private func findOwn(_ kind: TypeKind, _ element: Element, from start: String) -> TypeDefinition? {
         var (name, spaces) = (element.name, [namespace(of: start)])
+        // Two files may give the same prefix to different imports. Each then means its own.
+        var preferred = ownPrefixes[element.place.file]
         while report.spend(spaces.count + name.utf8.count / 32, at: element) {
             let visible = (own[kind]?[name] ?? []).filter { type in
                 spaces.contains { $0.files.contains(type.element.place.file) }
@@ -114,7 +121,8 @@ final class TypeCatalog {
             }
             // Files that were written for OpenStack have a dot after the prefix.
             guard let mark = name.firstIndex(of: ":") ?? name.firstIndex(of: ".") else { break }
-            spaces = Set(spaces.flatMap { $0.prefixes[String(name[..<mark])] ?? [] }).map(namespace)
+            let prefix = String(name[..<mark])
+            spaces = Set(preferred.take()?[prefix] ?? spaces.flatMap { $0.prefixes[prefix] ?? [] }).map(namespace)
             name = String(name[mark...].dropFirst())
             if spaces.isEmpty { break }
         }

@@ -51,7 +51,10 @@ extension Evaluator {
             guard schema.primitive?.isScalar ?? true else { return refuse(misfit) }
             guard let pattern = typed(element, as: Schema(primitive: .string), in: scope) else { return nil }
             return pattern.isPending || patterns.compile(pattern.text) != nil
-                ? pattern : refuse("takes a regular expression of up to 4,096 bytes; check its brackets and escapes")
+                ? pattern
+                : refuse(
+                    "takes a regular expression of up to 4,096 bytes, in ICU's syntax; "
+                        + "check its brackets, and put \\ before each [, { or } that stands for itself")
         case .schema:
             report.warn(element, "values are not checked against external schemas")
             return nil

@@ -201,7 +201,8 @@ extension Evaluator {
     }
 
     private func read(_ slot: Slot, _ name: Element, _ keys: ArraySlice<Element>) -> Term? {
-        descend(into: result(of: slot, for: name), slot.definition.schema, along: keys, from: slot.element)
+        if let key = keys.first, let entry = entry(key.name, of: slot) { return read(entry, name, keys.dropFirst()) }
+        return descend(into: result(of: slot, for: name), slot.definition.schema, along: keys, from: slot.element)
     }
 
     /// A value of the node that is chosen at the launch.

@@ -39,6 +39,15 @@ extension Evaluator {
         return isValid ? value : nil
     }
 
+    /// A property may be left empty, but an entry of a list or a map that has a type may not.
+    private func conform(entry: Term, to schema: Schema, at origin: Origin, in scope: Scope?) -> Term? {
+        guard entry == .null, origin.isLiteral, schema.element != nil else {
+            return conform(entry, to: schema, at: origin, in: scope)
+        }
+        report.error(origin.element, "the entry is empty; give it a value, or remove it", see: [schema.element])
+        return nil
+    }
+
     private func shape(_ term: Term, as schema: Schema, at origin: Origin, in scope: Scope?) -> Term? {
         switch (schema.primitive, term) {
         case (nil, _) where schema.dataType.map({ $0.isIncomplete || $0.members.properties.isEmpty }) ?? true:
@@ -48,7 +57,7 @@ extension Evaluator {
             guard let entry = schema.parts[.entry] else { return term }
             let places = origin.element.items ?? []
             let values = items.enumerated().compactMap { index, item in
-                conform(item, to: entry, at: origin.part(index < places.count ? places[index] : nil), in: scope)
+                conform(entry: item, to: entry, at: origin.part(index < places.count ? places[index] : nil), in: scope)
             }
             return values.count == items.count ? .list(values) : nil
         case (.range, .list(let ends)) where ends.count == 2:
@@ -100,7 +109,7 @@ extension Evaluator {
                 _ = conform(.string(name), to: keys, at: key.part(nil), in: scope)
             }
             let part = properties[name]?.schema ?? schema.parts[.entry] ?? Schema()
-            result[name] = conform(value, to: part, at: origin.part(places[name]?.value), in: scope) ?? Self.gap
+            result[name] = conform(entry: value, to: part, at: origin.part(places[name]?.value), in: scope) ?? Self.gap
         }
         for (name, property) in properties.byName where result[name] == nil {
             if let value = property.value {

@@ -17,6 +17,7 @@ final class Evaluator {
     var depth = 0
     private var states: [Slot: State] = [:]
     private var awaited: [Slot] = []
+    private var entries: [Slot: [String: Slot]] = [:]
 
     init(catalog: TypeCatalog, report: Report) { (self.catalog, self.report) = (catalog, report) }
 
@@ -77,6 +78,22 @@ final class Evaluator {
         case nil: awaited.append(slot)
         }
         return nil
+    }
+
+    /// Returns a slot for one entry of a map that is written out, so that the map's other entries can read it.
+    func entry(_ key: String, of slot: Slot) -> Slot? {
+        if let known = entries[slot]?[key] { return known }
+        let schema = slot.definition.schema.flattened
+        let property = schema.dataType?.members.properties[key]
+        guard case .written(let map) = slot.source, Function(map) == nil,
+            property != nil || (schema.dataType == nil && [.map, nil].contains(schema.primitive)),
+            report.spend(map.entries?.count ?? 0, at: map), let value = map[key]?.nonNull
+        else { return nil }
+        let entry = Slot(
+            property ?? PropertyDefinition(element: value, schema: schema.parts[.entry] ?? Schema()), in: slot.scope)
+        entry.source = .written(value)
+        entries[slot, default: [:]][key] = entry
+        return entry
     }
 
     private func attempt(_ slot: Slot, _ source: Slot.Source) -> Term? {
