@@ -4,6 +4,17 @@ import TOSCAModel
 final class Findings {
     private(set) var errors: Set<Finding> = []
     private(set) var warnings: Set<Finding> = []
+    private var bytesLeft = 32 << 20
+
+    /// Accounts for a part of the plans that the template's size does not bound. If it returns false, leave the part out.
+    func spend(bytes: Int, at position: SourcePosition) -> Bool {
+        guard bytesLeft >= 0 else { return false }
+        bytesLeft -= bytes
+        if bytesLeft < 0 {
+            refuse(position, "inputs, copies and delete scripts take over 32 MiB for all nodes; split the template")
+        }
+        return bytesLeft >= 0
+    }
 
     func refuse(_ position: SourcePosition, _ text: String) { errors.insert(Finding(at: position, text)) }
 

@@ -15,13 +15,16 @@ struct Formulas {
 
     init(_ topology: Topology, _ hosts: Hosts, _ duties: [Duty], _ findings: Findings) {
         (self.topology, self.hosts, self.findings, initialValues) = (topology, hosts, findings, topology.initialValues)
-        let unknowns = topology.unknowns
+        var readOutputs: [Entity: [Unknown]] = [:]
+        for unknown in topology.unknowns {
+            if case .operationOutput(let entity, _, _, _) = unknown { readOutputs[entity, default: []].append(unknown) }
+        }
         for duty in duties {
             var outputs: [String: String] = [:]
             for (variable, attribute) in duty.operation.outputs.sorted(by: { $0.key < $1.key }) {
                 outputs[Unknown.attribute(attribute).description] = variable
             }
-            for unknown in unknowns {
+            for unknown in readOutputs[duty.entity] ?? [] {
                 guard
                     case .operationOutput(duty.entity, duty.operation.interface, duty.operation.name, let variable) =
                         unknown
@@ -50,6 +53,7 @@ struct Formulas {
     /// - Parameter bring: makes an artifact available, maybe at a location, and returns its path.
     func formula(_ term: Term, at position: SourcePosition, bring: (Topology.Artifact, String?) -> String) -> Formula {
         var formula = Formula(term)
+        guard findings.spend(bytes: term.json.utf8.count, at: position) else { return Formula(.null) }
         var waiting = term.unknowns
         while let unknown = waiting.popLast() {
             guard formula.sources[unknown.description] == nil else { continue }
@@ -66,6 +70,8 @@ struct Formulas {
             } else {
                 findings.warn(position, "\(unknown) is always empty, because nothing sets it")
             }
+            let bytes = 512 + 64 * source.hosts.count + 4 * (source.initial?.json.utf8.count ?? 0)
+            guard findings.spend(bytes: bytes, at: position) else { break }
             formula.sources[unknown.description] = source
             waiting += source.initial?.unknowns ?? []
         }

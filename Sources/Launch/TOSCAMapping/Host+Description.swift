@@ -10,7 +10,7 @@ extension Host {
                 let fields = Fields(capability.properties, at: capability.position, findings)
                 if capability.type.isA("tosca.capabilities.Scalable") {
                     setCount(fields, findings)
-                } else if capability.type.isA("tosca.capabilities.Compute") {
+                } else if capability.type.isA("tosca.capabilities.Container") {
                     for name in ["num_cpus", "mem_size"] {
                         reserve(name, fields.value(name, "an amount") { Self.amount(name, $0) })
                     }

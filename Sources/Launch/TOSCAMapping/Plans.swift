@@ -27,6 +27,7 @@ struct Plans {
             wait(on: source, forValuesOf: maker.scripts[Duty.name("add_target", of: relationship.name)])
             wait(on: source, forValuesOf: maker.scripts[Duty.name("add_source", of: relationship.name)])
         }
+        order.rank()
         for relationship in topology.relationships { addEnds(of: relationship, hosts, maker.scripts) }
         for host in hosts.all {
             guard var plan = plans[host.name] else { continue }

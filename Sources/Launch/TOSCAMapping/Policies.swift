@@ -18,10 +18,9 @@ struct Policies {
         }
         for policy in policies {
             let named = policy.targets + policy.triggers.compactMap(\.target?.node)
-            let targets = hosts.all.filter { host in named.isEmpty || named.contains { hosts[$0] === host } }
-            let indexes = specification.components.indices.filter { index in
-                targets.contains { $0.name == specification.components[index].name }
-            }
+            let names = Set(named.isEmpty ? hosts.all.map(\.name) : named.compactMap { hosts[$0]?.name })
+            let targets = hosts.all.filter { names.contains($0.name) }
+            let indexes = specification.components.indices.filter { names.contains(specification.components[$0].name) }
             let fields = Fields(policy.properties, at: policy.position, findings)
             var made = Policy(name: labels[policy.name] ?? policy.name, components: targets.map(\.name))
             if policy.type.isA("tosca.policies.Scaling") {
@@ -83,9 +82,13 @@ struct Policies {
             fields.text(kind.rawValue).map { PlaceRule(kind, by: $0) }
         }
         // The specification leaves the meaning to derived types, whose names follow a custom.
-        let type = policy.type.names.joined().lowercased().filter(\.isLetter)
-        if rules.isEmpty, let word = ["colocat", "collocat", "affinity"].first(where: { type.contains($0) }) {
-            rules = [PlaceRule(type.contains("anti\(word)") ? .apart : .together)]
+        let (words, stems) = (policy.type.names.flatMap(\.words), ["colocat", "collocat", "affinity"])
+        let type = words.joined()
+        if rules.isEmpty, stems.contains(where: { type.contains($0) }) {
+            let isNegated = ["anti", "non", "no", "not"].contains { denial in
+                words.contains(denial) || stems.contains { type.contains(denial + $0) }
+            }
+            rules = [PlaceRule(isNegated ? .apart : .together)]
         }
         if rules.count > 1 || (rules.isEmpty && policy.properties.isEmpty) {
             findings.refuse(

@@ -1,8 +1,30 @@
 /// Says which named things come before which.
 struct Precedence {
     private(set) var earlier: [String: Set<String>] = [:]
+    /// Nothing comes before a name of a lower rank. Names share a rank only if they may lie on one circle.
+    private var ranks: [String: Int] = [:]
 
     mutating func put(_ first: String, before second: String) { earlier[second, default: []].insert(first) }
+
+    /// Ranks the names, so that ``needs(_:_:)`` seldom has to search. From now on only pairs may be added that follow
+    /// from the present ones and `planned`.
+    mutating func rank(planned: [(first: String, second: String)] = []) {
+        var (whole, later) = (self, [String: [String]]())
+        for (first, second) in planned { whole.put(first, before: second) }
+        for (second, firsts) in whole.earlier {
+            for first in firsts { later[first, default: []].append(second) }
+        }
+        // This is Kosaraju's search for strongly connected components.
+        ranks = [:]
+        for (rank, name) in whole.sorted(Array(whole.earlier.keys)).enumerated().reversed() {
+            var waiting = [name]
+            while let next = waiting.popLast() {
+                guard ranks[next] == nil else { continue }
+                ranks[next] = rank
+                waiting += later[next] ?? []
+            }
+        }
+    }
 
     /// Adds the pair unless it closes a circle, and returns whether it did.
     mutating func tryToPut(_ first: String, before second: String) -> Bool {
@@ -14,9 +36,10 @@ struct Precedence {
     /// Whether `other` is `name`, or comes before it.
     func needs(_ name: String, _ other: String) -> Bool {
         var (seen, waiting): (Set<String>, [String]) = ([], [name])
+        let lowest = ranks[other] ?? .min
         while let next = waiting.popLast() {
-            if next == other { return true }
-            if seen.insert(next).inserted { waiting += earlier[next] ?? [] }
+            if next == other || earlier[next]?.contains(other) == true { return true }
+            if ranks[next] ?? .max >= lowest, seen.insert(next).inserted { waiting += earlier[next] ?? [] }
         }
         return false
     }

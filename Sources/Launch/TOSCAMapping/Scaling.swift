@@ -63,7 +63,7 @@ struct Scaling {
     private mutating func add(_ trigger: Topology.Trigger) {
         func refuse(_ text: String) { findings.refuse(trigger.position, text) }
         guard trigger.actions.count == 1, let (action, inputs) = Self.call(trigger.actions[0]),
-            action.lowercased().contains("scal")
+            action.words.contains(where: { $0.contains("scal") && !$0.hasPrefix("escal") })
         else {
             return refuse("a trigger can only scale; give it the one action `delegate: scale`")
         }
@@ -82,6 +82,10 @@ struct Scaling {
             return findings.warn(
                 trigger.position,
                 "a lower threshold is not used: an instance goes when the others can stay below the upper one")
+        }
+        guard Set(action.words).isDisjoint(with: ["in", "down", "scalein", "scaledown", "downscale"]) else {
+            return refuse(
+                "a high metric can only add instances; use one that grows with the load, and `delegate: scale`")
         }
         guard rule.metric == nil else {
             return refuse("the policy follows \(rule.metric ?? "") already; keep one upper threshold")

@@ -31,7 +31,7 @@ struct ScriptMaker {
         let name = Duty.name("create", of: node.name)
         let implementations = Set(node.operations.map(\.implementation.file))
         for (_, artifact) in node.artifacts.sorted(by: { $0.key < $1.key })
-        where !implementations.contains(artifact.file) {
+        where !implementations.contains(artifact.file) || artifact.deployPath != nil || artifact.checksum != nil {
             var script = scripts[name] ?? Script(timeoutSeconds: 0)
             add(artifact, at: artifact.deployPath, to: &script, on: host)
             scripts[name] = script
@@ -48,7 +48,9 @@ struct ScriptMaker {
         script.outputs = formulas.exports[duty.name] ?? [:]
         guard let (shell, content) = luggage.packScript(of: operation, for: host) else { return script }
         (script.file, script.shell) = (operation.implementation.file, shell)
-        if operation.name == "delete" { script.content = String(decoding: content, as: UTF8.self) }
+        if operation.name == "delete", findings.spend(bytes: content.count, at: position) {
+            script.content = String(decoding: content, as: UTF8.self)
+        }
         for artifact in [operation.implementation] + operation.dependencies {
             add(artifact, at: artifact.deployPath, to: &script, on: host)
         }
@@ -87,8 +89,17 @@ struct ScriptMaker {
         script.digest = Checksum.sha256(Array((script.digest + digest).utf8))
         guard let destination else { return }
         for entry in entries {
-            if case .file = entry.content {
-                script.copies[destination + entry.path.dropFirst(artifact.file.count)] = entry.path
+            guard case .file = entry.content else { continue }
+            var target = destination + entry.path.dropFirst(artifact.file.count)
+            if target.hasSuffix("/") { target += entry.path.split(separator: "/").last ?? "" }
+            guard findings.spend(bytes: target.utf8.count + entry.path.utf8.count, at: artifact.position) else {
+                return
+            }
+            if let other = script.copies.updateValue(entry.path, forKey: target), other != entry.path {
+                findings.refuse(
+                    artifact.position,
+                    "\(other) and \(entry.path) are both copied to \(target); change one path, or end a folder's with /"
+                )
             }
         }
     }

@@ -14,12 +14,21 @@ struct StepOrder {
 
     init(_ topology: Topology, _ hosts: Hosts, _ maker: ScriptMaker, _ findings: Findings) {
         (self.topology, self.hosts, writers) = (topology, hosts, maker.formulas.writers)
-        for node in topology.nodes { addSteps(of: node.name, maker.scripts) }
+        var ends: [String: [Topology.Relationship]] = [:]
+        for relationship in topology.relationships {
+            for node in Set([relationship.source, relationship.target]) { ends[node, default: []].append(relationship) }
+        }
+        for node in topology.nodes { addSteps(of: node.name, ends: ends[node.name] ?? [], maker.scripts) }
         // A container does not wait for a host that has nothing to do for it, so nodes there may depend on it.
         let relationships = topology.relationships.filter { relationship in
             hosts[relationship.source]?.isContainer != true || !relationship.isHosting
                 || hosts.chain(from: relationship.target).contains { hosts.nodes[$0]?.isIdle == false }
         }
+        let readers = maker.duties.filter(\.isStep).map { (duty: $0, sources: maker.scripts[$0.name]?.sources ?? []) }
+        let reads = readers.flatMap { duty, sources in sources.flatMap(writingSteps).map { ($0, duty.name) } }
+        precedence.rank(
+            planned: reads
+                + relationships.map { (Duty.name("start", of: $0.target), Duty.name("create", of: $0.source)) })
         for relationship in relationships {
             let waiter = Duty.name(relationship.isHosting ? "create" : "start", of: relationship.source)
             guard !precedence.tryToPut(Duty.name("start", of: relationship.target), before: waiter) else { continue }
@@ -28,7 +37,7 @@ struct StepOrder {
                 "\(relationship.source) and \(relationship.target) require each other, so neither can start first; remove one requirement"
             )
         }
-        for reader in maker.duties where reader.isStep { putWriters(before: reader, maker, findings) }
+        for (reader, sources) in readers { putWriters(of: sources, before: reader, findings) }
         for relationship in relationships {
             for step in steps[relationship.source] ?? [] {
                 if precedence.tryToPut(Duty.name("start", of: relationship.target), before: step.name) { break }
@@ -64,12 +73,11 @@ struct StepOrder {
         return script
     }
 
-    private mutating func addSteps(of node: String, _ scripts: [String: Script]) {
+    private mutating func addSteps(of node: String, ends: [Topology.Relationship], _ scripts: [String: Script]) {
         func step(_ operation: String, of owner: String, _ kind: HostPlan.Step.Kind) -> HostPlan.Step {
             let name = Duty.name(operation, of: owner)
             return HostPlan.Step(name: name, node: node, kind: kind, script: scripts[name])
         }
-        let ends = topology.relationships.filter { $0.source == node || $0.target == node }
         func around(_ when: String) -> [HostPlan.Step] {
             ends.map { step("\(when)_configure_\($0.source == node ? "source" : "target")", of: $0.name, .configure) }
                 .filter { $0.script != nil }
@@ -81,15 +89,19 @@ struct StepOrder {
         steps[node] = own
     }
 
-    private mutating func putWriters(before reader: Duty, _ maker: ScriptMaker, _ findings: Findings) {
-        let sources = maker.scripts[reader.name]?.sources ?? []
-        for source in sources.sorted(by: { $0.key < $1.key }) where source.isFollowed && source.initial == .null {
-            guard let writer = writers[source.key]?.first, !precedence.tryToPut(writer.name, before: reader.name) else {
-                continue
-            }
+    private func writingSteps(of source: Formula.Source) -> [String] {
+        writers[source.key]?.filter(\.isStep).map(\.name) ?? []
+    }
+
+    /// A reader waits for each writer that can come before it, also if the value has a default.
+    private mutating func putWriters(of sources: [Formula.Source], before reader: Duty, _ findings: Findings) {
+        for source in sources.sorted(by: { $0.key < $1.key }) {
+            let steps = writingSteps(of: source)
+            let ordered = steps.count { precedence.tryToPut($0, before: reader.name) }
+            guard ordered == 0, source.initial == .null, let writer = steps.first else { continue }
             findings.warn(
                 reader.operation.implementation.position,
-                "\(source.key) is still empty for \(reader.name), because \(writer.name) sets it")
+                "\(source.key) is still empty for \(reader.name), because \(writer) sets it")
         }
     }
 }

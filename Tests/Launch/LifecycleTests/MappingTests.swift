@@ -1,18 +1,27 @@
 import Bundles
 import LaunchModel
+import Lifecycle
 import TOSCA
 import TOSCAMapping
 import Testing
 
 /// Maps a template with these node templates. Every file exists, and holds its own name.
-func map(_ nodes: String, _ rest: String = "") -> TOSCAMapping {
+func map(_ nodes: String, _ rest: String = "", types: String = "") -> TOSCAMapping {
     let text =
-        "tosca_definitions_version: tosca_simple_yaml_1_3\ntopology_template: {node_templates: {\n\(nodes)},\n\(rest)}"
+        "tosca_definitions_version: tosca_simple_yaml_1_3\ntopology_template: {node_templates: {\n\(nodes)},\n\(rest)}\n\(types)"
     let files = TemplateFiles(read: { _ in Array(text.utf8) }, exists: { _ in true }, list: { _ in [] })
     let reading = TOSCA.read(entry: "t.yaml", in: files)
     #expect(reading.errors == [])
     return TOSCAMapping(reading.topology, name: "t") {
         [BundleEntry(path: $0, content: .file(Array($0.utf8), isExecutable: false))]
+    }
+}
+
+extension TOSCAMapping {
+    func script(of step: String, on host: String) throws -> (script: Script?, awaits: [String: [String]]) {
+        guard case .file(let json, _)? = files[host]?.last?.content else { throw RecordError("no plan") }
+        let found = try #require(try HostPlan(json: json).steps.first { $0.name == step })
+        return (found.script, found.awaits)
     }
 }
 
@@ -59,6 +68,74 @@ struct MappingTests {
         #expect(mapping.specification.policies?.first?.components == (count == 1 ? nil : ["vm", "c0", "c1"]))
     }
 
+    @Test(arguments: [
+        ("", ""), (", default: x", ""), ("", ", delete: {implementation: s.sh, outputs: {T: [SELF, t]}}"),
+    ])
+    func aReaderWaitsForTheStepThatSetsAnAttribute(definition: String, operations: String) throws {
+        let mapping = map(
+            """
+            reader: {type: Root, interfaces: {Standard: {create: {implementation: s.sh, inputs: {V: {get_attribute: [writer, t]}}}}}},
+            writer: {type: W, interfaces: {Standard: {configure: {implementation: s.sh, outputs: {T: [SELF, t]}}\(operations)}}}
+            """, types: "node_types: {W: {attributes: {t: {type: string\(definition)}}}}")
+        #expect(try mapping.script(of: "create of reader", on: "reader").awaits == ["writer": ["configure of writer"]])
+    }
+
+    @Test func everyArtifactWithADeployPathIsCopied() throws {
+        let mapping = map(
+            """
+            vm: {type: Compute, interfaces: {Standard: {start: s.sh}}, artifacts: {
+              a: {type: File, file: x/a, deploy_path: conf/}, b: {type: File, file: b, deploy_path: conf/},
+              s: {type: File, file: s.sh, deploy_path: bin/run}}}
+            """)
+        let copies = try mapping.script(of: "create of vm", on: "vm").script?.copies
+        #expect(mapping.errors == [] && copies == ["conf/a": "x/a", "conf/b": "b", "bin/run": "s.sh"])
+    }
+
+    @Test func aCapabilityOfTheFirstVersionReservesRoom() {
+        let mapping = map(
+            "vm: {type: Box, capabilities: {host: {properties: {num_cpus: 3}}}}",
+            types: "node_types: {Box: {capabilities: {host: Container}}}")
+        #expect(mapping.specification.components.first?.requirements.resources.millicores == 3_000)
+    }
+
+    @Test(arguments: [
+        ("Colocate", PlaceRule.Kind.together), ("antivirus.HostAffinity", .together), ("anticolocate", .apart),
+        ("AntiHostAffinity", .apart), ("NonColocation", .apart),
+    ])
+    func theNameOfAPolicysTypeSaysTogetherOrApart(name: String, kind: PlaceRule.Kind) {
+        let mapping = map(
+            "a: {type: Compute}, b: {type: Compute}", "policies: [p: {type: \(name)}]",
+            types: "policy_types: {\(name): {derived_from: tosca.policies.Placement}}")
+        #expect(mapping.specification.policies?.map(\.place?.kind) == [kind])
+    }
+
+    @Test(
+        arguments: [
+            ("scale_instances", nil), ("autoscale", nil), ("scale_in", "only add"), ("ScaleDown", "only add"),
+            ("escalate", "can only scale"),
+        ] as [(String, String?)])
+    func aHighMetricOnlyAddsInstances(action: String, complaint: String?) {
+        let errors = map(
+            "vm: {type: Compute}",
+            """
+            policies: [p: {type: tosca.policies.Scaling, properties: {max_instances: 3},
+              triggers: {t: {event: e, condition: {constraint: idle greater_than 80}, action: [delegate: \(action)]}}}]
+            """
+        ).errors
+        #expect(complaint.map { errors.first?.text.contains($0) == true } ?? errors.isEmpty, "\(errors)")
+    }
+
+    @Test func plansThatGrowWithTheSquareOfTheTemplateAreRefused() {
+        let inputs = (0..<400).map { "I\($0): {get_attribute: [vm, all]}" }.joined(separator: ",")
+        let all = (0..<400).map { "{get_operation_output: [vm, Standard, create, O\($0)]}" }.joined(separator: ",")
+        let mapping = map(
+            """
+            vm: {type: T, attributes: {all: {concat: [\(all)]}},
+              interfaces: {Standard: {create: s.sh, start: {implementation: s.sh, inputs: {\(inputs)}}}}}
+            """, types: "node_types: {T: {attributes: {all: {type: string}}}}")
+        #expect(mapping.errors.map { $0.text.contains("over 32 MiB") } == [true])
+    }
+
     @Test func namesDoNotCollideOrDependOnTheirOrder() {
         let nodes = ["a_b", "a-b", "A.B", "ü", String(repeating: "x_", count: 50)].map { "\($0): {type: Compute}," }
         let (forward, backward) = (map(nodes.joined()), map(nodes.reversed().joined()))
@@ -78,11 +155,19 @@ struct MappingTests {
                 "{type: Compute, artifacts: {a: {type: File, file: a, checksum: ff, checksum_algorithm: MD5}}}",
                 "is 0cc175b9"
             ),
+            (
+                "{type: Compute, artifacts: {a: {type: File, file: a.sh, checksum: ff, checksum_algorithm: MD5}}, interfaces: {Standard: {start: a.sh}}}",
+                "checksum"
+            ),
+            (
+                "{type: Compute, artifacts: {a: {type: File, file: a, deploy_path: d}, b: {type: File, file: b, deploy_path: d}}}",
+                "both copied to d"
+            ),
             ("{type: Compute, capabilities: {os: {properties: {type: windows}}}}", "must be linux"),
             ("{type: Compute, capabilities: {host: {properties: {mem_size: 1e30 TB}}}}", "an amount"),
             ("{type: LoadBalancer}", "provides no"),
             (
-                "{type: Compute, requirements: [dependency: z]}, z: {type: Compute, requirements: [dependency: n11]}",
+                "{type: Compute, requirements: [dependency: z]}, z: {type: Compute, requirements: [dependency: n13]}",
                 "each other"
             ),
         ]
