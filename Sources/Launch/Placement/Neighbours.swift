@@ -1,58 +1,60 @@
 import LaunchModel
 
-/// Applies an assembly's rules `spread`, `together` and `apart` to one instance that is to be placed.
+/// Applies an assembly's rules `spread`, `together` and `apart` to one instance.
 struct Neighbours {
-    /// A rule, with the number of relevant instances in each place.
     private struct Rule {
         var name: String
-        var place: PlaceRule
-        var counts: [String: Int] = [:]
-        /// For `apart`: the places of the instance's own component, once it has its fair share of all places. It
-        /// prefers them from then on, or it would leave no place for the other components.
-        var fairShare: Set<String>?
+        var tally: Census.Tally
+        var group: Int
+        /// The weights of the group, and the part of them that does not matter to the instance.
+        var weights: [String: Int]
+        var ignored: [String: Int]
+        /// For `together`: the weight of the heaviest place. Only such places are allowed, so a split group unites.
+        var heaviest = 0
+        /// For `together`, while the group has no place yet: the zone or label that its components ask for.
+        var required: String?
+        /// For `apart`: the instance's own component has its fair share of all places. It prefers these from then on,
+        /// or it would leave no place for the other components.
+        var hasFairShare = false
+
+        var place: PlaceRule { tally.place }
+
+        func weight(at location: String) -> Int { weights[location, default: 0] - ignored[location, default: 0] }
     }
 
+    private let instance: InstanceID
+    private let components: [String: ComponentSpecification]
     private var rules: [Rule] = []
-    /// The components of the instances that must follow to the same node, so the node needs room for them too.
-    private(set) var followers: [ComponentSpecification] = []
 
-    init(of instance: InstanceID, in specification: AssemblySpecification?, nodes: [Placement.Node]) {
-        guard let specification else { return }
-        var following: Set<InstanceID> = []
-        for policy in specification.policies ?? [] where policy.components.contains(instance.component) {
-            guard let place = policy.place else { continue }
-            let names = Set(policy.components)
-            let members = specification.components.filter { names.contains($0.name) }
-            let byName = Dictionary(members.map { ($0.name, $0) }) { first, _ in first }
-            let period = max(1, members.map(\.count).min() ?? 1)
-            var rule = Rule(name: policy.name, place: place)
-            var (own, all): (Set<String>, Set<String>) = ([], [])
-            for node in nodes {
-                guard let record = node.record, let location = place.location(of: record) else { continue }
-                if node.isAlive, !node.isDraining { all.insert(location) }
-                for other in (node.held[instance.assembly] ?? [:]).keys where other != instance {
-                    guard let component = byName[other.component] else { continue }
-                    // An instance on a lost or draining node is about to leave, unless a volume holds it there.
-                    guard (node.isAlive && !node.isDraining) || component.hasVolumes else { continue }
-                    let matters =
-                        switch place.kind {
-                        case .spread: true
-                        case .apart: members.count == 1 || other.component != instance.component
-                        case .together: other.index % period == instance.index % period
-                        }
-                    if matters { rule.counts[location, default: 0] += 1 } else { own.insert(location) }
+    init(of instance: InstanceID, in census: Census?) {
+        self.instance = instance
+        components = census?.components ?? [:]
+        for tally in census?.tallies(of: instance.component) ?? [] {
+            guard let group = tally.group(of: instance), let name = tally.policies[instance.component] else { continue }
+            let own = tally.ofInstance[instance] ?? [:]
+            var rule = Rule(name: name, tally: tally, group: group, weights: tally.weights[group] ?? [:], ignored: own)
+            if tally.place.kind == .together {
+                rule.heaviest = rule.weights.keys.lazy.map(rule.weight).max() ?? 0
+                if rule.heaviest == 0, tally.place.by != "node" {
+                    let asked = Set(partners(in: rule).compactMap(tally.place.location(requiredBy:)))
+                    rule.required = asked.count == 1 ? asked.first : nil
                 }
+            } else if tally.place.kind == .apart {
+                if tally.policies.count > 1 { rule.ignored = tally.ofComponent[instance.component] ?? [:] }
+                let places = rule.ignored.count - own.count { rule.ignored[$0] == $1 }
+                rule.hasFairShare = (places + 1) * tally.policies.count > tally.placeCount
             }
-            if place.kind == .apart, (own.count + 1) * members.count > all.count { rule.fairShare = own }
             rules.append(rule)
-            guard place.kind == .together, place.by == "node", rule.counts.isEmpty else { continue }
-            for member in members {
-                for index in stride(from: instance.index % period, to: member.count, by: period) {
-                    let other = InstanceID(assembly: instance.assembly, component: member.name, index: index)
-                    if other != instance, following.insert(other).inserted { followers.append(member) }
-                }
-            }
         }
+    }
+
+    /// The components of the instances that must follow to the same node, so the node needs room for them too.
+    var followers: [ComponentSpecification] {
+        rules.filter { $0.place.kind == .together && $0.place.by == "node" && $0.heaviest == 0 }.flatMap(partners)
+    }
+
+    private func partners(in rule: Rule) -> [ComponentSpecification] {
+        rule.tally.groups?.members[rule.group]?.compactMap { $0 == instance ? nil : components[$0.component] } ?? []
     }
 
     /// Returns why a rule forbids the node, if one does.
@@ -61,8 +63,9 @@ struct Neighbours {
             guard let location = rule.place.location(of: record) else {
                 return .noPlace(policy: rule.name, by: rule.place.by)
             }
-            let isTaken = rule.counts[location] != nil
-            if rule.place.kind == .apart ? isTaken : !isTaken && !rule.counts.isEmpty {
+            let weight = rule.weight(at: location)
+            if rule.place.kind == .apart ? weight > 0 : weight < rule.heaviest || rule.required ?? location != location
+            {
                 return .policy(rule.name, rule.place)
             }
         }
@@ -70,22 +73,11 @@ struct Neighbours {
     }
 
     /// Returns a figure for each rule that says how little it likes the node. A node without a place comes last.
-    func crowding(at record: NodeRecord) -> [Int] {
-        rules.map { rule in
+    func crowding(at record: NodeRecord, only kind: PlaceRule.Kind? = nil) -> [Int] {
+        rules.filter { kind ?? $0.place.kind == $0.place.kind }.map { rule in
             guard let location = rule.place.location(of: record) else { return .max }
-            if let share = rule.fairShare { return share.contains(location) ? 0 : 1 }
-            return rule.place.kind == .spread ? rule.counts[location] ?? 0 : 0
-        }
-    }
-}
-
-extension PlaceRule {
-    /// Returns the node's name, zone or label, whichever the rule goes by.
-    fileprivate func location(of node: NodeRecord) -> String? {
-        switch by {
-        case "node": node.name
-        case "zone": node.zone
-        default: node.labels[String(by.dropFirst("label:".count))]
+            guard rule.hasFairShare else { return rule.place.kind == .spread ? rule.weight(at: location) : 0 }
+            return rule.ignored[location, default: 0] > rule.tally.ofInstance[instance]?[location] ?? 0 ? 0 : 1
         }
     }
 }

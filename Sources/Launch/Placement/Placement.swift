@@ -37,10 +37,19 @@ public struct Placement: Sendable {
     private var indexes: [String: Int] = [:]
     /// The holders of each fixed port, by address, because nodes on one machine share their ports.
     private var holders: [String: [Int: [InstanceID: Int]]] = [:]
+    private var census: Census?
 
     public init(nodes: [Node]) {
         self.nodes = nodes.sorted { $0.name < $1.name }
         for (index, node) in self.nodes.enumerated() { indexes[node.name] = index }
+    }
+
+    /// Keeps the counts that an assembly's policies need up to date. It changes no answer, but without it each question
+    /// about the assembly costs a walk over all its instances.
+    public mutating func follow(_ specification: AssemblySpecification) { census = census(of: specification) }
+
+    private func census(of specification: AssemblySpecification?) -> Census? {
+        specification.flatMap { census?.isOf($0) == true ? census : Census($0, nodes: nodes) }
     }
 
     /// Adds an assignment, with its fixed ports, to a node's load. An unknown node is ignored.
@@ -59,7 +68,9 @@ public struct Placement: Sendable {
         guard let index = indexes[node] else { return }
         nodes[index].used.add(resources, sign)
         nodes[index].components[instance.assembly, default: [:]].count(instance.component, sign)
+        let wasHeld = nodes[index].holds(instance)
         nodes[index].held[instance.assembly, default: [:]].count(instance, sign)
+        if nodes[index].holds(instance) != wasHeld { census?.count(instance, on: nodes[index], by: sign) }
         if nodes[index].held[instance.assembly]?.isEmpty == true {
             nodes[index].held[instance.assembly] = nil
             nodes[index].components[instance.assembly] = nil
@@ -79,7 +90,7 @@ public struct Placement: Sendable {
         _ instance: InstanceID, _ component: ComponentSpecification, in specification: AssemblySpecification? = nil,
         only: String? = nil, excluding: Set<String> = []
     ) -> Result<String, Refusal> {
-        let neighbours = Neighbours(of: instance, in: specification, nodes: nodes)
+        let neighbours = Neighbours(of: instance, in: census(of: specification))
         let needs = Needs([component] + (only == nil ? neighbours.followers : []))
         let candidates = only.map { [indexes[$0].map { nodes[$0] } ?? Node(name: $0, record: nil, isAlive: false)] }
         var best: (rank: [Double], name: String)?
@@ -109,15 +120,21 @@ public struct Placement: Sendable {
         return .failure(Refusal(instance, obstacles, isPinned: only != nil))
     }
 
+    /// Whether a `together` or `apart` policy forbids a node for the instance.
+    public func rulesOut(_ node: String, for instance: InstanceID, in specification: AssemblySpecification) -> Bool {
+        guard let census = census(of: specification), let record = indexes[node].flatMap({ nodes[$0].record }) else {
+            return false
+        }
+        return Neighbours(of: instance, in: census).obstacle(at: record) != nil
+    }
+
     /// Whether a move would leave the instances less even than a `spread` policy has them now.
     public func harmsSpread(
         moving instance: InstanceID, from old: String, to new: String, in specification: AssemblySpecification
     ) -> Bool {
-        var spreading = specification
-        spreading.policies?.removeAll { $0.place?.kind != .spread }
-        let neighbours = Neighbours(of: instance, in: spreading, nodes: nodes)
+        let neighbours = Neighbours(of: instance, in: census(of: specification))
         func crowding(_ node: String) -> [Int] {
-            indexes[node].flatMap { nodes[$0].record }.map(neighbours.crowding) ?? []
+            indexes[node].flatMap { nodes[$0].record }.map { neighbours.crowding(at: $0, only: .spread) } ?? []
         }
         return crowding(old).lexicographicallyPrecedes(crowding(new))
     }
@@ -133,6 +150,8 @@ public struct Placement: Sendable {
 }
 
 extension Placement.Node {
+    fileprivate func holds(_ instance: InstanceID) -> Bool { held[instance.assembly]?[instance] != nil }
+
     /// Returns the figures by which nodes are compared, the most important first. Lower is better.
     fileprivate func rank(for instance: InstanceID, _ resources: Resources) -> [Double] {
         func share(_ used: Int64, _ more: Int64, _ all: Int64) -> Double {
@@ -151,8 +170,8 @@ extension Placement.Node {
 
 extension Dictionary where Value == Int {
     /// Counts a key up or down, and drops it at zero.
-    fileprivate mutating func count(_ key: Key, _ sign: Int) {
-        let count = self[key, default: 0] + sign
+    mutating func count(_ key: Key, _ change: Int) {
+        let count = self[key, default: 0] + change
         self[key] = count > 0 ? count : nil
     }
 }

@@ -50,6 +50,61 @@ private let zoned = [node("a", zone: "x"), node("b", zone: "x"), node("c", zone:
     #expect(try placeAll(pair, on: [node("a", millicores: 500), node("b")]) == ["b", "b"])
 }
 
+private func together(_ name: String, _ components: String..., by: String = "node") -> Policy {
+    Policy(name: name, components: components, place: PlaceRule(.together, by: by))
+}
+
+@Test func policiesThatShareAComponentJoinTheirGroups() throws {
+    var chain = assembly(["a", "c", "b"].map { component($0, count: 2) })
+    chain.policies = [together("p", "a", "b"), together("q", "b", "c")]
+    #expect(try placeAll(chain, on: zoned) == ["a", "b", "a", "b", "a", "b"])
+    chain = assembly(["a", "c", "b"].map { component($0) })
+    chain.policies = [together("p", "a", "b"), together("q", "b", "c", by: "zone")]
+    #expect(try placeAll(chain, on: [node("a", zone: "x"), node("b", zone: "y")]) == ["a", "a", "a"])
+}
+
+@Test func aGroupBeginsInTheZoneThatOneOfItsComponentsRequires() throws {
+    var db = component("db")
+    db.requirements.zone = "y"
+    #expect(try placeAll(assembly([component("web"), db], PlaceRule(.together, by: "zone")), on: zoned) == ["c", "c"])
+}
+
+@Test func aSplitGroupIsDrawnToItsVolumeOrElseToItsLargestPart() {
+    var db = component("db")
+    func misplaced(_ places: [String]) -> [String] {
+        let group = assembly([db, component("web", count: places.count - 1)], PlaceRule(.together))
+        var placement = Placement(nodes: zoned)
+        for (instance, node) in zip(group.instances, places) { placement.occupy(node, instance, Resources()) }
+        return zip(group.instances, places).filter { placement.rulesOut($1, for: $0, in: group) }.map { $1 }
+    }
+    #expect(misplaced(["a", "a", "b", "b"]) == ["a", "a", "b", "b"])
+    #expect(misplaced(["a", "a", "b", "b", "b"]) == ["a", "a"])
+    db.volumes = [VolumeSpecification(name: "data")]
+    #expect(misplaced(["a", "b", "b", "b"]).count { $0 == "b" } == 3)
+}
+
+@Test(arguments: UInt64(1)...30) func followingAnAssemblyChangesNoAnswer(seed: UInt64) throws {
+    var random = SplitMix64(seed: seed)
+    var shop = assembly(["a", "b", "c"].map { component($0, count: 1 + random.next(below: 3)) })
+    shop.policies = try ["p", "q"].map { name in
+        let kind = try #require(PlaceRule.Kind.allCases.randomElement(using: &random))
+        let some = ["a", "b", "c"].shuffled(using: &random).prefix(1 + random.next(below: 3))
+        return Policy(name: name, components: Array(some), place: PlaceRule(kind, by: seed < 15 ? "node" : "zone"))
+    }
+    var (plain, following) = (Placement(nodes: zoned), Placement(nodes: zoned))
+    following.follow(shop)
+    for _ in 0..<60 {
+        let instance = try #require(shop.instances.randomElement(using: &random))
+        let (node, arrives) = (zoned[random.next(below: zoned.count)].name, random.next(below: 3) == 0)
+        func answers(_ placement: inout Placement) -> String {
+            if arrives { placement.occupy(node, instance, Resources()) }
+            if !arrives { placement.release(node, instance, Resources()) }
+            return "\(shop.instances.map { placement.place($0, component($0.component), in: shop) })"
+        }
+        #expect(answers(&plain) == answers(&following))
+    }
+}
+
 @Test(arguments: [false, true]) func aPartnerOnALostNodeCountsOnlyIfItHasAVolume(hasVolume: Bool) {
     var db = component("db")
     db.volumes = hasVolume ? [VolumeSpecification(name: "data")] : nil

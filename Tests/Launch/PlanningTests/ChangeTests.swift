@@ -217,6 +217,16 @@ extension SimulatedCluster {
         cluster.expect(.failed, "2 instances stay")
     }
 
+    @Test(arguments: 2...4) func aGroupThatIsSplitEvenlyComesTogether(nodes: Int) {
+        let names = ["a", "b", "c", "d"]
+        var cluster = SimulatedCluster.calm(nodes: nodes, names.map { part($0) })
+        cluster.revise("a", .policy) { $0.policies = [Policy(name: "p", components: names, place: .init(.together))] }
+        cluster.run(atMost: 30_000)
+        let places = cluster.runs("a").map(\.node)
+        #expect(places.count == 4 && Set(places).count == 1, "\(cluster.places)")
+        #expect(cluster.starts.count <= 4 + 3 && cluster.oracle.complaints.isEmpty)
+    }
+
     @Test func aChangedBindingRollsPastAnUnhealthyInstance() {
         var cluster = SimulatedCluster.calm([part("cache"), part("web", count: 3, binds: ["cache"])])
         for index in 0...2 { cluster.agents[index].sick = InstanceID("a.web.0") }

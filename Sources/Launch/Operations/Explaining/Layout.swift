@@ -72,6 +72,7 @@ struct Layout {
         _ instance: InstanceID, _ component: ComponentSpecification, in specification: AssemblySpecification?,
         only: String? = nil
     ) -> Result<String, Placement.Refusal> {
+        if let specification { placement.follow(specification) }
         let choice = placement.place(instance, component, in: specification, only: only)
         if case .success(let node) = choice { occupy(node, instance, component) }
         return choice

@@ -33,16 +33,8 @@ extension AssemblyPlanning {
     }
 
     private func isMisplaced(_ holding: Holding) -> Bool {
-        let name = holding.instance.component
-        let hasRule = goal.specification.policies?.contains {
-            $0.place?.kind ?? .spread != .spread && $0.components.contains(name)
-        }
-        guard hasRule == true, nodes.alive.contains(holding.node), nodes.address(holding.node) != nil else {
-            return false
-        }
-        // Only a policy can refuse a component that requires nothing.
-        let bare = ComponentSpecification(name: name, command: "")
-        return (try? placement.place(holding.instance, bare, in: goal.specification, only: holding.node).get()) == nil
+        nodes.alive.contains(holding.node)
+            && placement.rulesOut(holding.node, for: holding.instance, in: goal.specification)
     }
 
     /// Moves an instance that must leave its node.
@@ -90,9 +82,12 @@ extension AssemblyPlanning {
         }
     }
 
+    /// An assignment that this round removes counts too, because the placement has it until the next round.
     private func isAnotherOnItsWay(than instance: InstanceID) -> Bool {
         roster.holdings.contains { other, held in
-            other != instance && (held.count > 1 || held.contains { $0.token == 0 || $0.notes.isWithdrawn == true })
+            other != instance
+                && (view.assignments[other]?.count ?? 0 > 1
+                    || held.contains { $0.token == 0 || $0.notes.isWithdrawn == true })
         }
     }
 

@@ -46,6 +46,7 @@ struct AssemblyPlanning {
         self.goal = goal
         self.nodes = nodes
         self.placement = placement
+        self.placement.follow(goal.specification)
         roster = Roster(view, alive: nodes.alive)
         directory = Directory(roster, nodes: nodes)
     }
