@@ -26,8 +26,8 @@ sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 from analytics_harness import Printer, figure
 from harness import Processes, Server
 from launch_harness import find_programs, running_site, wait_for
+from launches import cpu_seconds
 from platform_harness import Platform
-from policies import processor_seconds
 
 LINES = int(os.environ.get("BENCH_LINES", 10_000_000))
 RATE = int(os.environ.get("BENCH_RATE", 10_000))
@@ -70,7 +70,7 @@ class Bench:
     def used(self) -> list[float]:
         """Returns the processor seconds of the analytics and of all agents."""
         groups = [[self.platform.analytics], self.site.agents]
-        return [sum(processor_seconds(Path(f"/proc/{each.process.pid}")) for each in group if each.is_running) for group in groups]
+        return [sum(cpu_seconds(each.process.pid) for each in group if each.is_running) for group in groups]
 
     @contextlib.contextmanager
     def row(self, title: str) -> Iterator[None]:

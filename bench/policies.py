@@ -7,7 +7,7 @@ supervises the runs. A row counts only if all instances have feedback, and the p
     GULPD              gulpd, with the other programs beside it   (.build/release/gulpd)
     BENCH_POLICIES     assemblies of two, with a scaling policy   (200)
     BENCH_COMPONENTS   instances on the agent                     (2000)
-    BENCH_SECONDS      the time that each row measures            (30)
+    BENCH_SECONDS      the time that each row measures            (60)
 """
 
 import os
@@ -16,19 +16,23 @@ import signal
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
+
+import grpc
 
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 from harness import Processes, Server
 from launch_harness import Site, component, find_programs, running_site, wait_for
+from launches import cpu_seconds
 from policy_harness import top
 
 POLICIES = int(os.environ.get("BENCH_POLICIES", 200))
 COMPONENTS = int(os.environ.get("BENCH_COMPONENTS", 2000))
-SECONDS = float(os.environ.get("BENCH_SECONDS", 30))
+SECONDS = float(os.environ.get("BENCH_SECONDS", 60))
 # Perl, because 2,000 Pythons take too much memory. It sleeps until SIGUSR1, and each further one raises its value.
 SCRIPT = """$SIG{USR1} = sub { $level++ }; socket S, 1, 2, 0;
 while (1) { send S, "jobs " . (10 * $level + rand), 0, pack("S Z108", 1, $ENV{MEGAM_METRICS}) if $level; sleep($level ? 1 : 1e6) }"""
@@ -36,10 +40,6 @@ while (1) { send S, "jobs " . (10 * $level + rand), 0, pack("S Z108", 1, $ENV{ME
 
 def worker(count: int) -> dict[str, Any]:
     return component("work", "perl", "-e", SCRIPT, count=count)
-
-
-def processor_seconds(path: Path) -> float:
-    return sum(map(int, (path / "stat").read_text().rpartition(")")[2].split()[11:13])) / os.sysconf("SC_CLK_TCK")
 
 
 def wait_sampled(site: Site, count: int, metric: str) -> None:
@@ -59,13 +59,26 @@ def stir(site: Site, count: int) -> None:
 
 
 def measure(site: Site, title: str) -> None:
-    agent = Path(f"/proc/{site.agents[0].process.pid}")
-    thread = next(task for task in (agent / "task").iterdir() if (task / "comm").read_text() == "feedback\n")
-    paths = [Path(f"/proc/{site.engines[0].process.pid}"), thread, agent]
-    revision, before, start = site.revision(), [processor_seconds(path) for path in paths], time.monotonic()
+    agent = site.agents[0].process.pid
+    thread = next(task.name for task in Path(f"/proc/{agent}/task").iterdir() if (task / "comm").read_text() == "feedback\n")
+    paths = [site.engines[0].process.pid, f"{agent}/task/{thread}", agent]
+    revision, before, start = site.revision(), [cpu_seconds(path) for path in paths], time.monotonic()
     time.sleep(SECONDS)
-    shares = [f"{(processor_seconds(path) - used) / (time.monotonic() - start):.2%}" for path, used in zip(paths, before, strict=True)]
+    shares = [f"{(cpu_seconds(path) - used) / (time.monotonic() - start):.2%}" for path, used in zip(paths, before, strict=True)]
     print(f"| {title} | {' | '.join(shares)} | {site.revision() - revision} |", flush=True)
+
+
+def measure_subscribed(site: Site, title: str) -> None:
+    """Measures while one subscriber takes every sample, as the analytics does."""
+    (node,) = site.keys("/megam/nodes/").values()
+    with grpc.insecure_channel(node.value["agentAddress"]) as channel, ThreadPoolExecutor(1) as pool:
+        # The request is `follow: true`.
+        responses = channel.unary_stream("/megam.Feedback/Subscribe")(b"\x20\x01")
+        sizes: list[int] = []
+        pool.submit(sizes.extend, map(len, responses))
+        measure(site, title)
+        responses.cancel()
+    assert sum(size > 100 * COMPONENTS for size in sizes) >= 0.9 * SECONDS, f"the subscriber has missed samples: {sizes}"
 
 
 def measure_policies(site: Site) -> None:
@@ -89,7 +102,11 @@ def measure_feedback(site: Site) -> None:
     for busy in (0, COMPONENTS // 10, COMPONENTS):
         stir(site, busy)
         wait_sampled(site, busy, "jobs")
+        if busy == COMPONENTS:
+            # The history fills, because a full one also has to drop changes.
+            time.sleep(2 * SECONDS)
         measure(site, f"{COMPONENTS} components, {busy} busy")
+    measure_subscribed(site, "the same, with a subscriber to all")
 
 
 def main() -> None:

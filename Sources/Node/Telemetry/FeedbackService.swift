@@ -48,9 +48,9 @@ final class FeedbackService: RPCLoopService {
     ) async throws -> Bool {
         var subscription = Subscription(request)
         var rings = rings.makeAsyncIterator()
-        var response: Megam_FeedbackResponse? = subscription.greeting
+        var response: [UInt8]? = try subscription.greeting()
         while true {
-            let message: [UInt8]? = try response.take()?.serializedBytes()
+            let message = response.take()
             let hasRoom = try await call.eventLoop.submit {
                 if let message { call.send { $0.writeBytes(message) } }
                 guard call.isOpen else { throw CancellationError() }
@@ -58,7 +58,7 @@ final class FeedbackService: RPCLoopService {
                 call.whenDrained { bell.yield() }
                 return false
             }.get()
-            if hasRoom { response = subscription.next(from: feed.history) }
+            if hasRoom { response = try subscription.next(from: feed.history) }
             if response != nil { continue }
             if hasRoom, !request.follow { return true }
             guard await rings.next() != nil else { return false }

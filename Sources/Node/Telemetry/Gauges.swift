@@ -12,6 +12,9 @@ struct Gauges: Sendable {
     static let lifeMilliseconds: Int64 = 60_000
 
     private(set) var entries: [Entry] = []
+    /// Whether values or names have changed. The reader resets them.
+    var hasNewValues = false
+    var hasNewNames = false
 
     /// Reads the lines `NAME VALUE` of one datagram. Returns false if it has dropped a line.
     /// It allocates only for a new name, because thousands of datagrams may come each second.
@@ -35,6 +38,7 @@ struct Gauges: Sendable {
             return false
         }
         if let index = entries.firstIndex(where: { $0.name.utf8.elementsEqual(word) }) {
+            if entries[index].value != value { hasNewValues = true }
             (entries[index].value, entries[index].time) = (value, now)
         } else {
             let name = String(decoding: word, as: UTF8.self)
@@ -42,6 +46,7 @@ struct Gauges: Sendable {
                 return false
             }
             entries.append((name, value, now))
+            hasNewNames = true
         }
         return true
     }
@@ -69,5 +74,10 @@ struct Gauges: Sendable {
         return digits / divisor
     }
 
-    mutating func expire(at now: Int64) { entries.removeAll { now - $0.time > Self.lifeMilliseconds } }
+    mutating func expire(at now: Int64) {
+        let isOld = { (entry: Entry) in now - entry.time > Self.lifeMilliseconds }
+        guard entries.contains(where: isOld) else { return }
+        entries.removeAll(where: isOld)
+        hasNewNames = true
+    }
 }

@@ -1,5 +1,3 @@
-import Feedback
-
 /// A node's recorded feedback: each second of the last quarter of an hour, and the mean of each minute of two days.
 struct History: Sendable {
     /// A subscriber's place. This is all that the history costs for a subscriber, however far it falls behind.
@@ -10,11 +8,15 @@ struct History: Sendable {
         init(after time: Int64) { self.time = time }
     }
 
+    /// Seconds are summed up in batches, so that the means are fetched into the processor's cache less often.
+    private static let summedAtOnce = 15
+
     private(set) var seconds: Ring
     private(set) var minutes: Ring
     private var means: [String: Mean] = [:]
     /// The minute that is being summed up.
     private var minute: Change?
+    private var unsummed: [Change] = []
 
     init(
         seconds: Ring = Ring(mostChanges: 900, mostBytes: 16 << 20),
@@ -27,14 +29,12 @@ struct History: Sendable {
     mutating func append(_ change: Change) {
         seconds.append(change)
         if minute?.end != change.start { closeMinute() }
-        var open = minute ?? Change(start: change.start, end: change.end)
+        var open = minute.take() ?? Change(start: change.start, end: change.end)
         open.end = change.end
         open.ended += change.ended
         minute = open
-        for instance in change.ended { means[instance] = nil }
-        for (instance, sample) in change.samples {
-            means[instance, default: Mean(sample, since: change.start)].hold(sample, from: change.start)
-        }
+        unsummed.append(change)
+        if unsummed.count >= Self.summedAtOnce { sumUp() }
         if open.end - open.start >= 60_000 { closeMinute() }
     }
 
@@ -50,47 +50,69 @@ struct History: Sendable {
         return change
     }
 
+    private mutating func sumUp() {
+        for second in unsummed {
+            for instance in second.ended { means[instance] = nil }
+            second.forEachSample { series, values in
+                means[series.instance, default: Mean(series, since: second.start)]
+                    .hold(series, values, from: second.start)
+            }
+        }
+        unsummed = []
+    }
+
     private mutating func closeMinute() {
         guard var change = minute.take() else { return }
-        for instance in Array(means.keys) {
-            if let sample = means[instance]?.close(at: change.end) { change.samples.append((instance, sample)) }
-        }
+        sumUp()
+        if let last = minutes.changes.last { change.reserveRoom(like: last) }
+        for instance in Array(means.keys) { means[instance]?.close(into: &change) }
         minutes.append(change)
     }
 }
 
 /// Averages one instance's samples over a minute, each metric over the time for which it was known.
 private struct Mean {
-    private var held: Sample
-    private var since: Int64
-    private var sums: [(value: Double, milliseconds: Double)]
-    private var last: Sample?
-
-    init(_ sample: Sample, since: Int64) {
-        held = sample
-        self.since = since
-        sums = sample.values.map { _ in (0, 0) }
+    private struct Sum {
+        var held = 0.0
+        var total = 0.0
+        var milliseconds = 0.0
     }
 
-    mutating func hold(_ sample: Sample, from time: Int64) {
+    private var series: Series
+    private var since: Int64
+    private var sums: [Sum]
+    private var last: [Double]?
+
+    init(_ series: Series, since: Int64) {
+        self.series = series
+        self.since = since
+        sums = series.names.map { _ in Sum() }
+    }
+
+    mutating func hold(_ next: Series, _ values: ArraySlice<Double>, from time: Int64) {
+        advance(to: time)
+        if next !== series {
+            sums = next.names.map { name in series.names.firstIndex(of: name).map { sums[$0] } ?? Sum() }
+            (series, last) = (next, nil)
+        }
+        for (index, value) in values.enumerated() { sums[index].held = value }
+    }
+
+    /// Begins the next minute. Adds the mean to `minute` unless it is that of the minute before.
+    mutating func close(into minute: inout Change) {
+        advance(to: minute.end)
+        let values = sums.map { $0.milliseconds > 0 ? $0.total / $0.milliseconds : $0.held }
+        for index in sums.indices { sums[index] = Sum(held: sums[index].held) }
+        if values != last { minute.add(series, values, isNew: last == nil) }
+        last = values
+    }
+
+    private mutating func advance(to time: Int64) {
         let elapsed = Double(time - since)
         for index in sums.indices {
-            sums[index].value += held.values[index] * elapsed
+            sums[index].total += sums[index].held * elapsed
             sums[index].milliseconds += elapsed
         }
-        if sample.names != held.names {
-            sums = sample.names.map { name in held.names.firstIndex(of: name).map { sums[$0] } ?? (0, 0) }
-        }
-        (held, since) = (sample, time)
-    }
-
-    /// Begins the next minute. Returns the mean unless it is that of the minute before.
-    mutating func close(at time: Int64) -> Sample? {
-        hold(held, from: time)
-        let values = zip(sums, held.values).map { $0.milliseconds > 0 ? $0.value / $0.milliseconds : $1 }
-        let mean = Sample(token: held.token, startedAt: held.startedAt, names: held.names, values: values)
-        for index in sums.indices { sums[index] = (0, 0) }
-        defer { last = mean }
-        return mean == last ? nil : mean
+        since = time
     }
 }

@@ -15,7 +15,6 @@ final class MetricSocket: Sendable {
     private let hasDropped = Atomic(false)
 
     static let mostDatagramBytes = 4_096
-    private static let mostDatagramsAtOnce = 16
     /// The room in `sockaddr_un`.
     static let mostPathBytes = 107
 
@@ -48,17 +47,13 @@ final class MetricSocket: Sendable {
 
     var path: String { "\(directory)/\(name)" }
 
-    /// Reads some waiting datagrams. Tells whether it has read all, and whether it has dropped a line for the first time.
-    func receive(into buffer: inout [UInt8], at now: Int64) -> (isEmpty: Bool, beganToDrop: Bool) {
-        var (isSound, isEmpty) = (true, false)
-        for _ in 0..<Self.mostDatagramsAtOnce {
-            let count = recv(descriptor, &buffer, buffer.count, CInt(MSG_TRUNC))
-            isEmpty = count < 0
-            if isEmpty { break }
-            // A datagram that was cut may end within a number.
-            if count > buffer.count || !gauges.withLock({ $0.read(buffer[..<count], at: now) }) { isSound = false }
-        }
-        return (isEmpty, !isSound && !hasDropped.exchange(true, ordering: .relaxed))
+    /// Reads one datagram, if one waits. Returns true the first time that it drops a line.
+    func receive(into buffer: inout [UInt8], at now: Int64) -> Bool {
+        let count = recv(descriptor, &buffer, buffer.count, CInt(MSG_TRUNC))
+        guard count > 0 else { return false }
+        // A datagram that was cut may end within a number.
+        let isSound = count <= buffer.count && gauges.withLock { $0.read(buffer[..<count], at: now) }
+        return !isSound && !hasDropped.exchange(true, ordering: .relaxed)
     }
 
     // MARK: Long paths

@@ -2,7 +2,6 @@ import AgentCore
 import CLinux
 import Glibc
 import LaunchModel
-import Logging
 import NodeKit
 import Synchronization
 
@@ -10,7 +9,7 @@ import Synchronization
 final class MetricSockets: Sendable {
     private struct State {
         var byInstance: [InstanceID: (key: RunKey, socket: MetricSocket)] = [:]
-        var byDescriptor: [CInt: MetricSocket] = [:]
+        var byDescriptor: [MetricSocket?] = []
         /// The runs that have a socket and were not seen up yet, with the time at which they lose it.
         var expected: [RunKey: Int64] = [:]
     }
@@ -18,15 +17,13 @@ final class MetricSockets: Sendable {
     /// Becomes readable when a datagram waits.
     let poller: CInt
     private let data: DataDirectory
-    private let logger: Logger
     private let state = Mutex(State())
 
-    init(_ data: DataDirectory, logger: Logger) throws(AgentError) {
+    init(_ data: DataDirectory) throws(AgentError) {
         let poller = epoll_create1(CInt(EPOLL_CLOEXEC))
         guard poller >= 0 else { throw AgentError(cannot: "make", "a poller for metrics") }
         self.poller = poller
         self.data = data
-        self.logger = logger
     }
 
     deinit { Glibc.close(poller) }
@@ -62,37 +59,21 @@ final class MetricSockets: Sendable {
         }
     }
 
-    /// Reads some datagrams from each socket that has any.
-    func receive(at now: Int64) {
-        let events = [epoll_event](unsafeUninitializedCapacity: 1_024) { events, count in
-            count = events.baseAddress.map { max(0, Int(epoll_wait(poller, $0, 1_024, 0))) } ?? 0
-        }
-        var buffer = [UInt8](repeating: 0, count: MetricSocket.mostDatagramBytes)
-        for socket in state.withLock({ state in events.compactMap { state.byDescriptor[$0.data.fd] } }) {
-            let (isEmpty, beganToDrop) = socket.receive(into: &buffer, at: now)
-            if !isEmpty { _ = watch(socket, by: EPOLL_CTL_MOD) }
-            guard beganToDrop else { continue }
-            logger.warning(
-                "dropping metrics of a run: send lines NAME NUMBER, with up to \(Gauges.mostNames) names that are not built in",
-                metadata: ["directory": "\(socket.directory)"])
-        }
-    }
+    var count: Int { state.withLock { $0.byInstance.count } }
 
-    /// Asks for one event now if datagrams wait, and one for each arrival. Without EPOLLET the kernel would look at
-    /// each emptied socket once more.
-    private func watch(_ socket: MetricSocket, by operation: CInt) -> Bool {
-        var event = epoll_event(events: EPOLLIN.rawValue | EPOLLET.rawValue, data: epoll_data_t(fd: socket.descriptor))
-        return epoll_ctl(poller, operation, socket.descriptor, &event) == 0
-    }
+    /// The open sockets, each at the index of its descriptor.
+    var byDescriptor: [MetricSocket?] { state.withLock { $0.byDescriptor } }
 
     private func open(_ key: RunKey, _ state: inout State) throws(AgentError) -> MetricSocket {
         if let earlier = state.byInstance[key.instance] { close(earlier.key, &state) }
         let socket = try MetricSocket(in: "\(data.folder(of: key.instance))/metrics")
-        guard watch(socket, by: EPOLL_CTL_ADD) else {
+        var event = epoll_event(events: EPOLLIN.rawValue, data: epoll_data_t(fd: socket.descriptor))
+        guard epoll_ctl(poller, EPOLL_CTL_ADD, socket.descriptor, &event) == 0 else {
             throw AgentError(cannot: "watch the socket in", socket.directory)
         }
         state.byInstance[key.instance] = (key, socket)
-        state.byDescriptor[socket.descriptor] = socket
+        while state.byDescriptor.count <= socket.descriptor { state.byDescriptor.append(nil) }
+        state.byDescriptor[Int(socket.descriptor)] = socket
         return socket
     }
 
@@ -102,6 +83,6 @@ final class MetricSockets: Sendable {
         epoll_ctl(poller, EPOLL_CTL_DEL, socket.descriptor, nil)
         socket.removeShortPath()
         state.byInstance[key.instance] = nil
-        state.byDescriptor[socket.descriptor] = nil
+        state.byDescriptor[Int(socket.descriptor)] = nil
     }
 }

@@ -6,12 +6,12 @@ import LaunchModel
 struct NodeMeter {
     private let dataDirectory: String
     private var counters: [Metric: Double] = [:]
-    private var names: [String] = []
+    private var series = Series(instance: Sample.node, names: [])
 
     init(dataDirectory: String) { self.dataDirectory = dataDirectory }
 
     /// - Parameter seconds: the time since the last call.
-    mutating func sample(_ files: ProcFiles, seconds: Double) -> Sample {
+    mutating func addSample(to change: inout Change, _ files: ProcFiles, seconds: Double) {
         let earlier = counters
         counters = Self.readCounters(files)
         var metrics: [String: Double] = [:]
@@ -28,8 +28,8 @@ struct NodeMeter {
         var disk = statvfs()
         if statvfs(dataDirectory, &disk) == 0 { metrics["disk-free"] = Double(disk.f_bavail) * Double(disk.f_frsize) }
         let sample = Sample(metrics)
-        if names != sample.names { names = sample.names }
-        return Sample(names: names, values: sample.values)
+        if series.names != sample.names { series = Series(instance: Sample.node, names: sample.names) }
+        change.add(series, sample.values)
     }
 
     private static func readCounters(_ files: ProcFiles) -> [Metric: Double] {

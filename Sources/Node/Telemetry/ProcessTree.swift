@@ -20,6 +20,10 @@ struct ProcessTree {
         var seconds: Double?
         /// The seconds of reaped children, and the bytes read and written.
         var counters: SIMD3<Double>
+        var threads = 1
+        var showsDisk = false
+        /// The process's clock just before its counters were read.
+        var surveyedSeconds: Double?
     }
 
     private static let mostProcesses = 4_096
@@ -100,33 +104,43 @@ struct ProcessTree {
         var (growth, own, shared, seesDisk) = (SIMD3<Double>.zero, 0.0, 0.0, false)
         members.removeAll(keepingCapacity: true)
         while let pid = waiting.popFirst() {
-            guard let status = files.status(of: pid), earlier[pid]?.startTicks ?? status.startTicks == status.startTicks
-            else { continue }
+            guard var member = Self.read(pid, known: earlier[pid], files) else { continue }
             let known = earlier.removeValue(forKey: pid)
-            var member = known ?? Member(pid: pid, startTicks: status.startTicks, counters: .zero)
-            member.counters.x = status.reapedSeconds
-            if let disk = files.disk(of: pid) {
-                (member.counters.y, member.counters.z) = (disk.x, disk.y)
-                seesDisk = seesDisk || pid != guardian
-            }
             growth += member.counters - (known?.counters ?? .zero)
             if pid != guardian {
                 if known == nil {
-                    member.seconds = ProcFiles.processorSeconds(of: pid) ?? 0
+                    member.seconds = member.surveyedSeconds ?? 0
                     growth.x += member.seconds ?? 0
                 }
+                seesDisk = seesDisk || member.showsDisk
                 // The workers of one server map the same files and shared memory, so these count once.
                 let memory = files.memory(of: pid)
                 own += memory.own
                 shared = max(shared, memory.shared)
             }
             members.append(member)
-            waiting += files.children(of: pid, threads: status.threads)
+            waiting += files.children(of: pid, threads: member.threads)
                 .filter { seen.count < Self.mostProcesses && seen.insert($0).inserted }
         }
         let ended = earlier.values.reduce(SIMD3<Double>.zero) { $0 + $1.counters + SIMD3($1.seconds ?? 0, 0, 0) }
         growth = pointwiseMax(growth - counted, .zero)
         counted = pointwiseMax(ended - growth, .zero)
         return (pointwiseMax(growth - ended, .zero), own + shared, seesDisk)
+    }
+
+    /// Returns the process with its present counters, or nil if it has ended.
+    private static func read(_ pid: Int32, known: Member?, _ files: ProcFiles) -> Member? {
+        let clock = ProcFiles.processorSeconds(of: pid)
+        // A process must run to reap, read, write or start a thread. It can lose pages and inherit orphans asleep.
+        if let known, clock != nil, clock == known.surveyedSeconds { return known }
+        guard let status = files.status(of: pid), known?.startTicks ?? status.startTicks == status.startTicks else {
+            return nil
+        }
+        var member = known ?? Member(pid: pid, startTicks: status.startTicks, counters: .zero)
+        (member.counters.x, member.threads, member.surveyedSeconds) = (status.reapedSeconds, status.threads, clock)
+        let disk = files.disk(of: pid)
+        if let disk { (member.counters.y, member.counters.z) = (disk.x, disk.y) }
+        member.showsDisk = disk != nil
+        return member
     }
 }

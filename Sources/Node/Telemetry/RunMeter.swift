@@ -1,17 +1,22 @@
 import AgentCore
-import Feedback
 import LaunchModel
 
 /// Makes the samples of one run.
 final class RunMeter {
     let instance: String
-    var run: LiveRun { didSet { isTouched = true } }
+    var run: LiveRun {
+        didSet {
+            sampled = nil
+            if run.startedAt != oldValue.startedAt { series = nil }
+        }
+    }
     var tree: ProcessTree
     private let socket: MetricSocket?
     private var clockedCores: Double?
-    private var sampled: (cores: Double?, findings: ProcessTree.Findings, sample: Sample)?
-    /// The next sample may differ although the processes' figures do not.
-    private var isTouched = true
+    private var sampled: (cores: Double?, findings: ProcessTree.Findings)?
+    private var series: Series?
+    /// One bit for each built-in metric, set if the series has it.
+    private var builtIn = 0
 
     init(_ run: LiveRun, socket: MetricSocket?) {
         instance = run.key.instance.description
@@ -25,42 +30,51 @@ final class RunMeter {
         clockedCores = tree.isKnown ? tree.readClocks(at: now) / seconds : nil
     }
 
-    /// Returns the run's sample if it has changed. For an idle run it allocates nothing.
-    func sample(at now: Int64) -> Sample? {
+    /// Adds the run's sample if it has changed. It allocates only when the metrics' names change.
+    ///
+    /// - Parameter values: room to work in, which all meters share.
+    func addSample(to change: inout Change, using values: inout [Double]) {
+        var none = Gauges()
+        guard let socket else { return addSample(to: &change, using: &values, &none) }
+        socket.gauges.withLock { addSample(to: &change, using: &values, &$0) }
+    }
+
+    private func addSample(to change: inout Change, using values: inout [Double], _ gauges: inout Gauges) {
         let findings = tree.findings
         let cores = clockedCores.map { (($0 + findings.unclockedCores) * 1_000).rounded() / 1_000 }
-        let reported: [Gauges.Entry] =
-            socket?.gauges.withLock { gauges in
-                if !gauges.entries.isEmpty { gauges.expire(at: now) }
-                return gauges.entries
-            } ?? []
-        guard isTouched || !reported.isEmpty || cores != sampled?.cores || findings != sampled?.findings else {
-            return nil
-        }
-        isTouched = !reported.isEmpty
+        gauges.expire(at: change.end)
+        guard gauges.hasNewValues || gauges.hasNewNames || cores != sampled?.cores || findings != sampled?.findings
+        else { return }
+        sampled = (cores, findings)
 
-        let last = sampled?.sample
-        // The names seldom change. Until they do, all samples of the run share one array of them.
-        var names = last?.names ?? []
-        var values: [Double] = []
-        values.reserveCapacity(names.count)
-        func add(named name: String, _ value: Double) {
-            if values.count == names.count || names[values.count] != name { names[values.count...] = [name] }
-            values.append(value)
+        var known = 0
+        values.removeAll(keepingCapacity: true)
+        forEachBuiltIn(cores, findings) { _, value in
+            known = known << 1 | (value == nil ? 0 : 1)
+            if let value { values.append(value) }
         }
-        func add(_ metric: Metric, _ value: Double?) { if let value { add(named: metric.rawValue, value) } }
-        add(.cpu, cores)
-        add(.memory, findings.memory)
-        add(.restarts, Double(run.restarts))
-        add(.healthy, run.isReady ? 1 : run.isUnhealthy ? 0 : nil)
-        add(.diskRead, findings.disk?.x.rounded())
-        add(.diskWrite, findings.disk?.y.rounded())
-        add(.networkIn, findings.network?.x.rounded())
-        add(.networkOut, findings.network?.y.rounded())
-        for gauge in reported { add(named: gauge.name, gauge.value) }
-        if names.count > values.count { names.removeSubrange(values.count...) }
-        let sample = Sample(token: run.key.token, startedAt: run.startedAt.milliseconds, names: names, values: values)
-        sampled = (cores, findings, sample)
-        return sample == last ? nil : sample
+        for gauge in gauges.entries { values.append(gauge.value) }
+        let isNew = series == nil || known != builtIn || gauges.hasNewNames
+        if isNew {
+            var names: [String] = []
+            forEachBuiltIn(cores, findings) { if $1 != nil { names.append($0.rawValue) } }
+            series = Series(
+                instance: instance, token: run.key.token, startedAt: run.startedAt.milliseconds,
+                names: names + gauges.entries.map(\.name))
+        }
+        (builtIn, gauges.hasNewValues, gauges.hasNewNames) = (known, false, false)
+        if let series { change.add(series, values, isNew: isNew) }
+    }
+
+    private func forEachBuiltIn(_ cores: Double?, _ findings: ProcessTree.Findings, _ visit: (Metric, Double?) -> Void)
+    {
+        visit(.cpu, cores)
+        visit(.memory, findings.memory)
+        visit(.restarts, Double(run.restarts))
+        visit(.healthy, run.isReady ? 1 : run.isUnhealthy ? 0 : nil)
+        visit(.diskRead, findings.disk?.x.rounded())
+        visit(.diskWrite, findings.disk?.y.rounded())
+        visit(.networkIn, findings.network?.x.rounded())
+        visit(.networkOut, findings.network?.y.rounded())
     }
 }

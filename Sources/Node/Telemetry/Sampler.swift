@@ -1,5 +1,4 @@
 import AgentCore
-import Feedback
 import Logging
 import NodeKit
 
@@ -11,10 +10,11 @@ struct Sampler {
     private var node: NodeMeter
     private var runs: [LiveRun] = []
     private var meters: [RunMeter] = []
-    /// A run of one thread takes seven files. Busy runs have a round of their own, so that they never wait for
-    /// thousands of others.
+    /// A run of one thread takes five files, or seven if its guard has worked. Busy runs have a round of their own,
+    /// so that they never wait for thousands of others.
     private var busyRound = SurveyRound(filesPerTick: 350)
-    private var quietRound = SurveyRound(filesPerTick: 150)
+    private var quietRound = SurveyRound(filesPerTick: 105)
+    private var last = Change(start: 0, end: 0)
     /// The time of the last tick; nil while the node has no runs.
     private(set) var sampledAt: Int64?
 
@@ -28,18 +28,21 @@ struct Sampler {
     mutating func tick(at now: Int64) -> Change? {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
         let seconds = Double(max(1, now - change.start)) / 1_000
-        for meter in meters { meter.readClocks(at: now, seconds: seconds) }
-        let busy = meters.map(\.tree.isBusy)
+        let busy = meters.map { meter in
+            meter.readClocks(at: now, seconds: seconds)
+            return meter.tree.isBusy
+        }
         busyRound.advance(through: meters, files, at: now) { busy[$0] }
         quietRound.advance(through: meters, files, at: now) { [meters] in
             !busy[$0] && meters[$0].tree.needsSurvey(at: now)
         }
-        change.samples = [(Sample.node, node.sample(files, seconds: seconds))]
+        change.reserveRoom(like: last)
+        node.addSample(to: &change, files, seconds: seconds)
         defer { sampledAt = meters.isEmpty ? nil : now }
         guard sampledAt != nil else { return nil }
-        for meter in meters {
-            if let sample = meter.sample(at: now) { change.samples.append((meter.instance, sample)) }
-        }
+        var values: [Double] = []
+        for meter in meters { meter.addSample(to: &change, using: &values) }
+        last = change
         return change
     }
 

@@ -1,11 +1,19 @@
 import AgentAPI
+import ByteCoding
 import Feedback
 import LaunchModel
 
-/// Turns the history into the responses to one request.
+/// Turns the history into the responses to one request. Protobuf allows fields in any order, so the repeated ones are
+/// appended to the encoded rest of their message.
 struct Subscription {
+    /// The first byte of a field of feedback.proto: its number, and that a length follows.
+    private enum Tag {
+        static let frameOfResponse: UInt8 = 2 << 3 | 2
+        static let sampleOfFrame: UInt8 = 4 << 3 | 2
+    }
+
     /// A response ends with the frame that passes this size in the history.
-    private static let responseBytes = 128 << 10
+    private static let responseBytes = 48 << 10
 
     private let subjects: Set<Substring>
     private let metrics: Set<String>
@@ -20,37 +28,34 @@ struct Subscription {
         cursor = History.Cursor(after: since > 0 ? since - boot : uptimeMilliseconds() + since)
     }
 
-    /// A response without frames. Its time lets the client compare clocks.
-    var greeting: Megam_FeedbackResponse { .with { $0.now = boot + uptimeMilliseconds() } }
+    /// Returns an encoded response without frames. Its time lets the client compare clocks.
+    func greeting() throws -> [UInt8] {
+        try Megam_FeedbackResponse.with { $0.now = boot + uptimeMilliseconds() }.serializedBytes()
+    }
 
-    /// Returns nil at the end of the history.
-    mutating func next(from history: History) -> Megam_FeedbackResponse? {
-        var frames: [Megam_FeedbackFrame] = []
+    /// Returns an encoded response, or nil at the end of the history.
+    mutating func next(from history: History) throws -> [UInt8]? {
+        var frames: [UInt8] = []
         var bytes = 0
         while bytes < Self.responseBytes, let change = history.next(&cursor) {
             bytes += change.bytes
-            frames.append(frame(change))
+            frames.append(Tag.frameOfResponse)
+            frames.appendPrefixed(try frame(change))
         }
-        var response = greeting
-        response.frames = frames
-        return frames.isEmpty ? nil : response
+        return frames.isEmpty ? nil : try greeting() + frames
     }
 
-    private func frame(_ change: Change) -> Megam_FeedbackFrame {
-        var frame = Megam_FeedbackFrame()
-        frame.time = boot + change.end
-        frame.spanMilliseconds = change.end - change.start
-        frame.whole = change.isWhole
-        frame.ended = change.ended.filter(wants)
-        for (instance, sample) in change.samples where wants(instance) {
-            var message = Megam_FeedbackSample()
-            message.instance = instance
-            message.token = sample.token
-            message.startedAt = sample.startedAt
-            for (name, value) in zip(sample.names, sample.values) where metrics.isEmpty || metrics.contains(name) {
-                message.metrics[name] = value
-            }
-            frame.samples.append(message)
+    private func frame(_ change: Change) throws -> [UInt8] {
+        var frame: [UInt8] = try Megam_FeedbackFrame.with {
+            $0.time = boot + change.end
+            $0.spanMilliseconds = change.end - change.start
+            $0.whole = change.isWhole
+            $0.ended = change.ended.filter(wants)
+        }.serializedBytes()
+        change.forEachSample { series, values in
+            guard wants(series.instance) else { return }
+            frame.append(Tag.sampleOfFrame)
+            series.appendSample(values, only: metrics, to: &frame)
         }
         return frame
     }

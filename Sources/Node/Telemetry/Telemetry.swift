@@ -17,8 +17,6 @@ import Synchronization
 /// memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
 package final class Telemetry: AgentPart {
     private static let tickMilliseconds: Int64 = 1_000
-    /// The pause after reading the sockets. It gathers the reports of many runs, and limits the rate of each.
-    private static let receivePauseMilliseconds: Int64 = 50
 
     private let context: NodeContext
     private let sockets: MetricSockets
@@ -29,7 +27,7 @@ package final class Telemetry: AgentPart {
 
     package init(_ context: NodeContext) throws(AgentError) {
         self.context = context
-        sockets = try MetricSockets(context.data, logger: context.logger)
+        sockets = try MetricSockets(context.data)
         var ends: [CInt] = [-1, -1]
         let kind = CInt(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, kind, 0, &ends) == 0 else { throw AgentError(cannot: "make", "a pair of sockets") }
@@ -77,28 +75,25 @@ package final class Telemetry: AgentPart {
 
     private func sampleUntilStopped() {
         var sampler = Sampler(context, sockets: sockets)
-        var receiveAt: Int64 = 0
+        var receiver = Receiver(sockets, logger: context.logger)
+        var hasReports = false
         var rings = [UInt8](repeating: 0, count: 256)
         while !isStopped.load(ordering: .sequentiallyConsistent) {
             let now = uptimeMilliseconds()
             let isDue = sampler.sampledAt.map { now >= $0 + Self.tickMilliseconds } ?? !context.liveRuns.isEmpty
+            if hasReports || receiver.pausesUntil.map({ isDue || now >= $0 }) == true { receiver.receive(at: now) }
             if isDue, let change = sampler.tick(at: now) { feed.publish(change) }
 
-            let isPaused = now < receiveAt
             let deadlines = [
-                sampler.sampledAt.map { $0 + Self.tickMilliseconds }, sockets.expire(at: now),
-                isPaused ? receiveAt : nil,
+                sampler.sampledAt.map { $0 + Self.tickMilliseconds }, sockets.expire(at: now), receiver.pausesUntil,
             ]
             let timeout = deadlines.compactMap { $0 }.min().map { max(0, $0 - uptimeMilliseconds()) } ?? -1
-            var watched = [bell[0], isPaused ? -1 : sockets.poller].map {
+            var watched = [bell[0], receiver.pausesUntil == nil ? sockets.poller : -1].map {
                 pollfd(fd: $0, events: Int16(POLLIN), revents: 0)
             }
             poll(&watched, 2, CInt(timeout))
             if watched[0].revents != 0 { _ = read(bell[0], &rings, rings.count) }
-            if watched[1].revents != 0 {
-                sockets.receive(at: uptimeMilliseconds())
-                receiveAt = uptimeMilliseconds() + Self.receivePauseMilliseconds
-            }
+            hasReports = watched[1].revents != 0
         }
     }
 }
