@@ -3,6 +3,9 @@ import LaunchModel
 
 /// Makes the samples of one run.
 final class RunMeter {
+    /// A run rests after this long with less than a thousandth of a core.
+    static let restAfterMilliseconds: Int64 = 30_000
+
     let instance: String
     var run: LiveRun {
         didSet {
@@ -13,6 +16,8 @@ final class RunMeter {
     var tree: ProcessTree
     private let socket: MetricSocket?
     private var clockedCores: Double?
+    private var clockedAt: Int64 = 0
+    private var workedAt: Int64 = 0
     private var sampled: (cores: Double?, findings: ProcessTree.Findings)?
     private var series: Series?
     /// One bit for each built-in metric, set if the series has it.
@@ -25,9 +30,19 @@ final class RunMeter {
         tree = ProcessTree(main: run.pid)
     }
 
-    /// - Parameter seconds: the time since the last call.
-    func readClocks(at now: Int64, seconds: Double) {
-        clockedCores = tree.isKnown ? tree.readClocks(at: now) / seconds : nil
+    func isResting(at now: Int64) -> Bool { !tree.isBusy && now - workedAt >= Self.restAfterMilliseconds }
+
+    /// - Parameters:
+    ///   - seconds: the time since the last tick.
+    ///   - isItsTurn: a resting run is read only in its turn. Its use since the last turn counts then, so none is lost.
+    func readClocks(at now: Int64, seconds: Double, isItsTurn: Bool) {
+        guard isItsTurn || !isResting(at: now) else {
+            clockedCores = 0
+            return
+        }
+        let used = tree.isKnown ? tree.readClocks(at: now) : nil
+        if used.map({ $0 * 1e6 >= Double(now - clockedAt) }) ?? true { workedAt = now }
+        (clockedCores, clockedAt) = (used.map { $0 / seconds }, now)
     }
 
     /// Adds the run's sample if it has changed. It allocates only when the metrics' names change.

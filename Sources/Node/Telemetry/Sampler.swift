@@ -14,6 +14,9 @@ struct Sampler {
     /// so that they never wait for thousands of others.
     private var busyRound = SurveyRound(filesPerTick: 350)
     private var quietRound = SurveyRound(filesPerTick: 105)
+    /// The clocks of resting runs are read every so many ticks.
+    private var turns = 1
+    private var ticks = 0
     private var last = Change(start: 0, end: 0)
     /// The time of the last tick; nil while the node has no runs.
     private(set) var sampledAt: Int64?
@@ -28,10 +31,7 @@ struct Sampler {
     mutating func tick(at now: Int64) -> Change? {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
         let seconds = Double(max(1, now - change.start)) / 1_000
-        let busy = meters.map { meter in
-            meter.readClocks(at: now, seconds: seconds)
-            return meter.tree.isBusy
-        }
+        let busy = readClocks(at: now, seconds: seconds)
         busyRound.advance(through: meters, files, at: now) { busy[$0] }
         quietRound.advance(through: meters, files, at: now) { [meters] in
             !busy[$0] && meters[$0].tree.needsSurvey(at: now)
@@ -44,6 +44,21 @@ struct Sampler {
         for meter in meters { meter.addSample(to: &change, using: &values) }
         last = change
         return change
+    }
+
+    /// Returns for each meter whether it is busy. A system call for each of thousands of resting runs would be a fifth of
+    /// all the work, so over 500 of them take turns.
+    private mutating func readClocks(at now: Int64, seconds: Double) -> [Bool] {
+        var resting = 0
+        let busy = meters.enumerated().map { index, meter in
+            meter.readClocks(at: now, seconds: seconds, isItsTurn: (index + ticks).isMultiple(of: turns))
+            if meter.isResting(at: now) { resting += 1 }
+            return meter.tree.isBusy
+        }
+        ticks += 1
+        // The number changes only after a whole round, so that no run misses its turn.
+        if ticks == turns { (ticks, turns) = (0, min(4, max(1, (resting + 499) / 500))) }
+        return busy
     }
 
     /// Gives each live run a meter, and returns the instances whose runs have ended.

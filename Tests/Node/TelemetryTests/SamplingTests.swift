@@ -30,6 +30,12 @@ import Testing
         RunKey(InstanceID(assembly: "a", component: "b", index: index), token: 1, attempt: 0)
     }
 
+    private func run(pid: Int32) -> LiveRun {
+        LiveRun(
+            key: key(0), kind: .process, pid: pid, startedAt: Timestamp(milliseconds: 5), restarts: 2, isReady: false,
+            isUnhealthy: false)
+    }
+
     private func open(_ index: Int) throws -> MetricSocket {
         try makeDirectory("\(folder)/runs/\(key(index).instance)", mode: 0o700)
         return try sockets.expect(key(index), until: .max)
@@ -73,12 +79,40 @@ import Testing
         #expect(settled(sockets: 2_000, sentEachSecond: 200) == 50)
     }
 
+    @Test func aRestingRunIsReadInItsTurnAndLosesNoProcessorTime() throws {
+        let (shell, orders, answers) = (Process(), Pipe(), Pipe())
+        shell.executableURL = URL(fileURLWithPath: "/bin/sh")
+        shell.arguments = ["-c", "while echo; read _; do n=0; while [ $((n += 1)) -lt 100000 ]; do :; done; done"]
+        (shell.standardInput, shell.standardOutput) = (orders, answers)
+        try shell.run()
+        defer { kill(shell.processIdentifier, SIGKILL) }
+        _ = try answers.fileHandleForReading.read(upToCount: 1)
+        let meter = RunMeter(run(pid: shell.processIdentifier), socket: nil)
+        var state: [String: Sample] = [:]
+        func cores(at now: Int64, isItsTurn: Bool) -> Double? {
+            meter.readClocks(at: now, seconds: 1, isItsTurn: isItsTurn)
+            var (change, values) = (Change(start: now, end: now), [Double]())
+            meter.addSample(to: &change, using: &values)
+            change.apply(to: &state)
+            return state["a.b.0"]?["cpu"]
+        }
+        meter.tree.survey(ProcFiles(), at: 0)
+        let rest = RunMeter.restAfterMilliseconds
+        _ = cores(at: rest, isItsTurn: true)
+        let before = try #require(ProcFiles.processorSeconds(of: shell.processIdentifier))
+        try orders.fileHandleForWriting.write(contentsOf: Data("\n".utf8))
+        _ = try answers.fileHandleForReading.read(upToCount: 1)
+
+        #expect(cores(at: rest + 1_000, isItsTurn: false) == 0)
+        let seen = try #require(cores(at: rest + 2_000, isItsTurn: true))
+        let after = try #require(ProcFiles.processorSeconds(of: shell.processIdentifier))
+        #expect(seen > 0 && abs(after - before - seen) < 0.02)
+        #expect(!meter.isResting(at: rest + 3_000))
+    }
+
     @Test func aRunIsSampledWhenItsValuesOrNamesChange() throws {
         let socket = try open(0)
-        let run = LiveRun(
-            key: key(0), kind: .process, pid: 0, startedAt: Timestamp(milliseconds: 5), restarts: 2, isReady: false,
-            isUnhealthy: false)
-        let meter = RunMeter(run, socket: socket)
+        let meter = RunMeter(run(pid: 0), socket: socket)
         func sample(after report: String = "", at now: Int64) throws -> [String: Double]? {
             try send(report, to: socket)
             receiver.receive(at: now)
