@@ -9,8 +9,8 @@ import Synchronization
 /// # Telemetry: a node's feedback
 ///
 /// ```
-///   /proc, clocks ──▶ ProcessTree ──▶ RunMeter ──▶ Sampler ──Change──▶ History ──▶ Feed ──▶ subscribers, by gRPC
-///   component ──"NAME VALUE"──▶ MetricSocket ──┘
+///   /proc, clocks ──▶ ProcessTree ─────▶ RunMeter ──▶ Sampler ──Change──▶ History ──▶ Feed ──▶ subscribers, by gRPC
+///   "NAME VALUE" ──▶ MetricSocket ──▶ Receiver ──┘
 /// ```
 ///
 /// One thread, `feedback`, samples once a second while the node has runs, and sleeps otherwise. The history lies in
