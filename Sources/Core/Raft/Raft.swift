@@ -29,8 +29,8 @@
 /// - A `.snapshot` message says who needs one. The sender takes the state as it is then and replaces the
 ///   metadata by that state's: index, term and configuration. Afterwards it calls `reportSnapshot`.
 /// - Every committed `.confChange`/`.confChangeV2` entry is handed to `applyConfChange`, before
-///   `applied(upTo:)` covers it, and not before the hard state of its Ready and of all earlier ones is durable
-///   (`commitMustBeDurableBeforeApply`).
+///   `applied(upTo:)` or `snapshotInstalled(index:)` covers it, and not before the hard state of its Ready and of
+///   all earlier ones is durable (`commitMustBeDurableBeforeApply`).
 /// - On the way back from a crash, the state's applied index lies within the log: `InitialState` says what belongs
 ///   together, and what does not is refused.
 /// - Ticks come at about the same pace on all members. Only reads by lease depend on it for their safety; they also

@@ -80,6 +80,7 @@ extension RaftNode {
             log.commit(to: snapshot.index)
             return false
         }
+        if log.pendingSnapshot == nil { configurationBeforeSnapshot = membership.configuration.confState }
         log.restore(snapshot)
         self.snapshot = snapshot
         membership.restore(members, lastIndex: log.lastIndex)

@@ -45,8 +45,15 @@ extension RaftNode {
 
     /// Makes a committed change effective, when its entry is applied. A change that does not fit the
     /// configuration it meets changes nothing, on every member alike.
+    ///
+    /// While a snapshot waits to be installed, the change is one from before it. The node keeps the snapshot's
+    /// members, which include that change and all later ones.
     /// - Returns: the membership from here on, to be stored with the state.
     public mutating func applyConfChange(_ change: ConfChangeV2) -> ConfState {
+        guard log.pendingSnapshot == nil else {
+            if let next = try? configurationBeforeSnapshot.applying(change) { configurationBeforeSnapshot = next }
+            return configurationBeforeSnapshot
+        }
         guard let new = try? membership.applying(change, lastIndex: log.lastIndex) else {
             return membership.configuration.confState
         }

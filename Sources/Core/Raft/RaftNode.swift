@@ -38,6 +38,9 @@ public struct RaftNode: Sendable {
     /// What followers are offered that need entries which are no longer in the log.
     var snapshot: SnapshotMetadata
 
+    /// The members of the state that a pending snapshot will replace. That state may still be applying changes.
+    var configurationBeforeSnapshot = ConfState()
+
     // What the next Ready will hold, and what the last one said.
     var messages: [Message] = []
     var messagesAfterAppend: [Message] = []

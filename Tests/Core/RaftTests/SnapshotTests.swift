@@ -86,6 +86,39 @@ import Testing
         #expect(node.takeReady().committed.map(\.index) == [11])
     }
 
+    @Test func changesAppliedLateDoNotAlterTheMembersOfANewerSnapshot() throws {
+        var node = try RaftNode(
+            RaftConfiguration(id: 1, randomSeed: 1), InitialState(configuration: ConfState(voters: [1, 2, 3])))
+        let changes = [MemberChange(.addLearner, 4), MemberChange(.addVoter, 5)].map { ConfChangeV2(changes: [$0]) }
+        let entries = zip([LogIndex(1), LogIndex(2)], changes).map {
+            Entry(term: 1, index: $0, kind: .confChangeV2, payload: $1.encoded())
+        }
+        try node.step(Message(kind: .append, to: 1, from: 2, term: 1, entries: entries, commit: 2))
+        var committed = node.takeReady().committed
+        node.appended(term: 1, index: 2)
+        committed += node.takeReady().committed
+        #expect(committed == entries)
+
+        // While the state is slow, the cluster promotes 4 and removes 5, and then removes 3.
+        let older = SnapshotMetadata(index: 10, term: 1, configuration: ConfState(voters: [1, 2, 3, 4]))
+        let newer = SnapshotMetadata(index: 20, term: 1, configuration: ConfState(voters: [1, 2, 4]))
+        try node.step(Message(kind: .snapshot, to: 1, from: 2, term: 1, snapshot: older))
+        #expect(node.takeReady().snapshot == older)
+        #expect(node.applyConfChange(changes[0]) == ConfState(voters: [1, 2, 3], learners: [4]))
+        #expect(node.status.configuration == older.configuration)
+        try node.step(Message(kind: .snapshot, to: 1, from: 2, term: 1, snapshot: newer))
+        #expect(node.takeReady().snapshot == newer)
+        #expect(node.applyConfChange(changes[1]) == ConfState(voters: [1, 2, 3, 5], learners: [4]))
+        node.applied(upTo: 2)
+        node.snapshotInstalled(index: 10)
+        node.snapshotInstalled(index: 20)
+        #expect(node.status.configuration == newer.configuration)
+
+        // Changes that follow the snapshot count again.
+        #expect(node.applyConfChange(changes[1]).voters == [1, 2, 4, 5])
+        #expect(node.status.configuration.voters == [1, 2, 4, 5])
+    }
+
     @Test func aSnapshotOfWhatTheLogAlreadyHoldsOnlyMovesTheCommitIndex() throws {
         var cluster = try TestCluster(voters: 3)
         try cluster.elect(1)
