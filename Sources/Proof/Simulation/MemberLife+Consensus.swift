@@ -32,6 +32,7 @@ extension MemberLife: EffectPerformer {
             consensus.read(ReadToken(nextToken), onLeader: read.question.needsLeader)
         case .receipt(let receipt):
             if order.deliver(receipt, to: &consensus) > 0 { checkRefusal(ofMessagesFrom: [id]) }
+            if case .snapshotInstalled(let index) = receipt { checkMembers(ofSnapshotAt: index) }
             if case .clusterVersion(let version) = receipt, version >= .sessions {
                 repeatsProposalsSince = min(repeatsProposalsSince, cluster.now)
             }
@@ -64,6 +65,14 @@ extension MemberLife: EffectPerformer {
         if senders.allSatisfy(members.contains) {
             cluster.fail("member \(id) refused a message of a member")
         }
+    }
+
+    /// Checked at once, because a restart or the next snapshot would mend wrong members before the run ends.
+    private func checkMembers(ofSnapshotAt index: LogIndex) {
+        let status = consensus.status
+        // A newer snapshot may be waiting already.
+        guard status.applied == index else { return }
+        cluster.checkMembers(status.configuration, of: id, at: index)
     }
 
     private func performEffects(snapshot: StateImage? = nil) {

@@ -21,7 +21,7 @@ extension SimulatedCluster {
     }
 
     var operatorIsDone: Bool {
-        admin.steps.isEmpty && damagedMember == nil && oracle.alarms.isEmpty && admin.departures.isEmpty
+        admin.steps.isEmpty && damagedMembers.isEmpty && oracle.alarms.isEmpty && admin.departures.isEmpty
             && oracle.configuration.votersOutgoing.isEmpty
             && oracle.members.allSatisfy { place(of: $0.id) != nil }
             && ids.allSatisfy { !oracle.removedMembers.contains($0) }
@@ -142,17 +142,19 @@ extension SimulatedCluster {
         return .add(member)
     }
 
-    private var damagedMember: MemberID? {
-        ids.indices.first { staysDown[$0] && disks[$0].isDamaged && !oracle.removedMembers.contains(ids[$0]) }
+    private var damagedMembers: [MemberID] {
+        ids.indices.filter { staysDown[$0] && disks[$0].isDamaged && !oracle.removedMembers.contains(ids[$0]) }
             .map { ids[$0] }
     }
 
     /// A damaged member is removed, and another takes its place with an empty disk. Under its own id it would have forgotten
     /// how it voted.
     private func planRepairIfDue() {
-        guard let damaged = damagedMember, !admin.steps.contains(where: { $0.contains(.remove(damaged)) }) else {
-            return
-        }
+        guard let damaged = damagedMembers.first else { return }
+        let isPlanned = admin.steps.joined().contains(.remove(damaged))
+        // A successor that is damaged too will never be ready for its promotion.
+        let isHopeless = damagedMembers.contains { admin.steps.joined().contains(.promote($0)) }
+        guard !isPlanned || isHopeless else { return }
         admin.giveUp()
         let new = admin.newMember()
         let voter = MemberListChange.add(Self.attributes(of: new))

@@ -70,7 +70,10 @@ extension SimulatedCluster {
     private func agree() {
         guard failure == nil else { return }
         clientsBeginAnew = false
-        let end = now + 20 * swarm.electionTimeout + 6 * swarm.patience + 60_000_000
+        // A leader with room for few uncommitted bytes revokes few leases at a time, and tries the others again later.
+        let hasLittleRoom = swarm.maxUncommittedBytes < 1_000
+        let revocations = hasLittleRoom ? Int64(oracle.leases.count) * LeaseTable.reportAgainAfter / 1_000 : 0
+        let end = now + 20 * swarm.electionTimeout + 6 * swarm.patience + 60_000_000 + revocations
         while failure == nil {
             advance(until: end) { isAtRest }
             guard failure == nil else { return }
@@ -84,13 +87,8 @@ extension SimulatedCluster {
     private func compareStates() -> Bool {
         for place in ids.indices {
             guard let life = lives[place], !oracle.removedMembers.contains(life.id) else { continue }
-            let configuration = life.consensus.status.configuration
-            guard configuration == oracle.configuration else {
-                fail(
-                    "member \(life.id) counts majorities of \(configuration.voters), not of \(oracle.configuration.voters)"
-                )
-                return true
-            }
+            checkMembers(life.consensus.status.configuration, of: life.id, at: oracle.lastApplied)
+            guard failure == nil else { return true }
             do {
                 try oracle.compareDigest(life.apply, of: life.id, &census)
                 trace.add(try life.apply.store.digest())

@@ -409,6 +409,13 @@ final class SimulatedCluster {
         }
     }
 
+    /// Fails unless a member's consensus goes by the members that the log had decided at `index`.
+    func checkMembers(_ configuration: ConfState, of member: MemberID, at index: LogIndex) {
+        let decided = oracle.configuration(at: index)
+        guard configuration != decided else { return }
+        fail("member \(member) counts majorities of \(configuration.summary), not of \(decided.summary)")
+    }
+
     func observe(_ entries: [Entry], by life: MemberLife) throws {
         try oracle.observe(entries, by: life.id, now: now)
         checkLeftOut()
@@ -427,11 +434,18 @@ final class SimulatedCluster {
                 "\(life.id): \(status.role) of term \(status.term), leader \(status.leader), log \(status.firstIndex)-"
                 + "\(status.lastIndex), commit \(status.commit), applied \(life.apply.applied)"
         }
-        let configuration = oracle.configuration
-        var text = members.joined(separator: "; ") + "; voters \(configuration.voters)"
-        if !configuration.votersOutgoing.isEmpty { text += ", before \(configuration.votersOutgoing)" }
-        if !configuration.learners.isEmpty { text += ", learners \(configuration.learners)" }
+        var text = members.joined(separator: "; ") + "; \(oracle.configuration.summary)"
         if let step = admin.steps.first { text += "; the operator wants \(step.map(\.memberChange))" }
         return text + "; leases \(oracle.leases), alarms \(oracle.alarms)"
+    }
+}
+
+extension ConfState {
+    fileprivate var summary: String {
+        var text = "voters \(voters)"
+        if !votersOutgoing.isEmpty { text += ", before \(votersOutgoing)" }
+        if !learners.isEmpty { text += ", learners \(learners)" }
+        if !learnersNext.isEmpty { text += ", next learners \(learnersNext)" }
+        return text
     }
 }

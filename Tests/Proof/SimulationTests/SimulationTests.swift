@@ -19,6 +19,17 @@ import Testing
         }
     }
 
+    /// Each seed once failed for the reason given. The optimised program runs them, because they need a whole minute.
+    @Test(arguments: [
+        ("1004143", "a member applies a change of the members after a newer snapshot has arrived"),
+        ("1001132", "the successor of a damaged member is damaged before its promotion"),
+        ("1005522", "a leader with little room has to revoke 127 leases"),
+    ])
+    func rareSchedulesPass(seed: String, schedule: String) throws {
+        let (status, output) = try runSimulator(["--seed", seed, "--members", "3", "--faults", "all"])
+        #expect(status == 0, "\(schedule): \(output.prefix { $0 != "\n" })")
+    }
+
     @Test func aSeedGivesTheSameTraceEveryTime() {
         for seed in UInt64(20)...22 {
             let options = SimulationOptions(seed: seed, virtualSeconds: 15)
