@@ -44,6 +44,7 @@ test-layout: deps-test
 
 # EtcdClient is tested against the release build and against etcd.
 test-unit: deps-test release
+	python3 -m unittest --quiet Tests/test_run.py
 	python3 -m unittest discover --quiet --start-directory Tests/Planted
 	SWIFT="$(SWIFT)" python3 Tests/Planted/planted.py --check
 	# The product, not --build-tests: that would also build swift-protobuf's compiler, 700 files of C++.
@@ -53,12 +54,9 @@ test-unit: deps-test release
 
 # The same seeds each time, and others that nobody has seen: a seed that fails says how to replay it.
 test-simulate: release
-	.build/release/simulate --seeds $(SEEDS)
-	first=$$(od -An -N4 -tu4 /dev/urandom | tr -d ' '); \
-	for options in "--members 3" "--members 5" "--members 3 --faults all"; do \
-		echo "simulate --seeds $(FRESH_SEEDS) --seed $$first $$options"; \
-		.build/release/simulate --seeds $(FRESH_SEEDS) --seed $$first $$options || exit 1; \
-	done
+	fresh="--seeds $(FRESH_SEEDS) --seed $$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')"; \
+	printf '%s\n' "--seeds $(SEEDS)" "$$fresh --members 3" "$$fresh --members 5" "$$fresh --members 3 --faults all" | \
+		xargs --verbose --max-lines=1 --max-procs=$$(nproc) .build/release/simulate
 
 # Deliberate mistakes, each of which the simulator must catch: see Tests/Planted/planted.py.
 test-planted: deps

@@ -3,7 +3,8 @@
 
     Tests/run.py build unit conformance ...     # each NAME is `make test-NAME`
 
-A part that fails does not hold up the others, except the build, without which they cannot run.
+A part that fails does not hold up the others, except the build, without which they cannot run. What failed is
+repeated before the table, because a seed that was drawn by chance is lost if only the end of a long log is kept.
 """
 
 import os
@@ -11,7 +12,8 @@ import re
 import subprocess
 import sys
 import time
-from dataclasses import dataclass
+from collections import deque
+from dataclasses import dataclass, field
 
 # The lines by which the tools that the parts use close. Of Swift Testing, which counts mistakes and not tests, failed tests are counted singly.
 PYTEST = re.compile(r"^=+ (?:.*, )?\d+ (?:passed|failed|skipped|errors?)\b.* in [\d.:]+")
@@ -21,6 +23,11 @@ SWIFT_FAILED = re.compile(r"✘ Test (?!run |case ).* failed after")
 SWIFT_SKIPPED = re.compile(r"[➜➔] Test .* skipped")
 UNITTEST = re.compile(r"^Ran (\d+) tests? in ")
 OWN = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?(?: in [\d.]+ s)?$")
+
+# The lines that name a failure or say how to repeat it: of the simulator, pytest, Swift Testing and the compiler.
+FAILURE = re.compile(r"^seed \d+ failed |^ +replay: |^trap in seed |^(?:FAILED|ERROR) |✘ Test .* recorded an issue|: error: ")
+REPEATED_LINES = 12
+REPEATED_WIDTH = 500
 
 
 @dataclass
@@ -32,9 +39,14 @@ class Part:
     failed: int = 0
     skipped: int = 0
     seconds: float = 0
+    failures: list[str] = field(default_factory=list)
+    last_lines: deque[str] = field(default_factory=lambda: deque(maxlen=REPEATED_LINES))
 
     def read(self, line: str) -> None:
-        """Counts the tests of which a line of output tells."""
+        """Counts the tests of which a line of output tells, and keeps the line if it may explain a failure."""
+        self.last_lines.append(line)
+        if len(self.failures) < REPEATED_LINES and FAILURE.search(line):
+            self.failures.append(line)
         if PYTEST.match(line):
             for number, kind in PYTEST_COUNT.findall(line):
                 if kind in ("passed", "skipped"):
@@ -56,6 +68,10 @@ class Part:
             self.passed += int(found[1])
             self.failed += int(found[2])
             self.skipped += int(found[3] or 0)
+
+    def explanation(self) -> list[str]:
+        """The first lines that name a failure, or the end of the output if none does."""
+        return [line[:REPEATED_WIDTH] for line in self.failures or self.last_lines]
 
     def run(self) -> None:
         """Runs the part and passes on what it prints."""
@@ -85,6 +101,9 @@ def main() -> int:
         parts[-1].run()
         if name == "build" and parts[-1].failed:
             break
+    for part in parts:
+        if part.failed:
+            print(f"\n== failed in test-{part.name}", *part.explanation(), sep="\n")
     print()
     for part in parts:
         minutes, seconds = divmod(round(part.seconds), 60)
