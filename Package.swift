@@ -71,7 +71,6 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
-        .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
         .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
         .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1", traits: []),
@@ -155,31 +154,31 @@ addWing(
         .target(name: "Storage", dependencies: ["ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot),
         .target(name: "Bolt", dependencies: ["ByteCoding"]),
         .target(
-            name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "COpenSSL", "Discovery", "Replica", "Storage"]),
+            name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "COpenSSL", "MemberIdentity", "Replica", "Storage"]),
         .target(name: "Backups", dependencies: ["MemberRuntime", "MonotonicWait", "Snapshots", logging]),
         .target(name: "Transport", dependencies: ["Retry", "ByteCoding", "Raft", logging] + nio),
         .target(name: "StateTransfer", dependencies: ["ByteCoding", "Raft", "Storage", "Transport", logging]),
-        .target(name: "Discovery", dependencies: ["COpenSSL", "Raft"]),
-        .target(name: "DiscoveryProtocol", dependencies: ["Discovery"]),
+        .target(name: "MemberIdentity", dependencies: ["COpenSSL", "Raft"]),
+        .target(name: "DiscoveryProtocol", dependencies: ["MemberIdentity"]),
         .target(
             name: "DiscoveryClient",
             dependencies: [
                 "GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry", "ServiceRecords",
                 "TLS", "Transport", "WebClient", logging,
             ] + nio),
-        .target(name: "GulpdFlags", dependencies: ["GoValues", "Discovery", "Release", "TextFile", yams]),
+        .target(name: "GulpdFlags", dependencies: ["GoValues", "MemberIdentity", "Release", "TextFile", yams]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
         .target(
-            name: "MemberMetrics", dependencies: ["Discovery", "Replica", "GRPC", "Prometheus", "Transport"],
+            name: "MemberMetrics", dependencies: ["MemberIdentity", "Replica", "GRPC", "Prometheus", "Transport"],
             swiftSettings: hot),
         .target(
             name: "MemberRuntime",
             dependencies: [
-                "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "Discovery", "GulpdFlags", "StoreWire",
+                "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "GulpdFlags", "StoreWire",
                 "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
-        .target(name: "Autopilot", dependencies: ["Discovery", "EtcdClient", "Prometheus", "Voters", logging]),
+        .target(name: "Autopilot", dependencies: ["MemberIdentity", "EtcdClient", "Prometheus", "Voters", logging]),
         .testTarget(name: "AutopilotTests", dependencies: ["Autopilot", "SeededRandom"]),
         .testTarget(name: "StorageTests", dependencies: ["SeededRandom", "Storage", "storage-reader"]),
         .testTarget(name: "SnapshotsTests", dependencies: ["SeededRandom", "Snapshots"]),
@@ -189,7 +188,7 @@ addWing(
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime"] + nio),
         .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),
-        .testTarget(name: "DiscoveryTests", dependencies: ["Discovery"]),
+        .testTarget(name: "MemberIdentityTests", dependencies: ["MemberIdentity"]),
         .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags"]),
     ])
 
@@ -199,7 +198,7 @@ addWing(
         .target(
             name: "Server",
             dependencies: [
-                "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "Discovery", "DiscoveryService", "EtcdAPI",
+                "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService", "EtcdAPI",
                 "Backups", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(
@@ -256,10 +255,12 @@ addWing(
         .testTarget(name: "TOSCATests", dependencies: ["Archives", "SeededRandom", "TOSCA"], exclude: ["Scenarios"]),
         .target(
             name: "Operations",
-            dependencies: ["AssemblyFile", "EtcdClient", "LaunchModel", "Lifecycle", "Placement", "Voters"]),
+            dependencies: [
+                "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
+                "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Retry", "Voters",
+            ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
-        .target(name: "ClusterState", dependencies: ["LaunchModel", "Retry"]),
-        .target(name: "Planning", dependencies: ["ClusterState", "LaunchModel", "Placement"]),
+        .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry"]),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(
             name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", logging]),
@@ -268,12 +269,6 @@ addWing(
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
         .target(
             name: "PolicyManager", dependencies: ["Engine", "FeedbackClient", "Planning", "Policy", "Retry", logging]),
-        .target(
-            name: "Inspection",
-            dependencies: [
-                "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
-                "MessageQueues", "Operations", "Policy", "Retry",
-            ] + nio),
         .testTarget(name: "PolicyTests", dependencies: ["AssemblyFile", "Policy"]),
         .testTarget(name: "PolicyManagerTests", dependencies: ["AssemblyFile", "PolicyManager", "SeededRandom"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
@@ -330,7 +325,7 @@ addWing(
             dependencies: [
                 "AnalyticsClient",
                 "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream",
-                "GatewayClient", "Inspection", "LaunchModel", "Operations",
+                "GatewayClient", "LaunchModel", "Operations",
             ]),
 
         .target(name: "CPage"),
@@ -349,7 +344,7 @@ addWing(
             dependencies: [
                 "AnalyticsClient",
                 "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream", "Feedback",
-                "Inspection", "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
+                "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
             ]),
 
         .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel"]),
@@ -439,7 +434,7 @@ addWing(
             dependencies: [
                 "AccountModel", "REST",
                 "AssemblySources", "Bundles",
-                "ClusterAccess", "Feedback", "GatewayClient", "Inspection", "Policy",
+                "ClusterAccess", "Feedback", "GatewayClient", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
                 "AnalyticsClient", "AnalyticsModel",
                 "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Release", "Retry",
@@ -453,26 +448,12 @@ addWing(
                 "StandardLog", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
-        .target(name: "GulpctlDiscovery", dependencies: ["DiscoveryProtocol", "GulpctlInvocation", "WebClient"]),
-        .target(name: "GulpctlFlags", dependencies: ["GoValues"]),
-        .target(name: "GulpctlOutput", dependencies: ["EtcdAPI", "EtcdClient", "GRPC", "GoValues"]),
-        .target(
-            name: "GulpctlInvocation",
-            dependencies: ["EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlFlags", "GulpctlOutput"]),
-        .target(
-            name: "GulpctlChecks",
-            dependencies: [
-                "EtcdClient", "GoValues", "GulpctlFlags", "GulpctlInvocation", "GulpctlOutput", "Raft", "Replica",
-                "Storage",
-            ] + nio),
-        .target(
-            name: "GulpctlSnapshots", dependencies: ["GulpdFlags", "Discovery", "GulpctlInvocation", "Snapshots"]),
         .target(
             name: "GulpctlCommands",
             dependencies: [
-                "Discovery", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpctlChecks", "GulpctlDiscovery",
-                "GulpctlFlags", "GulpctlInvocation", "GulpctlOutput", "GulpctlSnapshots", "Voters", "Release",
-            ]),
+                "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpdFlags", "MemberIdentity", "Raft",
+                "Release", "Replica", "Snapshots", "Storage", "Voters", "WebClient",
+            ] + nio),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),
         .executableTarget(name: "raft-scenario", dependencies: ["RaftScenario"]),
@@ -480,14 +461,10 @@ addWing(
         .executableTarget(name: "bench", dependencies: ["BenchKit", argumentParser]),
         .testTarget(name: "MemberProcessTests", dependencies: ["MemberProcess"]),
         .testTarget(name: "MegamdTests", dependencies: ["MegamdFlags", argumentParser]),
-        .testTarget(
-            name: "GulpctlTests",
-            dependencies: [
-                "GulpctlFlags", "GulpctlOutput", "GulpctlInvocation", "GulpctlChecks", "GoValues", "GulpctlCommands",
-            ]),
+        .testTarget(name: "GulpctlTests", dependencies: ["GoValues", "GulpctlCommands"]),
         .testTarget(
             name: "MegamTests",
-            dependencies: ["GatewayClient", "Inspection", "MegamCommands", "Operations", "SeededRandom", "TestSupport"]
+            dependencies: ["GatewayClient", "MegamCommands", "Operations", "SeededRandom", "TestSupport"]
                 + nio),
     ])
 

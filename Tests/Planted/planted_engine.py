@@ -17,7 +17,7 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 FOLDERS = {
     "Retry": "Sources/Shared/Retry",
     "SeededRandom": "Sources/Shared/SeededRandom",
-    **{name: f"Sources/Launch/{name}" for name in ["LaunchModel", "Placement", "ClusterState", "Planning"]},
+    **{name: f"Sources/Launch/{name}" for name in ["LaunchModel", "Placement", "Planning"]},
     "simulate": "Tests/Launch/PlanningTests/Simulation",
 }
 MAIN = r"""import Foundation

@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// The ways in which `gulpd grpc-proxy start` can differ from a gulpd that serves as a proxy.
 struct ProxyOptions: Sendable {

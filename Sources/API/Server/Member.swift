@@ -1,5 +1,5 @@
 import Backups
-import Discovery
+import MemberIdentity
 import GRPC
 import Logging
 import NIOCore

@@ -3,7 +3,8 @@
 /// ```
 ///                            ┌─ Reading/     list, show, history, requests, nodes, volumes
 ///   megam ──▶ LaunchStore ───┼─ Changing/    launch, stop, update, rollback, scale, drain, move …
-///                            └─ Explaining/  plan and why: pure functions of an Inventory
+///                            ├─ Explaining/  plan and why: pure functions of the store's records
+///                            └─ Inspecting/  asks the agents too: logs, feedback, ports, queues
 /// ```
 ///
 /// The module prints nothing, so that a command line and a server can share it. Results are `Codable`, and their shape

@@ -1,5 +1,3 @@
-@_exported import ClusterState
-
 /// # Planning: the engine's decisions
 ///
 /// The module compares what is wanted with what the agents report, and returns the transactions that bring the two
@@ -11,6 +9,8 @@
 ///                             ├ Liveness: lost nodes and the brake
 ///                             └ Ledger: the room on the nodes
 /// ```
+///
+/// `State/` holds the engine's copy of the keys under `/megam/` and the steps in flight, and decides nothing.
 ///
 /// No list of steps is stored for an update or a drain. Each round derives the next step from the assignments and the
 /// reports, so a new leader resumes anywhere, and a change of mind needs no case of its own. Only waiting times are

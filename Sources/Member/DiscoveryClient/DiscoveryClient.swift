@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 /// Finds the cluster of a gulpd that has no data. ``ClusterSearch`` is the entry point.
 ///
 /// ```

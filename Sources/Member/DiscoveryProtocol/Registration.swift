@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// A member's entry under a token.
 public struct Registration: Equatable, Sendable {

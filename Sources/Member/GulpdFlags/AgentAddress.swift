@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// Where an agent's service (logs) listens, and where others are told to look for it and for the components on its machine.
 public struct AgentAddress: Hashable, Sendable {

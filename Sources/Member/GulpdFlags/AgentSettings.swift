@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 import GoValues
 
 /// What the agent of a gulpd is told: the part of it that starts, watches and reports the components on its machine.

@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// How a gulpd without data finds the other founders, and whether it hands out tokens itself.
 public struct DiscoverySettings: Hashable, Sendable {

@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 import GoValues
 
 /// One of etcd's flags: how its value reads, what it is when not given, and whether it is served.

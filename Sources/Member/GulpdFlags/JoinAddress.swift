@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// One address of `--join`: a member or a proxy of a running cluster.
 public struct JoinAddress: Hashable, Sendable, CustomStringConvertible {

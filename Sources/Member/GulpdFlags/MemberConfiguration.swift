@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// Everything a member can be told, with etcd's defaults. `resolve` fills it from flags, environment and file; a
 /// program or a test may also build it directly, and call `check()` itself.

@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// The settings of `gulpd gateway start` and `gulpd grpc-proxy start`. As with etcd, they come from flags alone.
 public struct ProxyCommand: Hashable, Sendable {

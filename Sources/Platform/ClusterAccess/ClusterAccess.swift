@@ -1,9 +1,8 @@
 import AssemblySources
 import EventStream
 import GatewayClient
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 
 /// # ClusterAccess: one way to a cluster, with or without a gateway
 ///

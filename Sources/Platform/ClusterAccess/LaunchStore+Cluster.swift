@@ -4,11 +4,10 @@ import AssemblySources
 import BundleTransfer
 import EtcdClient
 import EventStream
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 
-/// The direct way. Operations and Inspection have the other methods already.
+/// The direct way. Operations has the other methods already.
 extension LaunchStore: Cluster {
     public func specification(of name: String) async throws -> AssemblySpecification {
         try await assembly(name).specification

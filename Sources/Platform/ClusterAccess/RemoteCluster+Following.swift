@@ -1,8 +1,7 @@
 import EventStream
 import GatewayClient
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 
 /// The client keeps the position of each stream, so that any gateway can go on with it.
 extension RemoteCluster {

@@ -1,8 +1,7 @@
 import Foundation
 import GatewayClient
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 import Voters
 
 extension GatewayClient {

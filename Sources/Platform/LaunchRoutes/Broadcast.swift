@@ -19,20 +19,20 @@ actor Broadcast {
 
     private let view: LiveView
     private var parts = PartStates()
-    /// The picture that all listeners were told.
-    private var told: Picture?
+    /// The snapshot that all listeners were told.
+    private var told: ClusterSnapshot?
     private var listeners: [Scope: [Int: Listener]] = [:]
     private var lastNumber = 0
 
     init(_ view: LiveView) { self.view = view }
 
-    func followPictures() async throws {
+    func followSnapshots() async throws {
         while true {
-            let (isThere, picture) = await (view.isStoreThere, view.latest)
+            let (isThere, snapshot) = await (view.isStoreThere, view.latest)
             set(\.store, to: isThere == false ? .away : .ok)
-            if let picture {
-                for scope in listeners.keys { if let event = try? news(of: scope, in: picture) { tell(scope, event) } }
-                told = picture
+            if let snapshot {
+                for scope in listeners.keys { if let event = try? news(of: scope, in: snapshot) { tell(scope, event) } }
+                told = snapshot
             }
             try await Task.sleep(for: Self.pause)
         }
@@ -85,12 +85,12 @@ actor Broadcast {
         }
     }
 
-    private func news(of scope: Scope, in picture: Picture) throws -> ServerEvent? {
-        guard let told else { return try whole(scope, in: picture) }
-        return try picture.change(of: scope, since: told).map { try ServerEvent($0, name: "change") }
+    private func news(of scope: Scope, in snapshot: ClusterSnapshot) throws -> ServerEvent? {
+        guard let told else { return try whole(scope, in: snapshot) }
+        return try snapshot.change(of: scope, since: told).map { try ServerEvent($0, name: "change") }
     }
 
-    private func whole(_ scope: Scope, in picture: Picture) throws -> ServerEvent {
-        try picture.memo.value("\(scope)") { try ServerEvent(picture.encodedOverview(of: scope), name: "overview") }
+    private func whole(_ scope: Scope, in snapshot: ClusterSnapshot) throws -> ServerEvent {
+        try snapshot.memo.value("\(scope)") { try ServerEvent(snapshot.encodedOverview(of: scope), name: "overview") }
     }
 }

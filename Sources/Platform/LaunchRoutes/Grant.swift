@@ -8,13 +8,13 @@ import REST
 struct Grant: Sendable {
     let name: String
     let organisation: String
-    let picture: Picture
+    let snapshot: ClusterSnapshot
     /// It names the caller, and refuses any other launch of the name.
     let store: LaunchStore
 
-    func dossier() throws -> Dossier {
-        guard let dossier = Dossier(name, in: picture) else { throw LaunchStore.notFound(name, among: [name]).problem }
-        return dossier
+    func assemblySnapshot() throws -> AssemblySnapshot {
+        guard let viewed = AssemblySnapshot(name, in: snapshot) else { throw LaunchStore.notFound(name, among: [name]).problem }
+        return viewed
     }
 }
 
@@ -23,7 +23,7 @@ extension Caller {
 }
 
 extension Launches {
-    func picture() async throws -> Picture { try await explaining { try await view.current() } }
+    func snapshot() async throws -> ClusterSnapshot { try await explaining { try await view.current() } }
 
     func store(as caller: Caller) -> LaunchStore { LaunchStore(client: client, caller: caller.email, isVerified: true) }
 
@@ -35,11 +35,11 @@ extension Launches {
     func grant(
         _ role: Role, on name: String, to caller: Caller, ifMatch: String? = nil, evenIfDestroyed: Bool = false
     ) async throws -> Grant {
-        let picture = try await picture()
-        var owner = picture.organisation(of: name)
-        if evenIfDestroyed, Names.complaint(about: name) == nil { owner = picture.owner(of: name) ?? "" }
+        let snapshot = try await snapshot()
+        var owner = snapshot.organisation(of: name)
+        if evenIfDestroyed, Names.complaint(about: name) == nil { owner = snapshot.owner(of: name) ?? "" }
         guard let owner, caller.may(.viewer, in: owner) else {
-            throw LaunchStore.notFound(name, among: picture.names(in: caller.scope)).problem
+            throw LaunchStore.notFound(name, among: snapshot.names(in: caller.scope)).problem
         }
         try caller.require(role, in: owner)
         var revision: Int?
@@ -47,14 +47,14 @@ extension Launches {
             let versions = ifMatch.split { "\", ".contains($0) }.map {
                 $0.split(separator: ".").prefix(2).joined(separator: ".")
             }
-            guard let dossier = Dossier(name, in: picture), versions.contains(dossier.version) else {
+            guard let viewed = AssemblySnapshot(name, in: snapshot), versions.contains(viewed.version) else {
                 throw Problem(412, "\(name) has changed since you read it; read it again, and then decide")
             }
-            revision = dossier.assembly.specification.revisionNumber
+            revision = viewed.assembly.specification.revisionNumber
         }
         var store = store(as: caller)
-        store.expectation = Expectation(name, launch: picture.entries[name]?.launch, revision: revision)
-        return Grant(name: name, organisation: owner, picture: picture, store: store)
+        store.expectation = Expectation(name, launch: snapshot.entries[name]?.launch, revision: revision)
+        return Grant(name: name, organisation: owner, snapshot: snapshot, store: store)
     }
 
     /// Checks the caller's right to change an assembly, honours If-Match, and names the assembly in the audit.
@@ -69,8 +69,8 @@ extension Launches {
     }
 
     /// Returns the assembly that the path names, for a viewer.
-    func dossier(_ call: Call) async throws -> Dossier {
-        try await grant(.viewer, on: call[Parameters.name], to: call.caller).dossier()
+    func assemblySnapshot(_ call: Call) async throws -> AssemblySnapshot {
+        try await grant(.viewer, on: call[Parameters.name], to: call.caller).assemblySnapshot()
     }
 
     /// Calls the store, and redacts the result or the error.
@@ -79,9 +79,9 @@ extension Launches {
     func perform<Answer: Codable>(
         _ grant: Grant, inputs: [String: String] = [:], _ body: (LaunchStore) async throws -> Answer
     ) async throws -> Answer {
-        let earlier = grant.picture.redaction(of: grant.name, inputs: inputs)
+        let earlier = grant.snapshot.redaction(of: grant.name, inputs: inputs)
         let answer = try await explaining(hiding: earlier) { try await body(grant.store) }
-        // Somebody may have stored a new secret meanwhile. A change that is made must not fail for lack of a picture.
+        // Somebody may have stored a new secret meanwhile. A change that is made must not fail for lack of a snapshot.
         let later = try? await view.current()
         return try (later?.redaction(of: grant.name, inputs: inputs) ?? earlier).hide(in: answer)
     }

@@ -1,5 +1,5 @@
 import EtcdClient
-import Inspection
+import Operations
 import LiveView
 import Logging
 import REST
@@ -38,7 +38,7 @@ public final class Launches: Sendable {
     public func run(probe: @escaping @Sendable (Problem.Part) async -> PartHealth.State) async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.view.run() }
-            group.addTask { try? await self.broadcast.followPictures() }
+            group.addTask { try? await self.broadcast.followSnapshots() }
             group.addTask { try? await self.broadcast.follow(\.database) { await probe(.database) } }
             group.addTask { try? await self.broadcast.follow(\.analytics) { await probe(.analytics) } }
         }

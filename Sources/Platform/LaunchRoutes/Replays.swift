@@ -1,5 +1,5 @@
 import Dispatch
-import Inspection
+import Operations
 import REST
 import Synchronization
 

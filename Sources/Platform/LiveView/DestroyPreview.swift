@@ -10,19 +10,19 @@ public struct DestroyPreview: Codable, Sendable {
     /// The working directories that instances have left behind, which are always deleted.
     public var directories: [NodeData]
 
-    public init(of name: String, withVolumes: Bool, in picture: Picture) {
+    public init(of name: String, withVolumes: Bool, in snapshot: ClusterSnapshot) {
         self.name = name
-        let data = picture.data.filter { $0.instance.assembly == name && $0.state != .foreign }
+        let data = snapshot.data.filter { $0.instance.assembly == name && $0.state != .foreign }
         volumes = data.filter { $0.kind == .volume }
         directories = data.filter { $0.kind == .directory }
-        let nodes = Set(picture.inventory.slots(of: name).map(\.node) + directories.map(\.node)).sorted()
-            .map { picture.inventory.presences[$0] == nil ? "\($0) (when it is back)" : $0 }
+        let nodes = Set(snapshot.inventory.slots(of: name).map(\.node) + directories.map(\.node)).sorted()
+            .map { snapshot.inventory.presences[$0] == nil ? "\($0) (when it is back)" : $0 }
         deletes = ["its specification, revisions, policies and timeline"]
         if !nodes.isEmpty { deletes.append("its working directories and logs on \(nodes.joined(separator: ", "))") }
         let lasting =
             volumes.map { "the volume \($0.directory) on \($0.node)" }
             + ["its keys and queues under \(Keys.application(name))"]
-        if withVolumes || picture.inventory.wanted[name]?.value.deletesVolumes == true {
+        if withVolumes || snapshot.inventory.wanted[name]?.value.deletesVolumes == true {
             deletes += lasting
         } else {
             keeps = lasting

@@ -5,7 +5,7 @@ import Logging
 /// # LiveView: a gateway's one copy of `/megam/`, and what people are shown of it
 ///
 /// ```
-///   store ──one watch──▶ LiveView ──▶ Picture ──▶ Overview, Moment, EditableFile …
+///   store ──one watch──▶ LiveView ──▶ ClusterSnapshot ──▶ Overview, TimelineEntry, EditableFile …
 ///                                        └─ Memo: results that hold until their records change
 /// ```
 ///
@@ -15,7 +15,7 @@ import Logging
 ///
 /// After a compaction, an outage or a restore, the view reads all keys again and applies those that differ.
 public actor LiveView {
-    /// The watch does not continue the picture's history.
+    /// The watch does not continue the snapshot's history.
     private struct Diverged: Error {}
 
     private static let patience = Duration.seconds(3)
@@ -24,13 +24,13 @@ public actor LiveView {
 
     private let client: EtcdClient
     private let logger: Logger
-    private var picture = Picture()
+    private var snapshot = ClusterSnapshot()
     /// A hash of each key's value and revisions.
     private var fingerprints: [[UInt8]: Int] = [:]
     /// The keys of the newest change and of those since the last question, as the watch told them. A store that was
     /// restored meanwhile has them otherwise, whatever its revision is.
     private var witnesses: [[UInt8]: KeyValue] = [:]
-    private var waiters: [CheckedContinuation<Picture, any Error>] = []
+    private var waiters: [CheckedContinuation<ClusterSnapshot, any Error>] = []
     private var wakeUp: AsyncStream<Void>.Continuation?
     private var hasEnded = false
     /// Whether the store has answered the last question; nil before the first.
@@ -41,13 +41,13 @@ public actor LiveView {
         self.logger = logger
     }
 
-    /// The picture as far as the watch has come; nil until the store was read.
-    public var latest: Picture? { picture.revision == 0 ? nil : picture }
+    /// The snapshot as far as the watch has come; nil until the store was read.
+    public var latest: ClusterSnapshot? { snapshot.revision == 0 ? nil : snapshot }
 
-    /// Returns a picture with every write that was acknowledged before the call.
+    /// Returns a snapshot with every write that was acknowledged before the call.
     ///
     /// - Throws: `EtcdError` if the store is away.
-    public func current() async throws -> Picture {
+    public func current() async throws -> ClusterSnapshot {
         guard !hasEnded else { throw EtcdError(.unavailable, "the gateway is stopping") }
         return try await withCheckedThrowingContinuation {
             waiters.append($0)
@@ -90,16 +90,16 @@ public actor LiveView {
         witnesses = newest.map { [$0.key: $0] } ?? [:]
         for key in gone.keys { apply(nil, at: key) }
         for kv in changed.sorted(by: { $0.modRevision < $1.modRevision }) { apply(kv, at: kv.key) }
-        picture.revision = revision
+        snapshot.revision = revision
     }
 
     private func apply(_ kv: KeyValue?, at key: [UInt8]) {
         fingerprints[key] = kv?.hashValue
-        if let complaint = picture.apply(kv, at: key) { logger.warning("a record cannot be read: \(complaint)") }
+        if let complaint = snapshot.apply(kv, at: key) { logger.warning("a record cannot be read: \(complaint)") }
     }
 
     private func follow() async throws {
-        let watch = client.watch(.prefix(Keys.root), from: picture.revision + 1)
+        let watch = client.watch(.prefix(Keys.root), from: snapshot.revision + 1)
         let (questions, wakeUp) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         self.wakeUp = wakeUp
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -133,8 +133,8 @@ public actor LiveView {
                 }
                 if let last = events.last?.kv { witnesses[last.key] = last }
                 if witnesses.count > Self.witnessesAtOnce { wakeUp?.yield() }
-                picture.revision = max(picture.revision, events.last?.kv.modRevision ?? 0)
-            case .progress(let revision): picture.revision = max(picture.revision, revision)
+                snapshot.revision = max(snapshot.revision, events.last?.kv.modRevision ?? 0)
+            case .progress(let revision): snapshot.revision = max(snapshot.revision, revision)
             case .compacted: throw Diverged()
             case .started: break
             }
@@ -143,7 +143,7 @@ public actor LiveView {
 
     /// Catches up with the store, and answers the callers who came before the question.
     private func confirm(with watch: Watch) async throws {
-        let (callers, known) = (waiters.count, picture.revision)
+        let (callers, known) = (waiters.count, snapshot.revision)
         var options = GetOptions()
         options.keysOnly = true
         let asked = witnesses.values.sorted { $0.modRevision < $1.modRevision }.prefix(Self.witnessesAtOnce)
@@ -152,7 +152,7 @@ public actor LiveView {
             Transaction().then(keys.map { .get(.key($0), options: options) }), timeout: Self.patience)
         guard answer.header.revision >= known else { throw Diverged() }
         var turns = 0
-        while picture.revision < answer.header.revision {
+        while snapshot.revision < answer.header.revision {
             guard turns < 2_500 else { throw EtcdError(.deadlineExceeded, "its changes do not arrive") }
             // Writes outside the watched keys bring no event. The request may get lost.
             if turns % 50 == 0 { watch.requestProgress() }
@@ -169,7 +169,7 @@ public actor LiveView {
         }
         if isStoreThere == false { logger.info("the store answers") }
         isStoreThere = true
-        for waiter in waiters.prefix(callers) { waiter.resume(returning: picture) }
+        for waiter in waiters.prefix(callers) { waiter.resume(returning: snapshot) }
         waiters.removeFirst(callers)
     }
 }

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Keeps results that were computed from some records. A ``Picture`` replaces it when one of those records changes.
+/// Keeps results that were computed from some records. A ``ClusterSnapshot`` replaces it when one of those records changes.
 public final class Memo: Sendable {
     private struct Key: Hashable {
         var type: ObjectIdentifier

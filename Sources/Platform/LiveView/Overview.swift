@@ -13,18 +13,18 @@ public struct Overview: Codable, Sendable {
         public enum Tone: String, Codable, Sendable, CaseIterable { case good, busy, warn, bad, idle }
         public var summary: AssemblySummary
         public var tone: Tone
-        public var latest: Moment?
+        public var latest: TimelineEntry?
     }
 
     static let mostRecent = 30
 
     /// The worst first.
-    public var problems: [Trouble]
+    public var problems: [ClusterProblem]
     public var counts: Counts
     public var assemblies: [Row]
     public var nodes: [NodeList.Node]
     /// The newest first.
-    public var recent: [Moment]
+    public var recent: [TimelineEntry]
 }
 
 extension Overview.Row: Codable {
@@ -33,7 +33,7 @@ extension Overview.Row: Codable {
     public init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: CodingKeys.self)
         tone = try fields.decode(Tone.self, forKey: .tone)
-        latest = try fields.decodeIfPresent(Moment.self, forKey: .latest)
+        latest = try fields.decodeIfPresent(TimelineEntry.self, forKey: .latest)
         summary = try AssemblySummary(from: decoder)
     }
 
@@ -45,7 +45,7 @@ extension Overview.Row: Codable {
     }
 }
 
-extension Picture {
+extension ClusterSnapshot {
     /// The nodes, which everybody sees. They name no instance.
     public var nodes: NodeList { memo.value { NodeList(inventory) } }
 
@@ -54,7 +54,7 @@ extension Picture {
         memo.value("\(scope)") {
             let standings = names(in: scope).compactMap { name in entries[name]?.memo.value { standing(of: name) } }
             let (rows, own) = (standings.compactMap(\.row), standings.compactMap(\.trouble))
-            let troubles = Trouble.ofCluster(inventory, nodes, withRefusals: scope == .everything) + own
+            let troubles = ClusterProblem.ofCluster(inventory, nodes, withRefusals: scope == .everything) + own
             let counts = Overview.Counts(
                 assemblies: standings.count, troubled: own.count, instances: rows.map(\.summary.instances).reduce(0, +),
                 running: rows.map(\.summary.running).reduce(0, +), nodes: nodes.nodes.count,
@@ -65,12 +65,12 @@ extension Picture {
         }
     }
 
-    private func standing(of name: String) -> (row: Overview.Row?, trouble: Trouble?) {
-        guard let dossier = Dossier(name, in: self), let findings = try? dossier.explanation().findings,
-            var summary = try? dossier.redaction.hide(in: dossier.survey.summary(of: dossier.assembly))
-        else { return (nil, Trouble(unreadable: name)) }
+    private func standing(of name: String) -> (row: Overview.Row?, trouble: ClusterProblem?) {
+        guard let viewed = AssemblySnapshot(name, in: self), let findings = try? viewed.explanation().findings,
+            var summary = try? viewed.redaction.hide(in: viewed.survey.summary(of: viewed.assembly))
+        else { return (nil, ClusterProblem(unreadable: name)) }
         summary.organisation = organisation(of: name)
-        let trouble = Trouble(of: dossier.assembly, findings)
+        let trouble = ClusterProblem(of: viewed.assembly, findings)
         let tone: Overview.Row.Tone =
             switch (trouble?.severity, summary.state?.state, summary.wanted?.state ?? .running) {
             case (.bad, _, _): .bad
@@ -79,18 +79,18 @@ extension Picture {
             case (_, .stopped, .stopped): .idle
             default: .busy
             }
-        return (Overview.Row(summary: summary, tone: tone, latest: dossier.moments(last: 1).first), trouble)
+        return (Overview.Row(summary: summary, tone: tone, latest: viewed.moments(last: 1).first), trouble)
     }
 
     /// The newest moments lie in the assemblies whose latest moments are the newest.
-    private func recent(among rows: [Overview.Row]) -> [Moment] {
-        func newest(_ moments: [Moment]) -> [Moment] {
+    private func recent(among rows: [Overview.Row]) -> [TimelineEntry] {
+        func newest(_ moments: [TimelineEntry]) -> [TimelineEntry] {
             Array(moments.sorted { $0.id > $1.id }.prefix(Overview.mostRecent))
         }
-        let dossiers = newest(rows.compactMap(\.latest)).compactMap { Dossier($0.assembly, in: self) }
+        let assemblySnapshots = newest(rows.compactMap(\.latest)).compactMap { AssemblySnapshot($0.assembly, in: self) }
         return newest(
-            dossiers.flatMap { dossier -> [Moment] in
-                dossier.entry.memo.value("recent") { dossier.moments(last: Overview.mostRecent) }
+            assemblySnapshots.flatMap { viewed -> [TimelineEntry] in
+                viewed.entry.memo.value("recent") { viewed.moments(last: Overview.mostRecent) }
             })
     }
 }

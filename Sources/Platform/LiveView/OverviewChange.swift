@@ -8,14 +8,14 @@ public struct OverviewChange: Codable, Hashable, Sendable {
     public var removed: [String]?
     public var nodes: [NodeList.Node]?
     public var removedNodes: [String]?
-    public var problems: [Trouble]?
+    public var problems: [ClusterProblem]?
     public var counts: Overview.Counts?
-    public var recent: [Moment]?
+    public var recent: [TimelineEntry]?
 }
 
-extension Picture {
-    /// Returns what has changed within a scope since an earlier picture; nil if nothing has.
-    public func change(of scope: Scope, since earlier: Picture) -> OverviewChange? {
+extension ClusterSnapshot {
+    /// Returns what has changed within a scope since an earlier snapshot; nil if nothing has.
+    public func change(of scope: Scope, since earlier: ClusterSnapshot) -> OverviewChange? {
         guard memo !== earlier.memo else { return nil }
         let (old, new) = (earlier.overview(of: scope), overview(of: scope))
         var change = OverviewChange()

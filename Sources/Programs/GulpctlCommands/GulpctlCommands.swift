@@ -1,10 +1,4 @@
 import Foundation
-import GulpctlChecks
-import GulpctlDiscovery
-import GulpctlFlags
-import GulpctlInvocation
-import GulpctlOutput
-import GulpctlSnapshots
 import Release
 
 /// `gulpctl`: the command line for an etcd-compatible store, call for call what etcdctl 3.5 is.
@@ -28,8 +22,12 @@ import Release
 /// Every command turns flags into a request in a pure function and an answer into bytes in another;
 /// in between stands `EtcdConnection`, which tests replace.
 ///
-/// This module has the commands and chooses among them; a new command goes into the list `commands`. It builds on `GulpctlFlags`
-/// (parsing), `GulpctlOutput` (formats and failures), `GulpctlInvocation` (global flags, connection, help) and `GulpctlChecks`.
+/// A new command goes into the list `commands`. The folders:
+///
+/// - `Flags/` parses arguments with the syntax and the error texts of Go's pflag. They stay bytes, because keys need not be UTF-8.
+/// - `Invocation/` is the frame in which a command runs: global flags, help, the connection, child processes and signals.
+/// - `Output/` has the formats, each a pure function from a response to the bytes that etcdctl prints, and the exit statuses.
+/// - `Commands/`, `Discovery/`, `Snapshots/` and `Checks/` have the commands. `check data` is why gulpctl links RocksDB.
 public enum Gulpctl {
     /// The version that `gulpctl version` prints.
     public static let version = Release.version

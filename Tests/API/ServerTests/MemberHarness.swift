@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 import EtcdAPI
 import Foundation
 import FreePorts

@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 import Foundation
 import Logging
 import Raft

@@ -79,7 +79,7 @@ private func specification() throws -> AssemblySpecification { try AssemblyFile.
 @Test func aComponentCannotNameAPersonInTheTimeline() {
     let text = "a.b.0 on n has ended (code 1); its last lines: x (asked by boss@x.org)"
     let event = AssemblyEvent(time: .now, state: .running, text: text, instance: InstanceID("a.b.0"), node: "n")
-    let moment = Moment(event, of: "a", sequence: 1)
+    let moment = TimelineEntry(event, of: "a", sequence: 1)
     #expect(moment.by == nil && moment.lastLines == ["x (asked by boss@x.org)"])
 }
 

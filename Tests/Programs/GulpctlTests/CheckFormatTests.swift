@@ -1,8 +1,6 @@
-import GulpctlFlags
-import GulpctlInvocation
 import Testing
 
-@testable import GulpctlChecks
+@testable import GulpctlCommands
 
 @Test func checkDataKnowsEveryOutputFormat() throws {
     guard case .words(let names)? = GlobalOptions.flags.first(where: { $0.name == "write-out" })?.completion else {

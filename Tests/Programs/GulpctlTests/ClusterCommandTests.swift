@@ -4,7 +4,6 @@ import GRPC
 import Testing
 
 @testable import GulpctlCommands
-@testable import GulpctlOutput
 
 /// Expected texts are what etcdctl 3.5.1 printed for the same answers.
 struct ClusterCommandTests {

@@ -5,9 +5,6 @@ import GRPC
 import Testing
 
 @testable import GulpctlCommands
-@testable import GulpctlFlags
-@testable import GulpctlInvocation
-@testable import GulpctlOutput
 
 /// A console that remembers what was written and has its input ready.
 final class RecordingConsole: Console {

@@ -1,9 +1,6 @@
 import Testing
 
 @testable import GulpctlCommands
-@testable import GulpctlFlags
-@testable import GulpctlInvocation
-@testable import GulpctlOutput
 
 func words(_ text: String...) -> [[UInt8]] { text.map { Array($0.utf8) } }
 

@@ -4,7 +4,6 @@ import GRPC
 import GoValues
 import Testing
 
-@testable import GulpctlChecks
 @testable import GulpctlCommands
 
 /// Expected texts are what etcdctl 3.5.1 printed for the same answers.

@@ -3,7 +3,6 @@ import Foundation
 import Testing
 
 @testable import GulpctlCommands
-@testable import GulpctlOutput
 
 struct TransactionTests {
     @Test(

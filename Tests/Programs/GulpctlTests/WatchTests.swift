@@ -3,8 +3,6 @@ import Foundation
 import Testing
 
 @testable import GulpctlCommands
-@testable import GulpctlInvocation
-@testable import GulpctlOutput
 
 typealias WatchResponse = Etcdserverpb_WatchResponse
 

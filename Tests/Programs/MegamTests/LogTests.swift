@@ -1,11 +1,10 @@
 import AgentAPI
 import Foundation
 import GRPC
-import Inspection
+import Operations
 import LaunchModel
 import NIOCore
 import NIOPosix
-import Operations
 import Synchronization
 import TestSupport
 import Testing

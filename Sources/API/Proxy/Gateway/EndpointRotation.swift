@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// Gives the gateway's endpoints their turns. An endpoint that has failed lately comes last, but is still tried.
 struct EndpointRotation {

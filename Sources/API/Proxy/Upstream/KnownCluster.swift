@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 
 /// A proxy's knowledge of its cluster. It keeps the proxy from going back to members that were left behind.
 public struct KnownCluster: Equatable, Sendable {

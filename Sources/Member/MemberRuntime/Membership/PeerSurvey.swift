@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 import NIOCore
 import Replica
 import Synchronization

@@ -1,4 +1,4 @@
-import Discovery
+import MemberIdentity
 import GulpdFlags
 import Transport
 

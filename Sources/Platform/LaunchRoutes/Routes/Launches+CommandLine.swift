@@ -1,10 +1,9 @@
 import AssemblySources
 import BundleTransfer
 import Foundation
-import Inspection
+import Operations
 import LaunchModel
 import LiveView
-import Operations
 import REST
 
 /// The routes that only `megam` needs: streams that it can take up at another gateway, and the way for large files.
@@ -64,9 +63,9 @@ extension Launches {
     /// It reads the store's history, so that a follower misses no state, even of an assembly that is gone by now.
     private func streamProgress(_ call: Call) async throws -> EventFeed {
         let (name, launch, scope) = (call[Parameters.name], Int64(call[Self.launch]), call.caller.scope)
-        let picture = try await picture()
-        guard scope.includes(picture.owner(of: name, at: launch)), Names.complaint(about: name) == nil else {
-            throw LaunchStore.notFound(name, among: picture.names(in: scope).filter { $0 != name }).problem
+        let snapshot = try await snapshot()
+        guard scope.includes(snapshot.owner(of: name, at: launch)), Names.complaint(about: name) == nil else {
+            throw LaunchStore.notFound(name, among: snapshot.names(in: scope).filter { $0 != name }).problem
         }
         guard let after = Int64(call.lastEventID ?? "\(call[Self.position])"), after <= 1 << 53 else {
             throw Problem.invalid("Last-Event-ID", "must be the id of an event of this stream")
@@ -75,7 +74,7 @@ extension Launches {
         return EventFeed { send in
             try await explaining {
                 try await store.followProgress(of: name, launch: launch, after: position) { progress in
-                    let shown = try await self.picture().shown(progress, of: name, in: scope)
+                    let shown = try await self.snapshot().shown(progress, of: name, in: scope)
                     try await send(ServerEvent(shown, id: "\(progress.position)"))
                     return false
                 }
@@ -86,18 +85,18 @@ extension Launches {
     private func readLog(_ call: Call, _ order: LogOrder) async throws -> EventFeed {
         guard order.tail ?? 1 > 0 else { throw Problem.invalid("tail", "must be at least 1") }
         let name = String(order.subject.prefix { $0 != "." })
-        let dossier = try await grant(.viewer, on: name, to: call.caller).dossier()
+        let viewed = try await grant(.viewer, on: name, to: call.caller).assemblySnapshot()
         let reader = try await explaining {
             try LogReader(
-                dossier.assembly, in: dossier.picture.places(of: name), subject: order.subject, tail: order.tail,
+                viewed.assembly, in: viewed.snapshot.places(of: name), subject: order.subject, tail: order.tail,
                 after: order.after ?? LogProgress()
             ) { [view] in await view.latest?.places(of: name) ?? Inventory() }
         }
-        return EventFeed { [view, launch = dossier.assembly.launch] send in
+        return EventFeed { [view, launch = viewed.assembly.launch] send in
             try await reader.read(follow: order.follow ?? false) { news in
                 guard case .lines(var batch) = news else { return try await send(ServerEvent(news)) }
-                guard let picture = await view.latest, picture.entries[name]?.launch ?? launch == launch else { return }
-                batch.hideSecrets(picture.redaction(of: name))
+                guard let snapshot = await view.latest, snapshot.entries[name]?.launch ?? launch == launch else { return }
+                batch.hideSecrets(snapshot.redaction(of: name))
                 try await send(ServerEvent(LogNews.lines(batch)))
             }
             // A gateway that stops must not say that the log has ended.
@@ -123,7 +122,7 @@ extension LogBatch {
     }
 }
 
-extension Picture {
+extension ClusterSnapshot {
     /// Each event is checked by itself, because a position may lie in another organisation's launch of the name.
     fileprivate func shown(_ progress: AssemblyProgress, of name: String, in scope: Scope) -> AssemblyProgress {
         var shown = progress

@@ -1,10 +1,9 @@
 import AssemblySources
 import Foundation
-import Inspection
+import Operations
 import LaunchModel
 import LiveView
 import MessageQueues
-import Operations
 import REST
 
 /// The routes for volumes and queues, which outlast their assemblies.
@@ -48,18 +47,18 @@ extension Launches {
 
     /// Throws a 409 if a destroyed assembly of the organisation has left a volume or a queue.
     public func requireNoLeftData(of organisation: String) async throws {
-        let picture = try await picture()
-        let volumes = picture.data.filter { $0.kind == .volume && $0.state != .deleting }.map(\.instance.assembly)
+        let snapshot = try await snapshot()
+        let volumes = snapshot.data.filter { $0.kind == .volume && $0.state != .deleting }.map(\.instance.assembly)
         let queues = try await explaining { try await LaunchStore(client: client).queues() }.map(\.assembly)
-        for name in volumes + queues where picture.entries[name] == nil && picture.owner(of: name) == organisation {
+        for name in volumes + queues where snapshot.entries[name] == nil && snapshot.owner(of: name) == organisation {
             throw Problem.conflict("\(organisation) still has volumes or queues of \(name); delete them first")
         }
     }
 
     private func volumes(_ call: Call) async throws -> Listing<NodeData> {
-        let (picture, scope, only) = (try await picture(), call.caller.scope, call[Parameters.assembly])
-        let rows = picture.data.filter {
-            (only == nil || $0.instance.assembly == only) && scope.includes(picture.owner(of: $0))
+        let (snapshot, scope, only) = (try await snapshot(), call.caller.scope, call[Parameters.assembly])
+        let rows = snapshot.data.filter {
+            (only == nil || $0.instance.assembly == only) && scope.includes(snapshot.owner(of: $0))
         }
         return try call.page(rows) { "\($0.kind == .volume ? 0 : 1) \($0.node) \($0.directory)" }
     }
@@ -68,15 +67,15 @@ extension Launches {
         guard (1...1_000).contains(order.directories.count) else {
             throw Problem.invalid("directories", "must have 1 to 1,000 names")
         }
-        let (picture, caller, names) = (try await picture(), call.caller, Set(order.directories))
-        let rows = picture.data.filter { names.contains($0.directory) && caller.scope.includes(picture.owner(of: $0)) }
-        let owners = Set(rows.compactMap { picture.owner(of: $0) })
+        let (snapshot, caller, names) = (try await snapshot(), call.caller, Set(order.directories))
+        let rows = snapshot.data.filter { names.contains($0.directory) && caller.scope.includes(snapshot.owner(of: $0)) }
+        let owners = Set(rows.compactMap { snapshot.owner(of: $0) })
         call.audit(
             subject: rows.map(\.directory).joined(separator: " "), organisation: owners.count == 1 ? owners.first : nil)
         for owner in owners { try caller.require(.operator, in: owner) }
         let deleted = try await explaining {
             try await store(as: caller).deleteData(order.directories, on: order.node) {
-                caller.may(.operator, in: picture.owner(of: $0) ?? "")
+                caller.may(.operator, in: snapshot.owner(of: $0) ?? "")
             }
         }
         return Listing(items: deleted)
@@ -86,7 +85,7 @@ extension Launches {
         let (name, queue, group) = (call[Parameters.assembly], call[Self.onlyQueue], call[Self.group])
         if name == nil, queue != nil { throw Problem.invalid("assembly", "is needed with `queue`") }
         if queue == nil, group != nil { throw Problem.invalid("queue", "is needed with `group`") }
-        let picture = try await picture()
+        let snapshot = try await snapshot()
         let found: [ListedQueue]
         if let name {
             found = try await perform(grant(.viewer, on: name, to: call.caller, evenIfDestroyed: true)) {
@@ -94,10 +93,10 @@ extension Launches {
             }
         } else {
             found = try await explaining { try await store(as: call.caller).queues() }
-                .filter { call.caller.scope.includes(picture.owner(of: $0.assembly)) }
-                .map { try picture.redaction(of: $0.assembly).hide(in: $0) }
+                .filter { call.caller.scope.includes(snapshot.owner(of: $0.assembly)) }
+                .map { try snapshot.redaction(of: $0.assembly).hide(in: $0) }
         }
-        let shown = found.map { $0.hidingSecretsInBytes(picture.redaction(of: $0.assembly)) }
+        let shown = found.map { $0.hidingSecretsInBytes(snapshot.redaction(of: $0.assembly)) }
         return try call.page(shown) { "\($0.assembly) \($0.queue.name)" }
     }
 

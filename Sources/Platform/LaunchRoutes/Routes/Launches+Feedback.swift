@@ -1,8 +1,7 @@
 import Feedback
-import Inspection
+import Operations
 import LaunchModel
 import LiveView
-import Operations
 import REST
 
 extension Launches {
@@ -28,21 +27,21 @@ extension Launches {
     }
 
     /// Asks the agents that have or had instances of an assembly.
-    func recording(of dossier: Dossier, subjects: Set<String>, metrics: Set<String> = [], last span: Int64) async
+    func recording(of viewed: AssemblySnapshot, subjects: Set<String>, metrics: Set<String> = [], last span: Int64) async
         -> Recording
     {
-        let places = dossier.picture.places(of: dossier.assembly.name)
+        let places = viewed.snapshot.places(of: viewed.assembly.name)
         return await Recording(asking: places.liveAgents, subjects: subjects, metrics: metrics, lastMilliseconds: span)
-            .keeping { _, sample in sample.token > dossier.assembly.launch }
+            .keeping { _, sample in sample.token > viewed.assembly.launch }
     }
 
     private func feedback(_ call: Call) async throws -> Encoded<FeedbackSeries> {
-        let dossier = try await dossier(call)
+        let viewed = try await assemblySnapshot(call)
         let (span, metrics, points) = (call[Self.since] ?? 900_000, call[Self.metrics], call[Self.points])
-        let name = dossier.assembly.name
-        return try await graphs.answer(to: "\(name) \(dossier.version) \(span) \(points) \(metrics)") {
+        let name = viewed.assembly.name
+        return try await graphs.answer(to: "\(name) \(viewed.version) \(span) \(points) \(metrics)") {
             let now = Timestamp.now
-            let recording = await self.recording(of: dossier, subjects: [name], metrics: Set(metrics), last: span)
+            let recording = await self.recording(of: viewed, subjects: [name], metrics: Set(metrics), last: span)
             var series = FeedbackSeries(
                 recording.frames.flatMap(\.value), until: now, spanMilliseconds: span, points: points)
             series.gaps = recording.gaps
@@ -54,18 +53,18 @@ extension Launches {
         let span = call[Self.since] ?? Recording.freshMilliseconds
         let recording: Recording
         if let subject = call[Self.subject] {
-            let dossier = try await grant(.viewer, on: String(subject.prefix { $0 != "." }), to: call.caller).dossier()
-            try await explaining { try dossier.assembly.requireSubject(subject) }
-            recording = try await recordings.answer(to: "\(subject) \(dossier.version) \(span)") {
-                await self.recording(of: dossier, subjects: [subject], last: span)
+            let viewed = try await grant(.viewer, on: String(subject.prefix { $0 != "." }), to: call.caller).assemblySnapshot()
+            try await explaining { try viewed.assembly.requireSubject(subject) }
+            recording = try await recordings.answer(to: "\(subject) \(viewed.version) \(span)") {
+                await self.recording(of: viewed, subjects: [subject], last: span)
             }
         } else {
-            let (picture, scope) = (try await picture(), call.caller.scope)
+            let (snapshot, scope) = (try await snapshot(), call.caller.scope)
             recording = try await recordings.answer(to: "\(span)") {
-                await Recording(asking: picture.inventory.liveAgents, subjects: [], lastMilliseconds: span)
+                await Recording(asking: snapshot.inventory.liveAgents, subjects: [], lastMilliseconds: span)
             }.keeping { name, sample in
                 name == Sample.node
-                    || scope.includes(picture.owner(of: String(name.prefix { $0 != "." }), at: sample.token))
+                    || scope.includes(snapshot.owner(of: String(name.prefix { $0 != "." }), at: sample.token))
             }
         }
         return Top(items: call[Self.since] == nil ? recording.newest : recording.lines, gaps: recording.gaps)

@@ -56,7 +56,7 @@ extension Launches {
     /// - Parameter organisation: nil for `default`, or for the only one in which the caller operates.
     public func launch(_ loaded: LoadedAssembly, organisation: String?, as caller: Caller) async throws -> Launched {
         let (specification, organisation) = (loaded.specification, try await choose(organisation, for: caller))
-        try requireNotForeign(specification.name, to: caller, in: await picture())
+        try requireNotForeign(specification.name, to: caller, in: await snapshot())
         return try await explaining(hiding: Redaction([specification])) {
             var warnings = loaded.warnings
             var launched = try await store(as: caller).launch(specification, organisation: organisation) {
@@ -70,13 +70,13 @@ extension Launches {
 
     /// Checks the right to plan a name, which may be launched or free.
     func grantPlan(of name: String, to caller: Caller) async throws -> Grant {
-        let picture = try await picture()
-        try requireNotForeign(name, to: caller, in: picture)
-        if picture.entries[name] != nil { return try await grant(.operator, on: name, to: caller) }
+        let snapshot = try await snapshot()
+        try requireNotForeign(name, to: caller, in: snapshot)
+        if snapshot.entries[name] != nil { return try await grant(.operator, on: name, to: caller) }
         try await requireNoForeignData(name, for: nil, caller)
         var store = store(as: caller)
         store.expectation = Expectation(name, launch: nil)
-        return Grant(name: name, organisation: "", picture: picture, store: store)
+        return Grant(name: name, organisation: "", snapshot: snapshot, store: store)
     }
 
     /// Returns the organisation of a launch, in which the caller is an operator.
@@ -97,19 +97,19 @@ extension Launches {
         return named
     }
 
-    private func requireNotForeign(_ name: String, to caller: Caller, in picture: Picture) throws {
-        if let owner = picture.organisation(of: name), !caller.may(.viewer, in: owner) { throw Self.taken(name) }
+    private func requireNotForeign(_ name: String, to caller: Caller, in snapshot: ClusterSnapshot) throws {
+        if let owner = snapshot.organisation(of: name), !caller.may(.viewer, in: owner) { throw Self.taken(name) }
     }
 
     /// A launch finds the volumes and queues that its name has left, so those keep the name for their organisation.
     ///
     /// - Parameter organisation: that of the launch; nil for any in which the caller operates.
     private func requireNoForeignData(_ name: String, for organisation: String?, _ caller: Caller) async throws {
-        let picture = try await picture()
-        let owner = picture.owner(of: name)
+        let snapshot = try await snapshot()
+        let owner = snapshot.owner(of: name)
         let mayInherit = owner.map { $0 == (organisation ?? $0) && caller.may(.operator, in: $0) } ?? caller.isAdmin
         guard !mayInherit, Names.complaint(about: name) == nil else { return }
-        let volumes = picture.data.filter {
+        let volumes = snapshot.data.filter {
             $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting
         }
         let queues = try await explaining { try await MessageQueues(client, assembly: name).statuses() }
@@ -163,7 +163,7 @@ extension Launches {
         return try await perform(grant, inputs: loaded.specification.inputs) { store in
             var warnings = loaded.warnings
             var revised = try await store.update(
-                loaded.specification, inputsFrom: grant.dossier().assembly.specification
+                loaded.specification, inputsFrom: grant.assemblySnapshot().assembly.specification
             ) {
                 warnings += try await deliverFiles(of: loaded)
             }
@@ -182,12 +182,12 @@ extension Launches {
         do {
             let (loaded, _) = try await upload.load(resetting: file.resetInputs ?? []) { name in
                 grant = try await grantFor(name)
-                return grant?.picture.inventory.specifications[name]?.value
+                return grant?.snapshot.inventory.specifications[name]?.value
             }
             if let grant { return (loaded, grant) }
             return (loaded, try await grantFor(loaded.specification.name))
         } catch {
-            let redaction = grant.map { $0.picture.redaction(of: $0.name, inputs: given) } ?? upload.redaction
+            let redaction = grant.map { $0.snapshot.redaction(of: $0.name, inputs: given) } ?? upload.redaction
             return try await explaining(hiding: redaction) { throw error }
         }
     }

@@ -1,9 +1,8 @@
 import AssemblySources
 import Foundation
-import Inspection
+import Operations
 import LaunchModel
 import LiveView
-import Operations
 import REST
 import Synchronization
 
@@ -53,12 +52,12 @@ extension Launches {
     }
 
     private func reader(_ call: Call, tail: Int) async throws -> LogReader {
-        let dossier = try await dossier(call)
-        let name = dossier.assembly.name
+        let viewed = try await assemblySnapshot(call)
+        let name = viewed.assembly.name
         let subject = call[Self.part].map { InstanceID($0)?.assembly == name ? $0 : "\(name).\($0)" } ?? name
         return try await explaining {
             try LogReader(
-                dossier.assembly, in: dossier.picture.places(of: name), subject: subject,
+                viewed.assembly, in: viewed.snapshot.places(of: name), subject: subject,
                 tail: tail == 0 ? nil : Int64(tail)
             ) { [view] in
                 await view.latest?.places(of: name) ?? Inventory()
@@ -69,8 +68,8 @@ extension Launches {
     /// The search comes after the redaction, so that it cannot be used to guess a secret.
     private func lines(of batch: LogBatch, _ reader: LogReader, _ call: Call) async -> [LogEntry] {
         let (name, launch) = (reader.assembly.name, reader.assembly.launch)
-        guard let picture = await view.latest, picture.entries[name]?.launch ?? launch == launch else { return [] }
-        let (redaction, wanted) = (picture.redaction(of: name), call[Self.text] ?? "")
+        guard let snapshot = await view.latest, snapshot.entries[name]?.launch ?? launch == launch else { return [] }
+        let (redaction, wanted) = (snapshot.redaction(of: name), call[Self.text] ?? "")
         return batch.entries.compactMap { entry in
             var entry = entry
             if !redaction.isEmpty { entry.text = redaction.hide(entry.text) }

@@ -57,7 +57,7 @@ extension Launches {
     }
 
     private func nodes(_ call: Call) async throws -> NodePage {
-        var list = try await picture().nodes
+        var list = try await snapshot().nodes
         // The live view has only the platform's keys. The nodes are worth listing without the rest.
         if let status = try? await VoterStatus(reading: client) { list.include(status) }
         let page = try call.page(list.nodes, by: \.record.name)
@@ -68,32 +68,32 @@ extension Launches {
     }
 
     private func showNode(_ call: Call) async throws -> NodeDetail {
-        let (picture, name, scope) = (try await picture(), call[Self.node], call.caller.scope)
-        guard let node = picture.nodes.nodes.first(where: { $0.record.name == name }) else {
+        let (snapshot, name, scope) = (try await snapshot(), call[Self.node], call.caller.scope)
+        guard let node = snapshot.nodes.nodes.first(where: { $0.record.name == name }) else {
             throw Problem.notFound("there is no node \"\(name)\"; megam nodes lists them")
         }
-        let assemblies = Set(picture.inventory.assignments.keys.filter { $0.node == name }.map(\.instance.assembly))
-        let details = try assemblies.sorted().filter { scope.includes(picture.organisation(of: $0)) }
-            .compactMap { try Dossier($0, in: picture)?.detail() }
-        return NodeDetail(node: node, instances: details.flatMap(\.instances).filter { $0.node == name })
+        let assemblies = Set(snapshot.inventory.assignments.keys.filter { $0.node == name }.map(\.instance.assembly))
+        let viewed = try assemblies.sorted().filter { scope.includes(snapshot.organisation(of: $0)) }
+            .compactMap { try AssemblySnapshot($0, in: snapshot)?.detail() }
+        return NodeDetail(node: node, instances: viewed.flatMap(\.instances).filter { $0.node == name })
     }
 
     private func drain(_ call: Call) async throws -> Draining {
         call.audit(subject: call[Self.node])
-        let picture = try await picture()
+        let snapshot = try await snapshot()
         var drain = try await explaining { try await store(as: call.caller).drain(call[Self.node]) }
-        drain.staying = try drain.staying.map { try picture.redaction(of: $0.instance.assembly).hide(in: $0) }
+        drain.staying = try drain.staying.map { try snapshot.redaction(of: $0.instance.assembly).hide(in: $0) }
         return drain
     }
 
     private func retire(_ call: Call, _ order: RetirementOrder) async throws -> Retiring {
         call.audit(subject: call[Self.node])
-        let picture = try await picture()
+        let snapshot = try await snapshot()
         var retiring = try await explaining {
             try await store(as: call.caller)
                 .retire(node: call[Self.node], abandonsVolumes: order.abandonVolumes == true)
         }
-        retiring.staying = try retiring.staying.map { try picture.redaction(of: $0.instance.assembly).hide(in: $0) }
+        retiring.staying = try retiring.staying.map { try snapshot.redaction(of: $0.instance.assembly).hide(in: $0) }
         return retiring
     }
 }

@@ -20,21 +20,21 @@ extension Launches {
     var overviewRoutes: [Route] {
         [
             Route.json(.get, "/v2/overview", "Shows problems, assemblies, nodes and recent history.") { call in
-                try await self.picture().encodedOverview(of: call.caller.scope)
+                try await self.snapshot().encodedOverview(of: call.caller.scope)
             },
             Route.events("/v2/stream", "Follows the overview.", of: StreamEvent.self) { call in
                 EventFeed { send in try await self.broadcast.feed(call.caller.scope, to: send) }
             }.described(
                 "`parts` says which parts are away. `overview` replaces all that came before, and `change` amends it."),
             Route.json(.get, "/v2/engine", "Names the leading engine, or warns that no fit one leads.") { _ in
-                let inventory = try await self.picture().inventory
+                let inventory = try await self.snapshot().inventory
                 return EngineNews(leader: inventory.engineLeader?.valueText, warning: inventory.engineWarning)
             },
         ]
     }
 }
 
-extension Picture {
+extension ClusterSnapshot {
     func encodedOverview(of scope: Scope) throws -> Encoded<Overview> {
         try memo.value("\(scope)") { try Encoded(overview(of: scope)) }
     }

@@ -1,10 +1,9 @@
 import AnalyticsClient
 import AssemblyFile
 import AssemblySources
-import Inspection
+import Operations
 import LaunchModel
 import LiveView
-import Operations
 import REST
 
 extension Launches {
@@ -90,15 +89,15 @@ extension Launches {
     }
 
     private func policies(_ call: Call) async throws -> Listing<ListedPolicy> {
-        let dossier = try await dossier(call)
-        call.setVersion(dossier.version)
-        let listed: [ListedPolicy] = try dossier.entry.memo.value {
-            let statuses = dossier.assembly.policyStatuses
-            return zip(statuses, try dossier.redaction.hide(in: statuses)).map { stored, shown in
+        let viewed = try await assemblySnapshot(call)
+        call.setVersion(viewed.version)
+        let listed: [ListedPolicy] = try viewed.entry.memo.value {
+            let statuses = viewed.assembly.policyStatuses
+            return zip(statuses, try viewed.redaction.hide(in: statuses)).map { stored, shown in
                 ListedPolicy(
                     policy: shown.policy, count: shown.count, hindrance: shown.hindrance,
                     lastDecision: shown.lastDecision,
-                    text: EditableFile.text(of: stored.policy, in: dossier.assembly.specification))
+                    text: EditableFile.text(of: stored.policy, in: viewed.assembly.specification))
             }
         }
         let page = try call.page(listed.indices) { $0 }
@@ -139,7 +138,7 @@ extension Launches {
     }
 
     private func replay(_ call: Call, _ order: TrialOrder) async throws -> TrialResult {
-        let dossier = try await dossier(call)
+        let viewed = try await assemblySnapshot(call)
         var proposed: [UInt8]?
         if order.text != nil || order.base64 != nil {
             proposed = try await Self.checkedFile(text: order.text, base64: order.base64, name: order.fileName)
@@ -148,9 +147,9 @@ extension Launches {
             throw Problem.invalid("since", "must be a duration such as 1h")
         }
         // A viewer could otherwise have `${password}` quoted back in any field of a policy.
-        var specification = dossier.assembly.specification
-        specification.inputs = specification.inputs.mapValues(dossier.redaction.hide)
-        return try await explaining(hiding: dossier.redaction) {
+        var specification = viewed.assembly.specification
+        specification.inputs = specification.inputs.mapValues(viewed.redaction.hide)
+        return try await explaining(hiding: viewed.redaction) {
             let trial = try await ReadingThreads.run { [specification, proposed] in
                 try PolicyTrial(
                     specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
@@ -159,16 +158,16 @@ extension Launches {
                 if let text = order.recording {
                     try await ReadingThreads.run { try Self.parse(recording: text) }
                 } else {
-                    await recording(of: dossier, subjects: trial.subjects, metrics: trial.metrics, last: span)
+                    await recording(of: viewed, subjects: trial.subjects, metrics: trial.metrics, last: span)
                 }
             var warnings: [String] = []
             if order.recording == nil {
                 warnings = await AnalyticsClient(store: client).addPast(
-                    to: &recording.frames, assembly: dossier.assembly.name, launch: dossier.assembly.launch,
+                    to: &recording.frames, assembly: viewed.assembly.name, launch: viewed.assembly.launch,
                     metrics: trial.metrics, lastMilliseconds: span)
             }
             let (replayed, lacks) = try await Replays.run(trial, on: recording)
-            return try dossier.redaction.hide(
+            return try viewed.redaction.hide(
                 in: TrialResult(
                     from: replayed.from, until: replayed.until, decisions: replayed.decisions,
                     warnings: warnings + lacks, gaps: recording.gaps))

@@ -1,9 +1,8 @@
 import AssemblySources
 import EtcdClient
-import Inspection
+import Operations
 import LaunchModel
 import LiveView
-import Operations
 import REST
 
 extension Launches {
@@ -48,28 +47,28 @@ extension Launches {
 
     /// Lists the assemblies that a caller may see, by name.
     public func assemblies(for caller: Caller) async throws -> [AssemblySummary] {
-        try await picture().overview(of: caller.scope).assemblies.map(\.summary)
+        try await snapshot().overview(of: caller.scope).assemblies.map(\.summary)
     }
 
     /// Lists the names of an organisation's assemblies.
     public func assemblyNames(of organisation: String) async throws -> [String] {
-        try await picture().names(in: .organisations([organisation]))
+        try await snapshot().names(in: .organisations([organisation]))
     }
 
     /// Describes an assembly that a caller may see.
     public func detail(_ name: String, for caller: Caller) async throws -> AssemblyDetail {
-        try await detail(of: grant(.viewer, on: name, to: caller).dossier()).value
+        try await detail(of: grant(.viewer, on: name, to: caller).assemblySnapshot()).value
     }
 
-    private func detail(of dossier: Dossier) async throws -> Encoded<AssemblyDetail> {
-        guard dossier.assembly.specification.outputs != nil else {
-            return try dossier.entry.memo.value { try Encoded(dossier.detail()) }
+    private func detail(of viewed: AssemblySnapshot) async throws -> Encoded<AssemblyDetail> {
+        guard viewed.assembly.specification.outputs != nil else {
+            return try viewed.entry.memo.value { try Encoded(viewed.detail()) }
         }
         // The outputs of a template lie under /app/, which the view does not follow.
-        var detail = try dossier.detail()
-        detail.outputs = try await outputs.answer(to: "\(detail.name) \(dossier.picture.revision)") { [client] in
-            try await explaining { try await LaunchStore(client: client).outputs(of: dossier.assembly) }
-        }?.mapValues(dossier.redaction.hide)
+        var detail = try viewed.detail()
+        detail.outputs = try await outputs.answer(to: "\(detail.name) \(viewed.snapshot.revision)") { [client] in
+            try await explaining { try await LaunchStore(client: client).outputs(of: viewed.assembly) }
+        }?.mapValues(viewed.redaction.hide)
         return try Encoded(detail)
     }
 
@@ -80,16 +79,16 @@ extension Launches {
     }
 
     private func show(_ call: Call) async throws -> Encoded<AssemblyDetail> {
-        let dossier = try await dossier(call)
-        call.setVersion(dossier.version)
-        return try await detail(of: dossier)
+        let viewed = try await assemblySnapshot(call)
+        call.setVersion(viewed.version)
+        return try await detail(of: viewed)
     }
 
     private func file(_ call: Call) async throws -> EditableFile {
-        let dossier = try await dossier(call)
-        call.setVersion(dossier.version)
-        return dossier.entry.revisionsMemo.value {
-            EditableFile(dossier.assembly.specification, version: dossier.version)
+        let viewed = try await assemblySnapshot(call)
+        call.setVersion(viewed.version)
+        return viewed.entry.revisionsMemo.value {
+            EditableFile(viewed.assembly.specification, version: viewed.version)
         }
     }
 
@@ -99,32 +98,32 @@ extension Launches {
             let isStoreLocal = await client.endpoints.contains(where: \.isLoopback)
             return try await read(name, as: call.caller) { try await $0.why(name, probesLoopback: isStoreLocal) }
         }
-        let dossier = try await dossier(call)
-        return try dossier.entry.memo.value { try dossier.explanation() }
+        let viewed = try await assemblySnapshot(call)
+        return try viewed.entry.memo.value { try viewed.explanation() }
     }
 
     private func history(_ call: Call) async throws -> Listing<History.Entry> {
-        try call.page(await dossier(call).history(), by: \.revision)
+        try call.page(await assemblySnapshot(call).history(), by: \.revision)
     }
 
     private func events(_ call: Call) async throws -> Listing<NumberedEvent> {
         let after = call[Self.after] ?? 0
-        let events = try await dossier(call).events().filter { $0.sequence > after }.map {
+        let events = try await assemblySnapshot(call).events().filter { $0.sequence > after }.map {
             NumberedEvent(
                 sequence: $0, time: $1.time, state: $1.state, text: $1.text, instance: $1.instance, node: $1.node)
         }
         return try call.page(events, by: \.sequence)
     }
 
-    private func timeline(_ call: Call) async throws -> Encoded<Listing<Moment>> {
-        let dossier = try await dossier(call)
-        return try dossier.entry.memo.value(call.pageKey) {
-            try Encoded(call.page(dossier.timeline(), descending: true, by: \.id))
+    private func timeline(_ call: Call) async throws -> Encoded<Listing<TimelineEntry>> {
+        let viewed = try await assemblySnapshot(call)
+        return try viewed.entry.memo.value(call.pageKey) {
+            try Encoded(call.page(viewed.timeline(), descending: true, by: \.id))
         }
     }
 
     private func preview(_ call: Call) async throws -> DestroyPreview {
         let grant = try await grant(.viewer, on: call[Parameters.name], to: call.caller)
-        return DestroyPreview(of: grant.name, withVolumes: call[Parameters.volumes], in: grant.picture)
+        return DestroyPreview(of: grant.name, withVolumes: call[Parameters.volumes], in: grant.snapshot)
     }
 }

@@ -32,14 +32,14 @@ extension Launches {
 
     private func requests(_ call: Call) async throws -> Listing<TrackedRequest> {
         let only = call[Parameters.assembly]
-        let all = try await picture().requests(in: call.caller.scope)
+        let all = try await snapshot().requests(in: call.caller.scope)
         return try call.page(
             all.filter { only == nil || ($0.value.subject == only && $0.value.action != .drain) }, by: \.position)
     }
 
     private func request(_ call: Call) async throws -> TrackedRequest {
         func find(_ id: String) async throws -> TrackedRequest {
-            try await explaining { try await LaunchStore.request(id, among: picture().requests(in: call.caller.scope)) }
+            try await explaining { try await LaunchStore.request(id, among: snapshot().requests(in: call.caller.scope)) }
         }
         let (found, deadline) = (try await find(call[Self.id]), ContinuousClock.now + .seconds(call[Self.wait]))
         if found.value.state.isFinal || call[Self.wait] == 0 { return found }
@@ -60,14 +60,14 @@ extension Launches {
         }
         while true {
             var page = try await explaining { try await stream.read(from: position, wait: deadline - .now) }
-            let picture = try await picture()
+            let snapshot = try await snapshot()
             page.events = page.events.compactMap { entry in
-                guard scope.includes(picture.owner(of: entry.assembly, at: entry.position.revision)) else { return nil }
+                guard scope.includes(snapshot.owner(of: entry.assembly, at: entry.position.revision)) else { return nil }
                 var entry = entry
-                entry.event.text = picture.hide(entry.event.text, of: entry.assembly, at: entry.position.revision)
+                entry.event.text = snapshot.hide(entry.event.text, of: entry.assembly, at: entry.position.revision)
                 return entry
             }
-            if !scope.includes(name.flatMap(picture.organisation)) {
+            if !scope.includes(name.flatMap(snapshot.organisation)) {
                 // The gap and the end of a full page may name the assemblies of others.
                 page.gap = page.gap.map { _ in "earlier events may be missing, because they were trimmed or compacted" }
                 page.next = page.next.naming(only: page.events.last?.position)

@@ -41,15 +41,15 @@
  * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress}} Summary
  * @typedef {Summary & {specification: Specification, counts: Record<string, number>, outputs?: Values, instances: Instance[],
  *   rollbackTo?: number, canCancel?: boolean}} Assembly
- * @typedef {Summary & {running: number, instances: number, tone: string, latest?: Moment}} Row
+ * @typedef {Summary & {running: number, instances: number, tone: string, latest?: TimelineEntry}} Row
  * @typedef {{id: string, assembly: string, time: string, kind: string, tone: string, text: string, by?: string, verified?: boolean,
- *   changes?: Change[], lastLines?: string[]}} Moment
+ *   changes?: Change[], lastLines?: string[]}} TimelineEntry
  * @typedef {{severity?: string, topic: string, assembly?: string, instance?: string, node?: string, text: string, next: string,
- *   nodes?: Values, lastLines?: string[], more?: number}} Trouble
+ *   nodes?: Values, lastLines?: string[], more?: number}} ClusterProblem
  * @typedef {{millicores: number, memoryBytes: number}} Room
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string}, up: boolean,
  *   drain?: {since: string, by?: string}, used: Room, instances: number}} Machine
- * @typedef {{problems: Trouble[], assemblies: Row[], nodes: Machine[], recent: Moment[]}} Overview
+ * @typedef {{problems: ClusterProblem[], assemblies: Row[], nodes: Machine[], recent: TimelineEntry[]}} Overview
  * @typedef {Partial<Overview> & {touched: string[], removed?: string[], removedNodes?: string[]}} News
  *
  * @typedef {{id?: string | number, instance: string, node: string, time: string, stream: string, level?: string, text: string}} Line

@@ -54,9 +54,15 @@ public struct TypeReference: Hashable, Sendable {
         String(reflecting: type).split(separator: "<").map { qualified in
             // The name of a private type has a part in parentheses.
             let words = qualified.split(separator: ".").dropFirst().filter { !$0.hasPrefix("(") }
-            return String(words.joined().filter { $0.isLetter || $0.isNumber })
+            return words.map { word in
+                let plain = word.filter { $0.isLetter || $0.isNumber }
+                return Self.releasedNames[String(plain)] ?? String(plain)
+            }.joined()
         }.joined(separator: "Of")
     }
+
+    /// Generated clients name their classes after the schemas, so a renamed type keeps the name that 0.2 gave it.
+    private static let releasedNames: [String: String] = ["TimelineEntry": "Moment", "ClusterProblem": "Trouble"]
 }
 
 /// A type that shows examples of itself in OpenAPI. The table checks that they fit the type.

@@ -1,5 +1,5 @@
 import ClusterAccess
-import Inspection
+import Operations
 import LaunchModel
 
 /// Follows one launch of an assembly until it is where it should be, and shows its events meanwhile.

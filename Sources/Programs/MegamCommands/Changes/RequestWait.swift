@@ -1,6 +1,5 @@
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 
 extension Session {
     /// With `--wait`, follows a request to its end and throws unless it is done. Without, returns it as it is.

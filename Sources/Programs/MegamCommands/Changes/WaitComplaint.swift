@@ -1,6 +1,5 @@
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 import Synchronization
 
 /// Why an assembly is not where it should be when the time to wait for it is over: how its instances ended, and what they wrote last.

@@ -1,7 +1,6 @@
 import Foundation
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 
 /// Writes lines of logs, with whose they are if they are of several.
 struct LogPrinter: Sendable {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import Inspection
+import Operations
 import Synchronization
 
 struct LogsCommand: StoreCommand {

@@ -2,7 +2,7 @@ import ArgumentParser
 import ClusterAccess
 import EventStream
 import Foundation
-import Inspection
+import Operations
 import LaunchModel
 
 struct EventsCommand: StoreCommand {

@@ -1,9 +1,8 @@
 import ArgumentParser
 import Foundation
-import Inspection
+import Operations
 import LaunchModel
 import MessageQueues
-import Operations
 
 struct QueuesCommand: StoreCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,7 @@
 import ArgumentParser
 import AssemblySources
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 import Policy
 
 struct PolicyCommand: ParsableCommand {

@@ -1,9 +1,8 @@
 import ArgumentParser
 import AssemblySources
 import ClusterAccess
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 
 struct PolicyTestCommand: StoreCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,7 @@
 import ArgumentParser
 import Feedback
-import Inspection
-import LaunchModel
 import Operations
+import LaunchModel
 import Policy
 
 struct TopCommand: StoreCommand {

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Inspection
 import Operations
 
 struct WhyCommand: StoreCommand {

@@ -34,7 +34,7 @@ function subtitle(assembly) {
 
 /**
  * Waiting is ordinary while an assembly starts or rolls over, so it needs nobody.
- * @param {Trouble[]} findings @param {Assembly} assembly
+ * @param {ClusterProblem[]} findings @param {Assembly} assembly
  */
 function troublesOf(findings, { name, state }) {
   const isTroubled = ["warn", "bad"].includes(rowOf(name)?.tone ?? "");
@@ -50,7 +50,7 @@ function troublesOf(findings, { name, state }) {
 export function assemblyFrame({ signal, name }) {
   /** @type {Loaded<Assembly>} */
   const detail = watched(signal, name, () => get(path`assemblies/${name}`));
-  /** @type {Loaded<{findings: Trouble[]}>} */
+  /** @type {Loaded<{findings: ClusterProblem[]}>} */
   const why = watched(signal, name, () => get(path`assemblies/${name}/why`));
   return visit => {
     const [part, , open] = parts.find(([key]) => key === visit.part) ?? parts[0];

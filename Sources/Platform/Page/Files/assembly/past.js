@@ -17,7 +17,7 @@ const kinds = [
 /** @param {Visit} visit @returns {Draw} */
 export function timelineTab({ signal, name }) {
   const chosen = { kinds: "" };
-  /** @type {Loaded<List<Moment>>} */
+  /** @type {Loaded<List<TimelineEntry>>} */
   const moments = watched(signal, name, () => getList(path`assemblies/${name}/timeline`));
   return () => h("section", {},
     h("div.filters", {}, choice("Show", "kinds", kinds, bind(chosen, "kinds"))),

@@ -15,7 +15,7 @@ import { LiveLog } from "./log.js";
 /** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
 export function statusTab(visit) {
   const { signal, name } = visit;
-  /** @type {Loaded<List<Moment>>} */
+  /** @type {Loaded<List<TimelineEntry>>} */
   const moments = watched(signal, name, () => get(path`assemblies/${name}/timeline`, { limit: 30 }));
   const feedback = new Resource(signal, () => recentFeedback(name, "5m"), 5);
   const log = new LiveLog(visit, 100);

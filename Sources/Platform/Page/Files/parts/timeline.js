@@ -8,14 +8,14 @@ import { differences } from "./plan.js";
 
 /**
  * Keeps the newest of failures in a row that begin alike, because a crash loop would bury all else.
- * @param {Moment[]} moments
+ * @param {TimelineEntry[]} moments
  */
 export function withoutRepeats(moments) {
-  const gist = (/** @type {Moment} */ { assembly, text }) => `${assembly} ${text.split(": ")[0]}`;
+  const gist = (/** @type {TimelineEntry} */ { assembly, text }) => `${assembly} ${text.split(": ")[0]}`;
   return moments.filter((moment, index) => !index || moment.tone !== "bad" || gist(moment) !== gist(moments[index - 1]));
 }
 
-/** @param {Moment[]} moments */
+/** @param {TimelineEntry[]} moments */
 export function timeline(moments, namesAssemblies = false) {
   if (!moments.length) return empty("Nothing has happened yet.");
   return h("ol.sheet.time", {}, moments.map(moment => {

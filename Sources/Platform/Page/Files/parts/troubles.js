@@ -23,7 +23,7 @@ const advice = {
   rollout: "The timeline has each step.",
 };
 
-/** @param {Trouble} trouble @param {string} [assembly] */
+/** @param {ClusterProblem} trouble @param {string} [assembly] */
 function nextStep({ topic, instance, node, next }, assembly) {
   if (instance && next.includes("--without-data") && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
     return button("Move without data…", () => askMove({ instance, node }, true));
@@ -34,7 +34,7 @@ function nextStep({ topic, instance, node, next }, assembly) {
   return ["not-placed", "brake", "node"].includes(topic) && h("a.button", { href: "#/nodes" }, "Show nodes");
 }
 
-/** @param {Trouble[]} troubles @param {string} [within] The assembly whose view this is. */
+/** @param {ClusterProblem[]} troubles @param {string} [within] The assembly whose view this is. */
 export function drawTroubles(troubles, within) {
   const cards = troubles.map(trouble => {
     const { assembly, topic, instance, node, text, lastLines = [], more } = trouble;

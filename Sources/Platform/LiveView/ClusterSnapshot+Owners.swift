@@ -1,0 +1,86 @@
+import AssemblySources
+import LaunchModel
+import Operations
+
+/// Says whose records are whose, and what must be hidden in them.
+extension ClusterSnapshot {
+    /// Returns the organisation of an assembly; nil if there is no such assembly.
+    public func organisation(of name: String) -> String? {
+        entries[name] == nil ? nil : inventory.organisations[name] ?? Ownership.standard
+    }
+
+    /// Returns the organisation that had a name at a revision of the store, or had it last.
+    ///
+    /// Only requests tell of a destroyed launch. The result is nil once the engine has dropped them.
+    public func owner(of name: String, at revision: Int64 = .max) -> String? {
+        if let entry = entries[name], entry.launch <= revision { return organisation(of: name) }
+        let bySubject = memo.value {
+            Dictionary(grouping: requests.filter { $0.value.action != .drain }, by: \.value.subject)
+        }
+        guard let earlier = bySubject[name]?.prefix(while: { $0.position <= revision }), !earlier.isEmpty else {
+            return nil
+        }
+        // An older megam leaves the organisation out, so any request since the launch counts.
+        return earlier.last { $0.value.organisation != nil || $0.value.action == .launch }?.value.organisation
+            ?? Ownership.standard
+    }
+
+    /// Returns the organisation of a volume or a directory. A new launch of the name takes over only the volumes.
+    public func owner(of data: NodeData) -> String? {
+        guard data.state != .foreign else { return nil }
+        return owner(of: data.instance.assembly, at: KeptDirectory.ID(data.directory)?.token ?? .max)
+    }
+
+    /// The volumes and kept directories of all organisations.
+    public var data: [NodeData] { memo.value { inventory.data } }
+
+    private var requests: [TrackedRequest] { memo.value { inventory.queue } }
+
+    /// Returns the names of the assemblies in a scope, in order.
+    public func names(in scope: Scope) -> [String] {
+        memo.value("names \(scope)") { entries.keys.filter { scope.includes(organisation(of: $0)) }.sorted() }
+    }
+
+    /// Returns the requests in a scope, the oldest first. A drain names everybody's instances, so only admins see it.
+    public func requests(in scope: Scope) -> [TrackedRequest] {
+        memo.value("\(scope)") {
+            requests.compactMap { request -> TrackedRequest? in
+                let name = request.value.subject
+                guard request.value.action != .drain else { return scope == .everything ? request : nil }
+                guard scope.includes(owner(of: name, at: request.position)) else { return nil }
+                var shown = request
+                if request.value.state != .done, let reason = request.value.reason {
+                    shown.value.reason = hide(reason, of: name, at: request.position)
+                }
+                return shown
+            }
+        }
+    }
+
+    /// Returns the redaction for answers about an assembly.
+    ///
+    /// - Parameter inputs: further inputs, which are not stored yet.
+    public func redaction(of name: String, inputs: [String: String] = [:]) -> Redaction {
+        var secrets: Set<String> =
+            entries[name]?.revisionsMemo.value {
+                let all =
+                    [inventory.specifications[name]].compactMap(\.self) + (inventory.revisions[name] ?? [:]).values
+                return Set(all.flatMap { Redaction.secrets(among: $0.value.inputs).values })
+            } ?? []
+        secrets.formUnion(Redaction.secrets(among: inputs).values)
+        if entries[name] == nil { secrets.formUnion(departed[name]?.secrets ?? []) }
+        let own = organisation(of: name)
+        return Redaction(secrets: secrets) { [organisations = inventory.organisations] in
+            $0 == name || organisations[$0] ?? Ownership.standard == own
+        }
+    }
+
+    /// Redacts a sentence that was written at a revision, or withholds it if that launch's secrets are not known.
+    public func hide(_ sentence: String, of name: String, at revision: Int64) -> String {
+        if let entry = entries[name], entry.launch <= revision { return redaction(of: name).hide(sentence) }
+        guard let (launch, secrets) = departed[name], launch <= revision else {
+            return "(not shown, because it may quote a secret of the destroyed assembly)"
+        }
+        return Redaction(secrets: secrets) { $0 == name }.hide(sentence)
+    }
+}

@@ -1,0 +1,69 @@
+import MemberIdentity
+import DiscoveryProtocol
+import EtcdAPI
+import Foundation
+import WebClient
+
+/// `gulpctl discovery …`: makes tokens in a running cluster, by which other clusters are founded.
+package enum DiscoveryCommands {
+    package static let command = Command.group(
+        "discovery", "Make discovery URLs for new clusters", [new, ShowCommand.command])
+
+    private static let new = Command(
+        name: "discovery new", summary: "Print a new URL for gulp-join, gulpd --discovery or etcd --discovery",
+        arguments: "",
+        details: "The token is kept in this cluster under /_etcd/registry/, and every member serves it.",
+        flags: [
+            CommandFlag(name: "size", defaultValue: .int(3), help: "how many members found the new cluster"),
+            .string(
+                "base-url", "", "where the new machines reach this cluster, if not at the answering member's client URL"
+            ),
+            .bool("token-only", "print a token for --discovery-token instead; this also works on etcd"),
+        ]
+    ) { invocation in
+        guard invocation.flags.arguments.isEmpty else {
+            throw CommandFailure("discovery new accepts no arguments; give the size by --size", .badArguments)
+        }
+        let size = Int(clamping: invocation.flags.int("size"))
+        guard DiscoveryProtocol.sizes.contains(size) else {
+            throw CommandFailure(
+                "--size must be from 1 to \(DiscoveryProtocol.sizes.upperBound); 3 and 5 are usual", .badArguments)
+        }
+        let (_, connection) = try invocation.open()
+        let token = DiscoveryProtocol.newToken()
+        var output = token
+        if !invocation.flags.bool("token-only") {
+            let url = try await base(invocation, connection).appending(token)
+            try await checkServed(url, invocation.console)
+            output = url.description
+        }
+        var request = Etcdserverpb_PutRequest()
+        request.key = Data(TokenKeys(token).size.utf8)
+        request.value = Data("\(size)".utf8)
+        _ = try await connection.call(.put, request, mayRepeat: true, at: nil)
+        invocation.console.write(output + "\n")
+    }
+
+    private static func base(_ invocation: Invocation, _ connection: any EtcdConnection) async throws -> WebURL {
+        var text = invocation.flags.string("base-url")
+        if text.isEmpty {
+            let list = try await connection.call(.memberList, Etcdserverpb_MemberListRequest())
+            let members = list.members.filter { $0.id == list.header.memberID } + list.members.filter { !$0.isLearner }
+            text = members.flatMap(\.clientUrls).compactMap { try? MemberURL($0) }.discoveryBase?.text ?? ""
+        }
+        guard let url = WebURL(text) else { throw CommandFailure("give --base-url as http://HOST:PORT", .badArguments) }
+        return url
+    }
+
+    /// etcd and older versions of gulpd would store the token but not serve it.
+    private static func checkServed(_ url: WebURL, _ console: any Console) async throws {
+        guard let answer = try? await WebClient(connectTimeout: .seconds(2)).request(url, timeout: .seconds(5)) else {
+            return console.writeError(
+                "WARNING: the URL does not answer from here; if new machines cannot reach it, use --base-url\n")
+        }
+        guard V2Answer(json: answer.body) != nil else {
+            throw CommandFailure(
+                "the server of \(url) serves no discovery URLs; use --token-only, or another --base-url", .badFeature)
+        }
+    }
+}

@@ -1,0 +1,79 @@
+import EtcdClient
+
+/// A subcommand with its help, flags and action, or a group of subcommands, such as `lease`.
+package struct Command: Sendable {
+    /// With the group's name before it: `lease grant`.
+    package let name: String
+    package let summary: String
+    /// The arguments, as in `KEY [RANGE_END]`.
+    package let arguments: String
+    let details: String
+    package let flags: [CommandFlag]
+    /// Of a group, its commands. They take the group's flags too.
+    package let subcommands: [Command]
+    /// The possible arguments, for shells to complete; empty: anything.
+    package let words: [String]
+    package let run: @Sendable (Invocation) async throws -> Void
+
+    package init(
+        name: String, summary: String, arguments: String, details: String = "", flags: [CommandFlag],
+        subcommands: [Command] = [], words: [String] = [],
+        run: @escaping @Sendable (Invocation) async throws -> Void = { _ in }
+    ) {
+        self.name = name
+        self.summary = summary
+        self.arguments = arguments
+        self.details = details
+        self.flags = flags
+        self.subcommands = subcommands
+        self.words = words
+        self.run = run
+    }
+
+    /// The last word of the name.
+    package var word: Substring { name.split(separator: " ").last ?? "" }
+
+    package static func group(_ name: String, _ summary: String, flags: [CommandFlag] = [], _ subcommands: [Command])
+        -> Command
+    {
+        Command(name: name, summary: summary, arguments: "COMMAND", flags: flags, subcommands: subcommands)
+    }
+}
+
+/// A command line that has been read, and the world in which it runs.
+package struct Invocation: Sendable {
+    package typealias Connect = @Sendable (GlobalOptions, any Console) throws -> any EtcdConnection
+
+    package let flags: ParsedFlags
+    package let options: GlobalOptions
+    let environment: [String: String]
+    package let console: any Console
+    package let connect: Connect
+
+    package init(
+        flags: ParsedFlags, options: GlobalOptions, environment: [String: String], console: any Console,
+        connect: @escaping Connect
+    ) {
+        self.flags = flags
+        self.options = options
+        self.environment = environment
+        self.console = console
+        self.connect = connect
+    }
+
+    /// The format asked for and a connection to the endpoints. Called when the command's own arguments have
+    /// been found good, as their errors come first.
+    package func open() throws -> (any OutputFormat, any EtcdConnection) {
+        let format = try options.outputFormat()
+        return (format, try connect(options, console))
+    }
+
+    /// An environment variable of gulpctl's, or the one of etcdctl's that it stands for.
+    package func variable(_ name: String) -> String? {
+        let value = environment["GULPCTL_" + name] ?? environment["ETCDCTL_" + name]
+        return value == "" ? nil : value
+    }
+
+    /// The argument at `index` as text.
+    package func argument(_ index: Int) -> String { String(decoding: flags.arguments[index], as: UTF8.self) }
+}

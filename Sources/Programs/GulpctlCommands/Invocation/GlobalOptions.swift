@@ -1,0 +1,161 @@
+import Foundation
+import GoValues
+
+/// The flags that every command takes, from the command line or from the environment.
+///
+/// A flag's variable is its name in capitals with `GULPCTL_` or `ETCDCTL_` before it; the first wins, and a flag on the
+/// command line wins over both. (etcdctl refuses a flag whose variable is set.)
+package struct GlobalOptions: Sendable {
+    package var endpoints: [String] = []
+    /// How long one endpoint may take to answer a connection; zero: as long as the command may take.
+    var dialTimeout: Duration
+    /// How long one request may take.
+    package var commandTimeout: Duration
+    var writeOut: String
+    var isHex: Bool
+    var isDebug: Bool
+    package var user: String
+    package var password: String
+    /// How long a server may be silent, and how long it may then take to say that it lives.
+    var keepaliveTime: Duration
+    var keepaliveTimeout: Duration
+    /// Flags that were set and ask for what is not served.
+    private var refused: [String] = []
+    /// The flags' texts as the command line and the environment set them, for `--debug` to show.
+    private var texts: [(name: String, text: String)] = []
+
+    package static let flags: [CommandFlag] = [
+        CommandFlag(name: "endpoints", defaultValue: .list(["127.0.0.1:2379"]), help: "servers to ask, tried in turn"),
+        CommandFlag(
+            name: "command-timeout", defaultValue: .duration(.seconds(5)),
+            help: "how long one request may take; watching and waiting for a lock have no limit"),
+        CommandFlag(
+            name: "dial-timeout", defaultValue: .duration(.seconds(2)),
+            help: "how long connecting to one server may take"),
+        .string("write-out", letter: "w", "simple", "output format: simple, json, table, fields or protobuf")
+            .oneOf("simple", "json", "table", "fields", "protobuf"),
+        .bool("hex", "show keys and values as \\x and two digits a byte"),
+        .bool("debug", "say on standard error what the client does"),
+        .string("user", "", "name[:password] to log in with; asked for if left out"),
+        .string("password", "", "password of --user"),
+        CommandFlag(
+            name: "keepalive-time", defaultValue: .duration(.seconds(2)),
+            help: "how long a server may be silent before it is asked whether it lives; 10s at least"),
+        CommandFlag(
+            name: "keepalive-timeout", defaultValue: .duration(.seconds(6)),
+            help: "how long it may take to answer that before its connection counts as lost"),
+        CommandFlag(name: "insecure-transport", defaultValue: .bool(true), help: "speak without TLS"),
+        .bool("insecure-skip-tls-verify", "not served yet"),
+        CommandFlag(name: "insecure-discovery", defaultValue: .bool(true), help: "not served yet"),
+        .string("cacert", "", "not served yet").path,
+        .string("cert", "", "not served yet").path,
+        .string("key", "", "not served yet").path,
+        .string("discovery-srv", letter: "d", "", "not served yet"),
+        .string("discovery-srv-name", "", "not served yet"),
+    ]
+
+    /// What needs TLS or DNS discovery: refused when set away from its default, rather than passed over.
+    private static let notServed = [
+        "insecure-transport", "insecure-skip-tls-verify", "cacert", "cert", "key", "discovery-srv",
+        "discovery-srv-name",
+    ]
+
+    package init(_ parsed: ParsedFlags, _ environment: [String: String]) throws(CommandFailure) {
+        var values: [String: FlagValue] = [:]
+        for flag in Self.flags {
+            let value = try Self.value(of: flag, parsed, environment)
+            values[flag.name] = value
+            texts.append((flag.name, Self.text(value)))
+        }
+        func bool(_ name: String) -> Bool { if case .bool(let value)? = values[name] { value } else { false } }
+        func text(_ name: String) -> String { if case .string(let value)? = values[name] { value } else { "" } }
+        func duration(_ name: String) -> Duration {
+            if case .duration(let value)? = values[name] { value } else { .zero }
+        }
+        if case .list(let list)? = values["endpoints"] { endpoints = list }
+        dialTimeout = duration("dial-timeout")
+        commandTimeout = duration("command-timeout")
+        writeOut = text("write-out")
+        isHex = bool("hex")
+        isDebug = bool("debug")
+        user = text("user")
+        password = text("password")
+        // Servers take more than a question in 5 seconds for abuse; 10 is what gRPC's own clients keep to.
+        keepaliveTime = max(duration("keepalive-time"), .seconds(10))
+        keepaliveTimeout = duration("keepalive-timeout")
+        for name in Self.notServed {
+            if let value = values[name], value != Self.flags.first(where: { $0.name == name })?.defaultValue {
+                refused.append(name)
+            }
+        }
+    }
+
+    /// Refuses what was asked for and is not served.
+    func checkServed() throws(CommandFailure) {
+        if let name = refused.first {
+            throw CommandFailure("--\(name) is not served by this version of gulpctl", .badFeature)
+        }
+    }
+
+    /// How long connecting to one endpoint may take.
+    package var connectTimeout: Duration { dialTimeout > .zero ? dialTimeout : .seconds(3600) }
+
+    /// Whether the value of this flag is the argument after it. A flag that is not known takes one.
+    package static func takesNextArgument(_ argument: String, _ flags: [CommandFlag]) -> Bool {
+        if argument.hasPrefix("--") {
+            let name = argument.dropFirst(2)
+            return !name.contains("=") && name != "help"
+                && !flags.contains { $0.name == name && $0.defaultValue.isBool }
+        }
+        let letter = argument.dropFirst().first
+        return argument.count == 2 && letter != "h" && !flags.contains { $0.letter == letter && $0.defaultValue.isBool }
+    }
+
+    package func outputFormat() throws(CommandFailure) -> any OutputFormat {
+        switch writeOut {
+        case "simple": SimpleFormat(isHex: isHex)
+        case "json": JSONFormat(isHex: isHex)
+        case "fields": FieldsFormat()
+        case "protobuf": ProtobufFormat()
+        case "table": TableFormat()
+        default: throw CommandFailure("unsupported output format", .badFeature)
+        }
+    }
+
+    /// Every global flag as a variable assignment, sorted by name, as `--debug` shows them.
+    var assignments: String {
+        texts.sorted { $0.name < $1.name }.map { "ETCDCTL_\(Self.variable($0.name))=\($0.text)\n" }.joined()
+    }
+
+    private static func variable(_ name: String) -> String {
+        name.uppercased().replacingOccurrences(of: "-", with: "_")
+    }
+
+    private static func value(
+        of flag: CommandFlag, _ parsed: ParsedFlags, _ environment: [String: String]
+    ) throws(CommandFailure) -> FlagValue {
+        let own = "GULPCTL_" + variable(flag.name)
+        let other = "ETCDCTL_" + variable(flag.name)
+        if parsed.isGiven(flag.name) { return parsed[flag.name] ?? flag.defaultValue }
+        for name in [own, other] {
+            guard let text = environment[name], !text.isEmpty else { continue }
+            do {
+                return try flag.defaultValue.reading(text)
+            } catch {
+                throw CommandFailure(
+                    "invalid value \(QuotedBytes.quote(text)) for \(name): \(error.text)", .badArguments)
+            }
+        }
+        return flag.defaultValue
+    }
+
+    private static func text(_ value: FlagValue) -> String {
+        switch value {
+        case .bool(let value): "\(value)"
+        case .int(let value): "\(value)"
+        case .duration(let value): GoDuration.text(of: value)
+        case .string(let value): value
+        case .list(let values): "[" + values.joined(separator: ",") + "]"
+        }
+    }
+}

@@ -1,0 +1,93 @@
+import MemberIdentity
+import GulpdFlags
+import Replica
+import Snapshots
+
+/// `gulpctl snapshot restore` and `import`, which read the same format.
+enum RestoreCommand {
+    static let restore = command("restore", "Make the data directory of a new cluster's member from a snapshot")
+    static let `import` = command("import", "Make such a data directory from a snapshot of etcd 3.4 to 3.6")
+
+    private static func command(_ word: String, _ summary: String) -> Command {
+        Command(
+            name: "snapshot \(word)", summary: summary, arguments: "FILE",
+            details: """
+                Takes all revisions and leases, but no users, roles, alarms or members. Run it once for each member, with
+                the same FILE, --initial-cluster, token and --bump-revision. It overwrites nothing, and writes nothing
+                if FILE is damaged.
+                """,
+            flags: [
+                .string("name", "default", "the member's name"),
+                .string("data-dir", "", "the directory to make; NAME.etcd if left out").path,
+                .string("wal-dir", "", "where the log goes, if not in the data directory").path,
+                .string("initial-cluster", "", "all members as name=URL,name=URL; this member alone if left out"),
+                .string("initial-cluster-token", Discovery.defaultToken, "a word that sets the new cluster apart"),
+                .string("initial-advertise-peer-urls", "http://localhost:2380", "where the others reach this member"),
+                .bool("skip-hash-check", "do not demand or compare the SHA-256; for a copy of etcd's member/snap/db"),
+                .int("bump-revision", "add so much to the revision, so that clients never see it go back"),
+                .bool("mark-compacted", "compact at the bumped revision, so that watchers read anew"),
+                .bool("set-aside", "accept a stopped member in the directory, and keep its files in set-aside/ there"),
+                .bool("without-auth", "accept a store that had authentication on, and open it to everybody"),
+                .int("initial-memory-map-size", "accepted for etcdutl's sake; changes nothing"),
+            ]
+        ) { try run($0, path: $0.fileArgument(or: "snapshot \(word) requires exactly one argument")) }
+    }
+
+    private static func run(_ invocation: Invocation, path: String) throws {
+        let settings = try settings(invocation)
+        let (summary, cluster, revision) = try restoration(settings, invocation.flags).run(
+            from: SnapshotFile(path), dataDirectory: settings.dataDirectory, walDirectory: settings.logDirectory)
+        // etcdutl prints nothing on standard output.
+        let report = invocation.console.writeError
+        if summary.users + summary.roles > 0 {
+            report(
+                "WARNING: the snapshot's users (\(summary.users)) and roles (\(summary.roles)) were not taken: gulpd has "
+                    + "no logins, so everybody who reaches it can read and write every key\n")
+        }
+        if summary.alarms > 0 {
+            report("WARNING: the old cluster had active alarms (\(summary.alarms)), which were not taken\n")
+        }
+        report(
+            "Restored revision \(revision) into \(settings.dataDirectory) as member \(settings.name) of the new cluster "
+                + "\(ClusterID(cluster))\n")
+    }
+
+    /// Reads the flags that gulpd has too, and checks them as it does for a founder.
+    private static func settings(_ invocation: Invocation) throws -> MemberConfiguration {
+        func parse<Value>(_ flag: String, by read: (String) throws -> Value) throws -> Value {
+            do { return try read(invocation.flags.string(flag)) } catch {
+                throw CommandFailure("--\(flag): \(error)", .error)
+            }
+        }
+        let settings = MemberConfiguration(
+            name: invocation.flags.string("name"), dataDirectory: try invocation.path("data-dir"),
+            logDirectory: try invocation.path("wal-dir"),
+            initialAdvertisePeerURLs: try parse("initial-advertise-peer-urls") { try MemberURL.list($0) },
+            initialCluster: try parse("initial-cluster") { $0.isEmpty ? nil : try InitialCluster.parse($0) },
+            initialClusterToken: invocation.flags.string("initial-cluster-token"))
+        try settings.check()
+        try settings.checkFounding()
+        return settings
+    }
+
+    private static func restoration(_ settings: MemberConfiguration, _ flags: ParsedFlags) throws -> Restoration {
+        guard (flags.int("bump-revision") != 0) == flags.bool("mark-compacted") else {
+            throw CommandFailure(
+                "--bump-revision and --mark-compacted go together; give both or neither", .badArguments)
+        }
+        let founders = settings.initialCluster.founders(token: settings.initialClusterToken)
+        guard let own = founders.first(where: { $0.name == settings.name }) else {
+            preconditionFailure("checkFounding has found the member's name")
+        }
+        var restoration = Restoration(
+            member: own.id,
+            founders: founders.map {
+                MemberAttributes(id: $0.id, name: $0.name, peerURLs: $0.peerURLs.map(\.text), clientURLs: [])
+            })
+        restoration.skipsChecksum = flags.bool("skip-hash-check")
+        restoration.setsMemberAside = flags.bool("set-aside")
+        restoration.dropsAuth = flags.bool("without-auth")
+        restoration.revisionBump = flags.int("bump-revision")
+        return restoration
+    }
+}
