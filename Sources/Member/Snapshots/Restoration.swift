@@ -2,7 +2,7 @@ import ByteCoding
 import Replica
 import Storage
 
-import struct Discovery.ClusterID
+import struct MemberIdentity.ClusterID
 
 /// Makes the data directory of one founder of a new cluster from a snapshot.
 package struct Restoration {

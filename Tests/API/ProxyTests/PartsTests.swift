@@ -5,7 +5,7 @@ import NIOCore
 import SeededRandom
 import Testing
 
-import struct Discovery.MemberURL
+import struct MemberIdentity.MemberURL
 
 @testable import EtcdClient
 @testable import Proxy

@@ -3,7 +3,7 @@ import EtcdClient
 import Replica
 import Transport
 
-import struct Discovery.MemberURL
+import struct MemberIdentity.MemberURL
 
 extension StoreRoles {
     /// Tells the cluster if this member has moved, and looks for the others whenever it reaches no leader.

@@ -1,7 +1,7 @@
 import Autopilot
 import Storage
 
-import struct Discovery.ClusterID
+import struct MemberIdentity.ClusterID
 
 extension StoreRoles {
     /// Sets the data of a removed member aside, and returns a proxy's note.

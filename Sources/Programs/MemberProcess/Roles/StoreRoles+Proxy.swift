@@ -3,9 +3,9 @@ import EtcdClient
 import Proxy
 import Storage
 
-import struct Discovery.InitialCluster
-import struct Discovery.MemberURL
 import struct EtcdClient.ClusterMember
+import struct MemberIdentity.InitialCluster
+import struct MemberIdentity.MemberURL
 
 extension StoreRoles {
     /// Serves as a proxy until this gulpd has become a voter, or another cluster has taken the place of its own.

@@ -4,7 +4,7 @@ import EtcdClient
 import NIOPosix
 import Transport
 
-import struct Discovery.MemberURL
+import struct MemberIdentity.MemberURL
 
 /// A running cluster, as one of its machines describes it.
 struct Sighting {
