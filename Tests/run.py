@@ -6,8 +6,8 @@
 Each NAME is `make test-NAME`. The first list runs in its order. The list after `--beside` runs meanwhile, once the build
 is done, at the lowest priority; its output is printed when both have ended. The list after `--after` comes last.
 
-A part that fails does not hold up the others, except the build, without which they cannot run. What failed is
-repeated before the table, because a seed that was drawn by chance is lost if only the end of a long log is kept.
+A part that fails does not hold up the others, except the build, without which they cannot run. Failures are repeated before the table,
+because a seed that was drawn by chance is lost if only the end of a long log is kept.
 """
 
 import argparse
@@ -84,7 +84,7 @@ class Part:
         """Runs the part and passes on what it prints."""
         print(f"== test-{self.name}", file=output, flush=True)
         start = time.monotonic()
-        # What is built stays as it is, so that the parts after the build need not look again.
+        # The parts after the build skip the check that the programs are up to date.
         environment = os.environ | {"GULP_BUILT": "" if self.name == "build" else "1"}
         command = ["nice", "-n", "19"] if is_beside else []
         command += [os.environ.get("MAKE", "make"), "--no-print-directory", f"test-{self.name}"]

@@ -68,7 +68,7 @@ class Bench:
         return int(Path(f"/proc/{self.platform.analytics.pid}/status").read_text().split("VmHWM:")[1].split()[0]) >> 10
 
     def used(self) -> list[float]:
-        """Returns the processor seconds of the analytics and of all agents."""
+        """Returns the CPU seconds of the analytics and of all agents."""
         groups = [[self.platform.analytics], self.site.agents]
         return [sum(cpu_seconds(each.process.pid) for each in group if each.is_running) for group in groups]
 

@@ -43,7 +43,7 @@ KEY, VALUE = b"bench/key", b"v" * 256
 
 @dataclass(frozen=True)
 class Work:
-    """What is asked again and again: a method, its request, and how many requests each of 16 connections has under way."""
+    """A load: a method, its request, and how many requests each of 16 connections has under way."""
 
     name: str
     path: str

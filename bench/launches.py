@@ -41,7 +41,7 @@ TICKS = os.sysconf("SC_CLK_TCK")
 
 @dataclass
 class Cost:
-    """What something took. CPU in seconds, by kind of process."""
+    """The cost of one step. CPU in seconds, by kind of process."""
 
     seconds: float
     # Transactions that changed something, the keys that they wrote or deleted, and what was sent to watchers of that.

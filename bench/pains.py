@@ -1,4 +1,4 @@
-"""What hurts users of etcd, next to etcd 3.5.1, in one run (`make bench-pains`).
+"""Measures the operations that hurt users of etcd, next to etcd 3.5.1, in one run (`make bench-pains`).
 
 Each server is started alone on a fresh directory, gets the same data and then the same work. Meanwhile a process of its own writes a
 key a hundred times a second and watches it: the longest wait for one of its puts, and for one of its events, is what the work costs
@@ -51,7 +51,7 @@ PROBE_KEY = b"probe"
 
 @dataclass
 class Row:
-    """What a step took. Waits in milliseconds, memory in MiB. `void` says why it does not count, or is empty."""
+    """The cost of one step. Waits in milliseconds, memory in MiB. `void` says why it does not count, or is empty."""
 
     step: str
     server: str
@@ -140,7 +140,7 @@ def step(name, member, work):
     begin = time.monotonic()
     work(row)
     row.seconds = time.monotonic() - begin
-    # What goes on after the answer counts too.
+    # The work after the answer counts too.
     time.sleep(2)
     row.resident_peak = resident(member, "VmHWM")
     beside.stop(row, begin)

@@ -1,4 +1,4 @@
-"""The processor time that policies cost the engine, and feedback an agent (`make bench-policies`).
+"""The CPU time that policies cost the engine, and feedback an agent (`make bench-policies`).
 
 One agent runs all components. An idle one sleeps. A busy one wakes each second and reports a new value, so all its
 figures must be read and recorded. The thread `feedback` samples and records; the whole agent also serves the stream and

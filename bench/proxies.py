@@ -1,4 +1,4 @@
-"""What proxies with agents cost three voters, and how that grows (`make bench-proxies`).
+"""Measures the load that proxies with agents put on three voters, and how it grows (`make bench-proxies`).
 
 The first nodes are real: `gulpd --discovery URL --agent` with default settings, too late to vote. Further nodes are
 connections that behave alike (stand_ins.py). The fleet grows from row to row and is measured at rest. At the end the
@@ -50,7 +50,7 @@ def connections(voter: Member) -> int:
 
 
 class Latecomer(Seeker):
-    """Runs at a lower priority. Real voters do not compete with the proxies for their processors."""
+    """Runs at a lower priority. Real voters do not compete with the proxies for their CPUs."""
 
     def argv(self) -> list:
         return ["nice", "-n", "5", *super().argv()]

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """How long this machine stands still, whatever runs on it.
 
-A process of the highest real-time priority sleeps a millisecond at a time and notes how late it wakes. Nothing that the
-system runs can hold it up for long, so what it lacks was taken from the whole virtual machine: by its host, whose quota of
-processor time counts the work of the virtual disk as well. No server that has to sync before it answers can have a better tail
+A process of the highest real-time priority sleeps a millisecond at a time and notes how late it wakes. Nothing that the system runs can
+hold it up for long, so any delay was taken from the whole virtual machine: by its host, whose quota of CPU time counts the work of the
+virtual disk as well. No server that has to sync before it answers can have a better tail
 than that.
 
     sudo python3 bench/standstill.py [SECONDS]

@@ -1,5 +1,5 @@
 /* Appends numbered records to a file for ever and says each number once it takes it for durable: with `synced` after
- * fdatasync, with `unsynced` at once. What lossy.so is proved with.
+ * fdatasync, with `unsynced` at once. The tests of lossy.so use it.
  *
  *   append FILE synced|unsynced [fsync|fdatasync|o_dsync] [overwrite]
  *

@@ -7,7 +7,7 @@
  * the last completed fsync or fdatasync). After kill -9 the test cuts each file anywhere between that length and its
  * size. The table is a mapped file: what is in it when the process dies stays, and a record is one aligned store.
  *
- * What counts:
+ * The rules:
  *   - fsync and fdatasync make durable what the file's size was when they were called.
  *   - sync_file_range, sync and syncfs make nothing durable here: the first does not by its manual, the others would
  *     only make the loss smaller.
@@ -16,7 +16,7 @@
  *   - Truncation is durable at once, and so are names: created, renamed and removed directory entries stay, since
  *     records go by inode. (A real power cut may lose those too, when the directory was not synced.)
  *   - What pwrite overwrites is kept beside the table (LOSSY_TABLE.old) until it is synced, so that the test can put back any
- *     of it, sector by sector. What write overwrites counts as durable.
+ *     of it, sector by sector. Bytes that write overwrites count as durable.
  *   - Writes through a shared mapping are not seen.
  */
 #define _GNU_SOURCE
@@ -222,7 +222,7 @@ int open64(const char *path, int flags, ...) { MODE_OF(flags) return open_noted(
 int openat(int at, const char *path, int flags, ...) { MODE_OF(flags) return openat_noted(at, path, flags, mode); }
 int openat64(int at, const char *path, int flags, ...) { MODE_OF(flags) return openat_noted(at, path, flags, mode); }
 
-/* What fortified callers call instead. */
+/* Programs built with _FORTIFY_SOURCE call these instead. */
 int __open_2(const char *path, int flags) { return open_noted(path, flags, 0); }
 int __open64_2(const char *path, int flags) { return open_noted(path, flags, 0); }
 int __openat_2(int at, const char *path, int flags) { return openat_noted(at, path, flags, 0); }

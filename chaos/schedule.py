@@ -19,7 +19,7 @@ class Fault:
     is_alone: bool = False
     # It takes a member's data for good. Two such faults at once could leave no majority to repair from.
     takes_data: bool = False
-    # It takes much time or processor, so only every third deck has it.
+    # It takes much time or CPU, so only every third deck has it.
     is_rare: bool = False
     # etcd 3.5.1 is known to fail under it, which would end every comparison early. It runs there only if it is named.
     breaks_etcd: bool = False

@@ -23,7 +23,7 @@ def held(s, condition):
     s.txn([condition], success=[op_range("a")], failure=[op_range("b"), op_range("gone")])
 
 
-# What `a` has: version 3, created 5 revisions ago, changed in the newest, lease 7.
+# The key `a` has version 3, was created 5 revisions ago, changed in the newest, and has lease 7.
 def of_a(s, target):
     return {"VERSION": 3, "CREATE": s.revision - 5, "MOD": s.revision, "LEASE": 7, "VALUE": "middle"}[target]
 
@@ -114,7 +114,7 @@ def empty(s):
     s.txn([compare("a", "VERSION", "EQUAL", 9)])
 
 
-# What it does.
+# The operations of a transaction.
 
 SIX = [
     op_put("a", "1"),

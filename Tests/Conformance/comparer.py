@@ -1,7 +1,7 @@
-"""What counts as the same answer.
+"""Decides whether two answers are the same.
 
-An answer is turned into plain data: every field that is set by its name, unknown ones too. What may differ is replaced
-by a word, but only if it looks like what it stands for: a header without a member id does not equal one with any.
+An answer is turned into plain data: every field that is set by its name, unknown ones too. A value that may differ is replaced by a word,
+but only if it has the expected form: a header without a member id does not equal one with any.
 """
 
 from dataclasses import dataclass

@@ -31,7 +31,7 @@ from differences import Later
 
 @dataclass(frozen=True)
 class Case:
-    """What to call, under a name that says what is looked at."""
+    """A named series of calls. The name says what it checks."""
 
     name: str
     run: Callable

@@ -1,4 +1,4 @@
-"""Starts the servers once for all cases of a kind. What the suite is: see conformance.py."""
+"""Starts the servers once for all cases of a kind. conformance.py describes the suite."""
 
 import os
 import sys

@@ -1,8 +1,7 @@
 """Where later releases of etcd 3.5 answer otherwise than 3.5.1, with which gulpd is compared.
 
-gulpd follows the later ones. A case of such an answer names its entry here. What etcd 3.5.1 said is then changed as
-that release changed it, and must equal what gulpd says; and it must have differed before, so no entry outlives its
-reason.
+gulpd follows the later ones. A case of such an answer names its entry here. The answer of etcd 3.5.1 is then changed as that release
+changed it, and must equal gulpd's. It must also have differed before, so no entry outlives its reason.
 
 Two changes cannot be called up at will, so no case shows them. From 3.5.8 on a progress request is answered only if all
 watches of the stream are up to date (etcd-io/etcd#15695); gulpd answers it as soon as they are. And 3.5.13 no longer

@@ -10,9 +10,9 @@ Operations name revisions by their distance from the newest, so that a sequence 
 out. From time to time, and before every compaction, the events that the watches were told are compared, and HashKV.
 
 It keeps away from where 3.5.1 is known to answer otherwise (differences.py), and from two kinds of transactions that
-3.5.1 does not stand. One that deletes from a key on, and then puts with `ignore_value` what is gone, ends the server.
-One that writes, and reads the revision after the newest, is refused by the member that was asked and done by the
-others; so it is left out for three members. Even so three members of 3.5.1 came to disagree among themselves after some 30,000
+3.5.1 does not stand. A transaction that deletes from a key on, and then puts a deleted key with `ignore_value`, crashes the server.
+A transaction that writes, and reads the revision after the newest, is refused by the member that was asked and done by the others; so it is
+left out for three members. Even so three members of 3.5.1 came to disagree among themselves after some 30,000
 operations (seed 3461163639), where gulpd's did not: before a difference is looked for in gulpd, ask each etcd for HashKV.
 """
 
@@ -252,7 +252,7 @@ class Asked:
         return operation.request.watch_id
 
     def told(self):
-        """What each watch has been told since this was last called, whatever responses it came in."""
+        """Returns each watch's events since the last call, however the responses grouped them."""
         self.stream.mark()
         self.stream.settle()
         told = {}

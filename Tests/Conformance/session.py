@@ -8,7 +8,7 @@ import grpc
 from comparer import Failure
 from messages import METHODS, pb
 
-# What a call may take on a machine much slower than any we know.
+# The deadline of a call, long enough for a very slow machine.
 DEADLINE = 30
 # The watches and the key by which a stream is known to have brought all that was under way.
 MARKER_WATCH = 1 << 40
@@ -53,7 +53,7 @@ def failure_of(error):
 
 
 class Session:
-    """One client of one server. What the calls answered is in `transcript`, each under the request's text."""
+    """One client of one server. `transcript` holds the answers, each under the request's text."""
 
     def __init__(self, channel, asks_leader=True):
         self.channel = channel
@@ -165,7 +165,7 @@ class Session:
 
 
 class WatchStream:
-    """One call of Watch with any number of watches. What it brings is kept by watch: the order between them is free."""
+    """One call of Watch with any number of watches. Responses are kept for each watch, because the order between watches is free."""
 
     def __init__(self, session):
         self.session = session

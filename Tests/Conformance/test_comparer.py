@@ -45,7 +45,7 @@ def everything(session):
 
 @pytest.fixture(scope="module")
 def answers(tmp_path_factory):
-    """What etcd answered to all that."""
+    """Returns etcd's answers to all these calls."""
     processes = Processes(tmp_path_factory.mktemp("etcd"))
     cluster = Cluster(etcd_reference(), processes, 1).start()
     try:

@@ -31,7 +31,7 @@ def test_quiet_watches_are_told_the_revision_from_time_to_time(pair):
         return plain(told)
 
     def heard(responses, revision):
-        """What the watches were told without events at that revision, once each; none until both were."""
+        """Returns each watch's progress notice at that revision, once; none until both have one."""
         quiet = {
             response.watch_id: response
             for response in responses

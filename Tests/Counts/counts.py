@@ -1,8 +1,8 @@
 """Counts what gulpd does for a request, and what it keeps of a key, so that no change makes it more unseen (`make test-counts`).
 
 Time says little on a busy machine. Instructions and allocations are nearly the same in every run: callgrind counts them while h2load makes
-requests, and each must stay within thresholds.json. Who makes something cheaper lowers the threshold (`counts.py --write`, which leaves a tenth
-of room); who has a reason to make it dearer raises it, and says so in the commit.
+requests, and each must stay within thresholds.json. If you make something cheaper, lower the threshold (`counts.py --write`, which leaves a
+margin of a tenth). If you must raise it, say why in the commit.
 
 The quick build has limits of its own, in thresholds-quick.json: `-enable-testing` leaves more checks of exclusive access in its code.
 
@@ -73,7 +73,7 @@ class CountedServer:
         assert f" {count} succeeded" in done.stdout, f"h2load: {done.stdout[-500:]} {done.stderr[-500:]}"
 
     def count(self, work):
-        """What was done during `work`: instructions and allocations."""
+        """Counts the instructions and allocations during `work`."""
         self.control("-i", "on")
         work()
         self.control("-i", "off")

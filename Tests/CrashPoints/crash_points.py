@@ -109,7 +109,7 @@ class Harness:
 
 
 def failure(run):
-    """What a run says that neither came to its end nor was crashed."""
+    """Returns the error of a run that neither finished nor was crashed."""
     if run.returncode in (0, -signal.SIGKILL):
         return None
     words = (run.stdout + run.stderr).strip().splitlines()
@@ -126,7 +126,7 @@ def facts(text):
 
 
 class Promises:
-    """What had been said when the crash came, and so must hold."""
+    """The acknowledgements made before the crash, which must hold after it."""
 
     def __init__(self, calls):
         self.written = self.agreed = self.flushed = self.trimmed = self.term = 0
@@ -197,7 +197,7 @@ def crash_point(harness, at, half, seed):
         results.append(describe(image, complaint or harness.complaint(directory, promises)))
 
     disk.write(place / "laziest", laziest)
-    # What the model says of a disk that loses nothing must be what is there: else the shim misses a call.
+    # The model of a disk that loses nothing must equal the real files, or the shim misses a call.
     differ = [key for key in tree(root).items() ^ tree(place / "laziest").items()] if tree(root) != tree(place / "laziest") else []
     if differ:
         wrong = f"the shim does not see all: {sorted({key for key, _ in differ})[:3]}"
@@ -274,7 +274,7 @@ def self_test(harness, leaves_out, calls):
             continue
         disk.perform(call)
         done.append(call)
-        # What breaks a promise stays broken for a while: not every call is looked at, but every promise.
+        # A broken promise stays broken for a while, so check at every promise but only at some other calls.
         if call.kind == "a" or index % 5 == 0:
             image = place / str(index)
             disk.write(image, strictest)

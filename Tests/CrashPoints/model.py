@@ -1,8 +1,8 @@
-"""What a disk may hold after the power failed, from the journal of the calls that were made (shim.c).
+"""Models a disk's possible contents after a power failure, from the journal of the calls that were made (shim.c).
 
 A file's bytes are certain as of its last sync. A directory's names are certain as of the directory's own last sync: a file that
-was made, renamed or deleted since may be there under its new name, its old one, or not. What was not synced is kept up to
-some point that each file and directory has for itself: at none of it the image is the strictest, at all of it the laziest.
+was made, renamed or deleted since may be there under its new name, its old one, or not. Each file and directory keeps its unsynced changes
+up to some point: the strictest image keeps none, and the laziest keeps all.
 
 After a sync that failed, Linux takes the pages that it could not write for written: they can be read while the machine runs, and a later
 sync does not write them. Only another write to such a page brings all of it to the disk. (https://wiki.postgresql.org/wiki/Fsync_Errors)
@@ -187,7 +187,7 @@ class Disk:
 
 
 def names(changes):
-    """What a directory lists."""
+    """Returns a directory's entries after these changes."""
     listed = {}
     for change in changes:
         if change[0] == "add":
@@ -201,7 +201,7 @@ def names(changes):
 
 
 def content(changes):
-    """What a file holds."""
+    """Returns a file's bytes after these changes."""
     held = bytearray()
     for place, data in changes:
         end = place if data is None else place + len(data)
@@ -245,8 +245,8 @@ def mixed(chance):
 
 
 def torn(place, data, size, chance):
-    """What is left of a write that was under way: whole sectors from its beginning, or, of one that made the file longer, the
-    length and nothing of the data."""
+    """Returns the remains of an interrupted write: whole sectors from its beginning, or, if it extended the file, the new length without
+    the data."""
     last = (place + len(data) - 1) // SECTOR
     cut = chance.randint(place // SECTOR, last) * SECTOR
     if place >= size and chance.random() < 0.3:

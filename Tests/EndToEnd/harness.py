@@ -170,7 +170,7 @@ class Member:
 
     @property
     def log(self):
-        """What this member has printed since it was last started."""
+        """Returns this member's output since its last start."""
         if not self.log_path.exists():
             return ""
         with open(self.log_path, "rb") as file:

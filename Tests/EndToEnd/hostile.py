@@ -77,7 +77,7 @@ class Attacker:
             pass
 
     def read_to_end(self):
-        """What came until the server closed the connection, which it must do."""
+        """Reads until the server closes the connection, which it must do."""
         received = b""
         try:
             while part := self.socket.recv(1 << 16):

@@ -1,4 +1,4 @@
-"""Who the tests are: an ordinary user, also where pytest runs as root, since that is who runs most servers.
+"""Runs the tests as an ordinary user, also where pytest runs as root, since most servers run that way.
 
 The real and the effective ids change, and only the saved ones stay root's. A program that is started gets copies of the effective ids for
 its saved ones, so it is the user's alone and cannot come back.

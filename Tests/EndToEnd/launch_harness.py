@@ -64,7 +64,7 @@ class Programs:
 
 
 def find_programs(server):
-    """gulpd is the server under test, or $GULPD when that is etcd; the others lie beside it unless named."""
+    """gulpd is the server under test, or $GULPD when that is etcd; the others are beside it unless named."""
     gulpd = os.path.abspath(os.environ.get("GULPD") or (built("gulpd") if server.is_etcd else server.binary))
     found = {"gulpd": gulpd}
     for variable, name in (("GULP_GUARD", "gulp-guard"), ("MEGAMD", "megamd"), ("MEGAM", "megam")):
@@ -106,7 +106,7 @@ def process_environment(pid):
 
 @dataclass
 class LiveRun:
-    """What is alive of one run of an instance."""
+    """The live processes of one run of an instance."""
 
     marker: str
     instance: str
@@ -168,7 +168,7 @@ def end_runs(tag):
 
 
 def end_components_in(directory: Path) -> None:
-    """Kills the components whose agents lay there, also those without a tag in their names. Their guards then end."""
+    """Kills the components whose agents had their data there, also those without a tag in their names. Their guards then end."""
     for pid in filter(str.isdigit, os.listdir("/proc")):
         if process_environment(pid).get("MEGAM_OUTPUTS", "").startswith(f"{directory}/"):
             with contextlib.suppress(ProcessLookupError):
@@ -306,7 +306,7 @@ class Engine(Program):
 
 @dataclass
 class Answer:
-    """What a run of megam said."""
+    """The exit code and the output of a run of megam."""
 
     code: int
     out: str
@@ -480,7 +480,7 @@ class Site:
         return entry and entry.value
 
     def report(self, name, instance):
-        """What the node that an instance is assigned to reports of it; None if nothing."""
+        """Returns the instance's report from its assigned node; None without one."""
         nodes = [node for node, of in self.assignments(name) if of == instance]
         reports = self.keys("/megam/reports/")
         found = [
@@ -503,10 +503,10 @@ class Site:
         return last
 
     def unsettled(self, name):
-        """What is still to come until all of the assembly is right; "" if nothing.
+        """Says why the assembly has not settled yet; "" if it has.
 
         Right is: it is running; each instance has one assignment, on a live node; on the live nodes exactly one run of
-        each is alive, there; and its report says so. What runs on nodes whose agent is dead or frozen does not count.
+        each is alive, there; and its report says so. Runs on nodes whose agent is dead or frozen do not count.
         """
         keys = self.keys()
         state = keys.get(f"/megam/assemblies/{name}/state")
@@ -569,7 +569,7 @@ class Site:
         wait_for(self.left_behind, deadline, "nothing to be left of the destroyed assemblies")
 
     def left_behind(self):
-        """What is in the store or runs although there should be nothing but nodes, agents, engines and requests."""
+        """Lists the keys and runs that remain, apart from the records of nodes, agents, engines and requests."""
         kept = r"/megam/(cluster|nodes/[^/]+|agents/[^/]+/alive|engine/status|engine/leader/[^/]+|requests/[^/]+)"
         kept += "|/megam/analytics/(alive|record)"
         keys = [key for key in self.keys() if not re.fullmatch(kept, key)]

@@ -27,7 +27,7 @@ def compile_library(directory):
 
 @dataclass(frozen=True)
 class Cut:
-    """What a power cut did to one file."""
+    """The effect of a power cut on one file."""
 
     path: Path
     synced: int
@@ -47,7 +47,7 @@ class LossyDisk:
         return {"LD_PRELOAD": str(self.library), "LOSSY_TABLE": str(self.table)}
 
     def begin(self):
-        """What is on disk now is durable: a program that starts after a power cut finds just that."""
+        """Marks the present files as durable, as a program finds them after a power cut."""
         self.table.unlink(missing_ok=True)
         self._old_bytes.unlink(missing_ok=True)
         self.found = {(about.st_dev, about.st_ino): about.st_size for _, about in self._files()}

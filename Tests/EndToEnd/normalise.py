@@ -1,4 +1,4 @@
-"""What two runs of one etcdctl script may differ in, and nothing else.
+"""Hides the values in which two runs of one etcdctl script may differ, and nothing else.
 
 Both clusters sit on the same ports with the same names and token, so ids, URLs and revisions are compared as they
 are. Replaced are only: Raft terms and indexes, sizes, the server's patch version, times and durations, lease ids

@@ -1,4 +1,4 @@
-"""Data that is too large or too particular for the repository: it lies in a folder `shared` beside the repository's own."""
+"""Finds data that is too large or too particular for the repository, in a folder `shared` beside the repository's own."""
 
 import os
 

@@ -1,4 +1,4 @@
-"""What stamper.py wrote, read: which runs there were, from when to when, and which of one instance overlap."""
+"""Reads the files of stamper.py: which runs there were, from when to when, and which of one instance overlap."""
 
 from dataclasses import dataclass
 from itertools import combinations

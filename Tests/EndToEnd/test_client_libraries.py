@@ -15,7 +15,7 @@ PYTHONS = {"etcd3": ".venv/bin/python"}  # the others do not go with the tests' 
 
 
 def use(library, server, processes, ports):
-    """What the library's script prints about a fresh member."""
+    """Runs the library's script against a fresh member, and returns its output."""
     cluster = Cluster(server, processes, 1, ports=ports, directory=f"{library}-{server.kind}-{len(processes.running)}").start()
     python = ROOT / PYTHONS.get(library, ".venv/clients/bin/python")
     assert python.exists(), f"no {python}; run: bash cluster/install-deps.sh test"

@@ -148,7 +148,7 @@ def test_a_log_whose_last_record_did_not_all_arrive_is_recovered(written, role, 
 
 @only_gulpd
 def test_a_record_that_was_only_half_written_is_dropped(written):
-    """What a crash in the middle of a write leaves: behind all that was acknowledged, the beginning of one more record."""
+    """A crash during a write leaves the beginning of one more record after the acknowledged ones."""
     member = chosen(written, "follower")
     member.kill()
     path = log_files(member)[-1]

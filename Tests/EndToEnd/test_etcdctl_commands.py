@@ -1,6 +1,6 @@
 """Every command of etcdctl, of 3.4.23 and of 3.5.1, for the server under test.
 
-Those that answer at once run in test_etcdctl_parity.py, which compares each answer with etcd's. Here are the others: what goes on
+Commands that answer at once run in test_etcdctl_parity.py, which compares each answer with etcd's. Here are the others: what goes on
 until a signal, what changes the cluster, and what takes its time.
 """
 

@@ -183,7 +183,7 @@ class Etcdctl:
                 wait_until(arrived, 20, f"{' '.join(argv)} to print {end!r}")
                 return "went on", seen.decode(), ""
             except AssertionError:
-                # What it printed instead is what differs.
+                # Return the actual output, so that the comparison shows it.
                 return "printed something else", seen.decode(), ""
             finally:
                 process.kill()

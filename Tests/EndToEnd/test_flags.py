@@ -1,4 +1,4 @@
-"""What a member says before it serves anything: flags, versions, and refusals that touch nothing."""
+"""A member's output before it serves anything: flags, versions, and refusals that touch nothing."""
 
 import json
 import os

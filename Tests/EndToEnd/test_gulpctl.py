@@ -398,7 +398,7 @@ def test_compaction(pair):
 
 
 def in_any_order(output):
-    """What is printed of endpoints that answer in any order."""
+    """Sorts the output about endpoints, which answer in any order."""
     return sorted(re.findall(rb"[^,{}\n]+", without_times(output)))
 
 

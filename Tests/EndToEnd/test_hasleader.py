@@ -1,4 +1,4 @@
-"""What a member without a leader answers, and what one answers to methods it does not know."""
+"""The answers of a member without a leader, and the answers to unknown methods."""
 
 import threading
 

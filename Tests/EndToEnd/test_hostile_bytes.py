@@ -141,7 +141,7 @@ def test_floods_of_settings_and_pings(attacked):
     assert attacker.goaway() == (ENHANCE_YOUR_CALM, "too many settings")
     attacker = Attacker(attacked.client_port).send(frame(PING, 0, 0, b"12345678") * 50_000)
     assert attacker.goaway() == (ENHANCE_YOUR_CALM, "too_many_pings")
-    # What costs little is borne.
+    # Cheap frames are tolerated.
     idle = frame(PRIORITY, 0, 1, b"\0\0\0\0\1") + frame(WINDOW_UPDATE, 0, 0, b"\0\0\0\1") + frame(99, 0, 7, b"?")
     Attacker(attacked.client_port).send(idle * 50_000).close()
 
@@ -233,7 +233,7 @@ def test_a_gateway_body_of_many_requests(attacked):
 
 
 def test_a_peer_that_is_none(attacked):
-    """Whoever reaches the peer port can ask who the cluster is, and then speak as a member of it."""
+    """Any program that reaches the peer port can ask for the cluster's id, and then speak as a member."""
     status = attacked.status()
     cluster, own = status.header.cluster_id, status.header.member_id
     for noise in (b"GET / HTTP/1.1\r\n\r\n", b"gulppeer\xff\xff", peer_hello(cluster + 1, 5, own, 1)):

@@ -1,4 +1,4 @@
-"""What programs do while there is nothing to do."""
+"""Idle programs rarely wake up."""
 
 import time
 from pathlib import Path
@@ -30,6 +30,6 @@ def test_idle_agents_engines_and_clients_sleep(server, programs, gulpctl, proces
             busy = {name: rate for name, rate in rates.items() if rate > MOST_PER_SECOND}
             return f"they wake so often a second: {busy}" if busy else ""
 
-        # What follows a start may take its time.
+        # The work after a start may take a while.
         wait_for(restless, 60, "the programs to come to rest")
         assert all(process.poll() is None for process in idle.values())

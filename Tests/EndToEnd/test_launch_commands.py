@@ -235,7 +235,7 @@ def test_output_that_nobody_gets_does_not_turn_a_failure_into_success(site):
     os.close(reading)
     try:
         assert run(writing, "launch", failing, "--wait", "--name", site.name("gone")).returncode == 3
-        # Whoever has read enough of a list closes it.
+        # A reader may close the pipe before the list ends.
         assert run(writing, "list").returncode == 0
     finally:
         os.close(writing)
@@ -266,7 +266,7 @@ def test_the_sample_answers_from_both_instances_also_after_one_s_node_died(site)
     assert len({run.node for run in before.values()}) == len(before) == 2
 
     def silent():
-        """What does not answer, or not as itself."""
+        """Names an instance that does not answer, or answers as another."""
         for instance, run in site.runs(name).items():
             report = site.report(name, instance)
             url = report and report["outputs"].get("url")

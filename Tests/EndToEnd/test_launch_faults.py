@@ -161,7 +161,7 @@ def test_guards_and_components_killed_are_run_again_and_frozen_ones_are_left_alo
     killed_guards, frozen_guards, killed, frozen = (
         [f"{name}.keep.{index}", f"{name}.stop.{index}"] for index in range(4)
     )
-    # What escaped from its parent must be gone before the next attempt, too.
+    # A process that escaped from its parent must be gone before the next attempt, too.
     killed_guards.append(f"{name}.escaping.0")
     killed.append(f"{name}.escaping.1")
     stopped = [before[i].guard for i in frozen_guards] + [pid(i) for i in frozen]
@@ -248,7 +248,7 @@ def test_a_machine_frozen_whole_runs_on_for_a_moment_only_with_a_lower_token(sit
     for instance, runs in stamped_runs(site.stamps).items():
         if instance.startswith(f"{name}.stop."):
             for old, new in overlaps(runs):
-                # Whoever keeps the highest token seen can refuse it.
+                # A service that keeps the highest token seen can refuse it.
                 assert old.node == agent.name and old.token < new.token, f"{old} beside {new}"
                 assert old.last < thawed + 2e9, f"{old} ran on for long after its machine thawed at {thawed}"
 

@@ -1,4 +1,4 @@
-"""What the tests of launches see of processes and of the store, without any launch."""
+"""Tests the launch harness's view of processes and of the store, without any launch."""
 
 import secrets
 

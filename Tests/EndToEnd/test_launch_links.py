@@ -102,7 +102,7 @@ def test_a_leading_engine_cut_off_is_followed_by_another_and_does_nothing_when_i
     name, before = launch_both(site, f"leader-{how}")
     old = site.leading_engine()
     getattr(old.link, how)()
-    # What the old one decides now, if it hears of it, arrives late or never.
+    # If the old engine hears of this launch, its decisions arrive late or never.
     late = site.launch(f"late-{how}", site.stamper("late", 2, on_disconnect="stop"), wait=False)
 
     def same_leader():

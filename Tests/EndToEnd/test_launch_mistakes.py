@@ -89,7 +89,7 @@ def test_more_than_all_nodes_have_says_what_is_missing(site):
         record = site.wait_state(name, "preerror")
     assert "memory" in record["reason"], record
     assert_quiet(site)
-    # What does not fit takes no room from what does.
+    # An assembly that does not fit takes no capacity from one that does.
     other = site.launch("modest", site.stamper("modest", 3, requirements={"cores": 7, "memory": "7GiB"}))
     assert len({run.node for run in site.wait_settled(other).values()}) == 3
 

@@ -44,7 +44,7 @@ def of_kind(runs, kind):
 
 
 def interrupted(runs):
-    """What of these is not alive any more."""
+    """Names the runs that have ended."""
     gone = [run for run in runs.values() if not all(process_state(pid) for pid in run.pids)]
     return f"{gone} ended" if gone else ""
 
@@ -150,7 +150,7 @@ def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(
         engine.freeze()
         site.store.kill_all()
         site.store.start()
-        # What follows cannot be waiting in their sockets.
+        # The following changes cannot be waiting in their sockets.
         site.megam("destroy", gone)
         late = site.launch("late", site.stamper("late", 2), wait=False)
         kv, stray = site.store.leader().kv, f"/megam/agents/{agent}/stray".encode()

@@ -1,6 +1,6 @@
 """Everything fails at random for a while: agents, guards, components, engines and members are killed and frozen.
 
-Whatever happens, of a component with `on-disconnect: stop` never do two runs overlap, and when it is over all runs as it should.
+Two runs of a component with `on-disconnect: stop` never overlap, and at the end everything runs as it should.
 
     GULP_SEED            repeats the draws (printed; the interleaving of processes is not repeated)
     GULP_STORM_SECONDS   how long it lasts   (45)
@@ -34,7 +34,7 @@ def rng():
 
 
 class Storm:
-    """Strikes at random, and knows when to mend what it struck.
+    """Injects faults at random, and knows when to undo each.
 
     A guard and its own agent are never frozen at the same time: that only a fencing token survives.
     """

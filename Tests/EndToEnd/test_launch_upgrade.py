@@ -18,7 +18,7 @@ from launch_harness import (
 
 @pytest.fixture(scope="module")
 def one(server, programs, module_processes):
-    """One node, so that an instance's failure cannot be mended elsewhere; its programs can be removed."""
+    """One node, so that a failed instance cannot be replaced elsewhere; its programs can be removed."""
     first = installed(programs, module_processes, "first")
     # A lease that outlives the time until the next gulpd works, also on a machine with other work.
     with running_site(server, first, module_processes, agents=1, lease=60, engine_lease=LEASE_SECONDS) as site:

@@ -20,7 +20,7 @@ def test_a_lock_is_taken_given_back_and_refused_as_by_etcd(pair):
     grant(pair, lease, other_lease)
     name = b64("lock")
     same(pair, "/v3/lock/lock", {"name": name, "lease": "77"})
-    # Who has it gets it again.
+    # The holder gets the lock again.
     answer = same(pair, "/v3/lock/lock", {"name": name, "lease": "77"})[2]
     assert answer["key"] == b64("lock/4d")
     same(pair, "/v3/kv/range", {"key": answer["key"]})
@@ -47,7 +47,7 @@ def test_an_election_goes_as_with_etcd(pair):
     same(pair, "/v3/election/campaign", {"name": name, "lease": "1", "value": b64("nobody")})
     answer = same(pair, "/v3/election/campaign", {"name": name, "lease": "77", "value": b64("first")})[2]
     leader = answer["leader"]
-    # Who leads and campaigns with another value proclaims it.
+    # A leader that campaigns with another value proclaims it.
     same(pair, "/v3/election/campaign", {"name": name, "lease": "77", "value": b64("second")})
     same(pair, "/v3/election/leader", {"name": name})
     same(pair, "/v3/election/proclaim", {"leader": leader, "value": b64("third")})

@@ -67,9 +67,8 @@ def test_a_power_cut_on_all_members_loses_nothing_acknowledged(server, processes
     cluster.close()
 
 
-# What a loss looks like: acknowledged puts that no member has, members that differ, a member that sees itself that its log
-# ends before its witness or its state does, or lacks a record before others, and refuses to start, or one whose log kept more than the others' and does not
-# get past where they wrote something else in the same term.
+# The signs of a loss: acknowledged puts that no member has; members that differ; a member that refuses to start because its log ends before
+# its witness or its state, or lacks a record; or a member whose log kept more than the others' and conflicts with theirs in the same term.
 LOSS = re.compile(
     r"lost \d+ of \d+ acknowledged|members to have one revision|states differ|acknowledged entries are missing"
     r"|the record at byte \d+ is (missing|not what was written)"
@@ -81,8 +80,8 @@ LOSS = re.compile(
 def test_the_same_check_fails_when_the_log_is_not_synced(server, processes, library, rng, witness):
     """Proof that the check sees a loss: the same server with the log's sync switched off, on a synced member's data.
 
-    With the notes that members keep of how far their logs were written, they see it themselves. Those are never
-    synced, so they may be lost too; then only the clients know.
+    With the notes that members keep of how far their logs were written, they see it themselves. The notes are never synced, so they may be
+    lost too; then only the clients know.
     """
     unsynced = built("gulpd-unsynced")
     cluster = lossy_cluster(server, processes, library)

@@ -12,7 +12,7 @@ TTL = 4
 
 
 def renew(member, lease, timeout=10):
-    """What is left of the lease after a renewal; 0: there is none."""
+    """Renews the lease and returns its TTL; 0 if it is gone."""
     stub = rpc_pb2_grpc.LeaseStub(member.channel)
     stream = stub.LeaseKeepAlive(iter([rpc_pb2.LeaseKeepAliveRequest(ID=lease)]), timeout=timeout, wait_for_ready=True)
     return next(stream).TTL
@@ -41,7 +41,7 @@ def test_members_stopped_for_longer_than_a_lease_do_not_end_it(server, processes
     assert renew(member, 1) == TTL
     assert member.kv.Range(rpc_pb2.RangeRequest(key=b"kept"), timeout=10).count == 1
 
-    # What nobody renews ends, the pause and the change of leader that it may have caused added.
+    # A lease that nobody renews expires, later by the pause and by any change of leader.
     def is_gone():
         renew(member, 1)
         return member.kv.Range(rpc_pb2.RangeRequest(key=b"left"), timeout=10).count == 0

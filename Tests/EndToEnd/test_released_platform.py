@@ -1,4 +1,4 @@
-"""What release 0.2 (commit fbad3de) stored opens: members, agents, the gateway's database and the analytics' archive."""
+"""The data of release 0.2 (commit fbad3de) opens: members, agents, the gateway's database and the analytics' archive."""
 
 import json
 import subprocess

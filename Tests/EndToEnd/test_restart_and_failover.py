@@ -58,7 +58,7 @@ def test_all_three_killed_at_once_lose_nothing(three, value_bytes, rounds):
 def test_a_leader_whose_process_has_ended_is_replaced_without_waiting_for_an_election_timeout(make_cluster, server):
     if server.is_etcd:
         pytest.skip("etcd waits")
-    # Whoever waited for the timeout would wait for at least ten seconds.
+    # An election by timeout would take at least ten seconds.
     cluster = make_cluster(3, flags=["--heartbeat-interval", "500", "--election-timeout", "10000"])
     cluster.start()
     # From then on a put that the leader took with it is made again.
@@ -96,7 +96,7 @@ def test_a_follower_away_for_longer_than_the_log_is_kept_catches_up_by_snapshot(
     wait_until(lambda: snapshot_was_installed(away), 5, f"{away.name}'s log to tell of an installed snapshot")
     cluster.wait_same_revision()
     cluster.assert_same_hash()
-    # What came by snapshot survives a restart too.
+    # Data that came by snapshot survives a restart too.
     away.kill()
     away.start().wait_ready()
     assert_nothing_lost(cluster, writers.acknowledged)
@@ -156,7 +156,7 @@ def test_a_stopping_member_says_so_to_the_supervisor(make_cluster, processes, se
 
 
 class Notices:
-    """What has arrived on a supervisor's socket."""
+    """The notices that have arrived on a supervisor's socket."""
 
     def __init__(self, supervisor):
         self.supervisor, self.lines = supervisor, []

@@ -1,5 +1,5 @@
-"""What `make run` does once it has built: three members with agents, two engines, analytics, a gateway and the samples;
-Ctrl-C stops all of it cleanly, and a second run finds the data again and starts the samples."""
+"""Tests `make run` after its build: it starts three members with agents, two engines, analytics, a gateway and the samples; Ctrl-C stops
+all of it cleanly, and a second run finds the data again and starts the samples."""
 
 import json
 import os
@@ -66,7 +66,7 @@ class Run:
 
 
 def page(port):
-    """What an instance of the sample answers; None while it does not."""
+    """Returns the page of an instance of the sample; None while it does not answer."""
     try:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=5) as answer:
             return answer.read().decode()

@@ -1,4 +1,4 @@
-"""What a member says of its size, beside etcd 3.5.1."""
+"""Compares the sizes that a member reports with those of etcd 3.5.1."""
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2

@@ -1,4 +1,4 @@
-"""The modules lie in wings, and a wing imports only the wings that docs/ARCHITECTURE.md allows it."""
+"""The modules are grouped in wings, and a wing imports only the wings that docs/ARCHITECTURE.md allows it."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""What an operator does on a host, and looks at afterwards."""
+"""An operator's steps on a host, and the checks after them."""
 
 from hosts import Host, wait_until
 

@@ -76,7 +76,7 @@ def manifest(targets, package):
 
 
 def copy_sources(variants, directory):
-    """Makes or refreshes the copy with all variants in it. What has not changed is not touched, and so not built again."""
+    """Makes or refreshes the copy with all variants in it. Unchanged files are not touched, and so not built again."""
     targets, package = targets_of_simulator()
     folders = [target["path"] for target in targets]
     contents = {}
@@ -132,7 +132,7 @@ class Simulator:
     program: Path
 
     def failure(self, seed, options, variant=None):
-        """What the simulator reports for one seed; None when the run passes."""
+        """Returns the simulator's failure for one seed; None when the run passes."""
         command = [self.program, "--seed", str(seed), "--json", *options]
         environment = os.environ | {"PLANTED": variant or "", "SWIFT_BACKTRACE": "enable=no"}
         try:
@@ -221,7 +221,7 @@ def main():
     chosen = [variant for variant in variants if not asked.names or variant.name in asked.names]
     passed = failed = 0
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        # Those that may take many seeds first, so that they do not end alone.
+        # Start the variants that may take many seeds first, so that they do not end alone.
         runs = [pool.submit(check_control, simulator, options) for options in CONTROLS] + [
             pool.submit(check, simulator, variant, asked.seeds_scale)
             for variant in sorted(chosen, key=lambda variant: -variant.seeds)]

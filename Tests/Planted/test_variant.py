@@ -1,4 +1,4 @@
-"""What the runner makes of variants: `python3 -m unittest discover -s Tests/Planted`."""
+"""Tests how the runner reads and applies variants: `python3 -m unittest discover -s Tests/Planted`."""
 
 import tempfile
 import unittest

@@ -112,7 +112,7 @@ def place_of(variant, edit, text):
 
 
 def edits_by_file(variants):
-    """What `edited` takes, for each file that the variants change."""
+    """Returns the edits for `edited`, for each file that the variants change."""
     edits = {}
     for variant in variants:
         for edit in variant.edits:

@@ -4,7 +4,7 @@
 
 Clients write, read, watch and hold leases; assemblies come and go, and their outputs never rest; members, agents and engines are killed and
 started again. One of each kind is spared: the witnesses. Twice all load is taken away and all data deleted, after a first part and at the end.
-What the witnesses then hold (memory, open files, threads, disk) may not have grown.
+The witnesses' use of memory, open files, threads and disk must not have grown between the two.
 """
 
 import contextlib
@@ -118,7 +118,7 @@ def empty(site):
 
 
 def holdings(site):
-    """What each witness holds."""
+    """Returns each witness's use of resources."""
     found = {}
     witnesses = [site.store.members[0], site.agents[0], site.engines[0]]
     for witness in witnesses:

@@ -31,7 +31,7 @@ struct Digest {
     var text: String { String(high, radix: 16) + "-" + String(low, radix: 16) }
 }
 
-/// What a state holds, in memory, so that entries can be applied to it without changing it.
+/// A copy of a state in memory, so that entries can be applied without changing the state.
 struct Contents {
     var records: [Revision: [UInt8]] = [:]
     var notes: [[UInt8]: [UInt8]] = [:]
@@ -51,7 +51,7 @@ struct Contents {
         self.notes = notes
     }
 
-    /// What the tests' members do with an entry: the payload is an event, and one note counts them.
+    /// Applies an entry as the tests' members do: the payload is an event, and one note counts them.
     mutating func apply(_ entry: Entry) {
         records[Revision(main: Int64(entry.index.rawValue))] = entry.payload
         notes[Array("last".utf8)] = Array("\(entry.index.rawValue)".utf8)

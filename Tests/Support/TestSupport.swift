@@ -3,7 +3,7 @@ import FreePorts
 import Glibc
 import Synchronization
 
-/// What the tests with real processes share: finding the programs, free ports, members of a store, waiting.
+/// Helpers for the tests with real processes: finding the programs, free ports, members of a store, waiting.
 public enum TestSupport {
     /// The folder of the package.
     public static var root: String {
@@ -16,7 +16,7 @@ public enum TestSupport {
         try program("gulpd", variable: "GULPD", places: ["\(root)/.build/release/gulpd"])
     }
 
-    /// What a variable of the environment names, or the first of some places where there is a program.
+    /// Returns the program that an environment variable names, or else the first one found in `places`.
     public static func program(_ name: String, variable: String, places: [String]) throws -> String {
         let given = ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
         let places = given ?? places
@@ -30,7 +30,7 @@ public enum TestSupport {
     public static func freePorts(_ count: Int) throws -> [Int] { try FreePorts.find(count) }
 }
 
-/// What kept a test from going on.
+/// An error that stops a test.
 public struct Complaint: Error, CustomStringConvertible {
     public let description: String
     public init(_ description: String) { self.description = description }

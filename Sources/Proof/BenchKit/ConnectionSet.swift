@@ -5,7 +5,7 @@ import Glibc
 final class ConnectionSet {
     let connections: [LoadConnection]
     private let poller: Int32
-    /// Whose sockets took no more: they are told when there is room.
+    /// The connections whose sockets are full. They resume when the socket is writable.
     private var heldUp: Set<Int> = []
 
     /// - Parameter ports: of the servers; connections go to them in turn.

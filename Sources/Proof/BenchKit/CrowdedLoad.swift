@@ -3,7 +3,7 @@ import Histogram
 /// Small puts on a connection over which large ranges come all the time. Clients of all kinds keep one connection for everything that they do, so a
 /// put should not wait behind what somebody else reads.
 struct CrowdedLoad {
-    /// What is read, all of it at once.
+    /// The keys that each large read fetches at once.
     var keys: BenchKeys
     var readers: Int
 

@@ -7,7 +7,7 @@ public enum Curve: String, CaseIterable, Codable, Sendable {
     public struct Point: Codable, Sendable {
         public var x: Double
         public var contestant: Contestant
-        /// What is measured, `put` or `range` say.
+        /// The measured operation, such as `put` or `range`.
         public var line: String
         /// Answers (for `watchers`: events) a second.
         public var rate: Double

@@ -48,7 +48,8 @@ final class LoadConnection {
     /// Bodies that the server's windows hold back.
     private var waiting: [(place: Int, bytes: ArraySlice<UInt8>, ends: Bool)] = []
 
-    /// What to do with an answer's message; nil for a call that ended without one. For a streaming call it comes with each message.
+    /// Receives an answer's message, or nil for a call that ended without one. For a streaming call it comes with each
+    /// message.
     var onAnswer: (_ place: Int, _ message: UnsafeRawBufferPointer?) -> Void = { _, _ in }
 
     /// - Parameter places: calls at a time, a power of two.
@@ -223,7 +224,7 @@ final class LoadConnection {
             if flags & HTTP2Frame.endStream != 0, calls[place].stream == stream, calls[place].isOpen { end(place) }
         case HTTP2Frame.resetStream:
             let place = place(of: stream)
-            // What came before it is the answer: a server may cut off a request that it has no use for.
+            // The frames before the reset are the answer: a server may cut off a request that it does not need.
             if calls[place].stream == stream, calls[place].isOpen { end(place) }
         case HTTP2Frame.settings where flags & HTTP2Frame.acknowledgement == 0:
             for entry in stride(from: 0, to: payload.count - 5, by: 6) where payload[entry + 1] == 4 {

@@ -21,7 +21,7 @@ struct Load {
     var seconds = 5.0
 }
 
-/// What came of a load.
+/// The result of one load.
 struct Measurement {
     /// Answers a second in the measured time.
     var rate = 0.0

@@ -1,10 +1,10 @@
 import Glibc
 
-/// What one measurement came to.
+/// The result of one measurement.
 public struct Figures: Codable, Sendable {
     /// In the row's unit.
     public var value: Double
-    /// More of it: latencies in ms (`p50`, `p99`, `p99.9`), processor time in µs for each request (`cpu`).
+    /// Further figures: latencies in ms (`p50`, `p99`, `p99.9`), CPU time in µs for each request (`cpu`).
     public var details: [String: Double] = [:]
 }
 
@@ -28,7 +28,7 @@ public struct BenchSettings: Codable, Sendable {
     public init() {}
 }
 
-/// What a stage measures with.
+/// The programs and settings that a stage measures with.
 struct Bench: Sendable {
     var programs: Programs
     var settings: BenchSettings
@@ -198,7 +198,7 @@ extension Stage {
                 row("put-\(text.filter { $0 != " " })", "Put of \(text), \(16 * perConnection) in flight"), keys: keys
             ) {
                 bench, cluster in
-                // What a large value leaves behind is not to reach the quota.
+                // The history of large values must not reach the quota.
                 var load = bench.load(perConnection: perConnection)
                 if bytes > 100_000 { (load.warmUp, load.seconds) = (0.5, 2) }
                 return Figures(try cluster.measure(Puts(keys), load, changes: true))

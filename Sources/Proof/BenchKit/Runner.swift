@@ -1,6 +1,6 @@
 import Foundation
 
-/// What was measured of one row: a figure of each program for every round.
+/// The results of one row: a figure of each program for every round.
 public struct RowResult: Codable, Sendable {
     public var row: Row
     public var etcd: [Figures] = []

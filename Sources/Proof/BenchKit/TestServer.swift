@@ -19,7 +19,7 @@ public struct Programs: Sendable {
     func path(of contestant: Contestant) -> String { contestant == .etcd ? etcd : gulpd }
 }
 
-/// The servers that run now. Whoever interrupts a measurement must not be left with them.
+/// The servers that run now. An interrupted measurement must not leave them running.
 public enum RunningServers {
     private static let processes = Mutex<Set<pid_t>>([])
 
@@ -173,7 +173,7 @@ final class TestCluster {
 
     // MARK: What it takes
 
-    /// Seconds of processor time that the members have used.
+    /// Seconds of CPU time that the members have used.
     var processorSeconds: Double {
         let ticks = members.reduce(0.0) { sum, member in
             guard let process = member.process,
@@ -201,7 +201,7 @@ final class TestCluster {
         }
     }
 
-    /// What a member has on the disk, in MiB.
+    /// A member's disk usage, in MiB.
     var diskMebibytes: Double {
         let files = FileManager.default.enumerator(atPath: dataDirectory(of: members[0]).path)
         var blocks = 0

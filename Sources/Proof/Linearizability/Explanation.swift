@@ -24,7 +24,7 @@ public struct Explanation: Sendable, CustomStringConvertible {
         }
         let used = Set(order)
         let blocked = history.operations[stuck]
-        // Whatever else could have been next.
+        // The other operations that could have been next.
         let others = history.operations.indices.filter {
             $0 != stuck && !used.contains($0) && history.operations[$0].calledAt <= blocked.answeredAt
         }

@@ -1,7 +1,7 @@
-/// What concurrent clients asked, and what they were answered.
+/// The calls of concurrent clients, with their answers.
 public struct History<Call, Answer> {
     public struct Operation {
-        /// Who asked; only for explanations.
+        /// The caller; only for explanations.
         public var client: Int
         public var call: Call
         public var calledAt: Int64

@@ -1,4 +1,4 @@
-/// What clients of one store saw, from every side: answers, reads of past revisions, watches.
+/// Everything that the clients of one store saw: answers, reads of past revisions, watches.
 ///
 /// Reads that may be stale (serializable ones), reads at a revision and watches tell of a past state; when they were asked for
 /// says nothing about when that state was. They are held against the order that the other operations have, as witnesses.

@@ -1,4 +1,4 @@
-/// What can be asked of a `KeyValueModel`, and answered.
+/// The calls and answers of a `KeyValueModel`.
 extension KeyValueModel {
     public enum Call: Sendable, Hashable {
         case query(Query)
@@ -131,7 +131,7 @@ extension KeyValueModel {
     }
 
     public enum Refusal: Error, Sendable, Hashable {
-        /// What a put was to keep is not there.
+        /// A put was to keep the value or the lease of a key that does not exist.
         case keyNotFound
         case futureRevision
         /// For a reason that this model does not know about.

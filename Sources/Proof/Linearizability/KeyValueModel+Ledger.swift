@@ -1,10 +1,10 @@
 extension KeyValueModel {
     /// For each key, the revisions at which no unanswered call can have written it.
     ///
-    /// Whoever saw a record also saw that its key was not written between the record's revision and the read's. And two
-    /// records of one life of a key count, by their versions, the writes between them: if all of these are known by
-    /// their answers, there was no other. Without this the search would choose an unanswered write here and find out only at
-    /// the key's next read, many other choices later.
+    /// A read that saw a record also proves that its key was not written between the record's revision and the read's.
+    /// And two records of one life of a key count, by their versions, the writes between them: if all of these are
+    /// known by their answers, there was no other. Without this the search would choose an unanswered write here and
+    /// find out only at the key's next read, many other choices later.
     struct Ledger: Sendable {
         private struct Sight {
             var modRevision: Int64

@@ -1,5 +1,5 @@
 extension KeyValueModel.State {
-    /// What a query of this very state shows.
+    /// Answers a query from this state.
     func page(_ query: KeyValueModel.Query) -> KeyValueModel.Page {
         let live = query.keys.filter { slots[$0].version > 0 }
         if query.countOnly { return KeyValueModel.Page([], count: live.count) }

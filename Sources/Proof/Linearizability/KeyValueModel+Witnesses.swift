@@ -1,13 +1,13 @@
 extension KeyValueModel {
-    /// What is known of the state at a revision, or of how it came about, from whoever saw it, at whatever time.
+    /// An observation of the state at a revision, or of the change that led to it, by any client at any time.
     public enum Witness: Sendable, Hashable {
         /// A read of that revision.
         case read(Query, Page)
         /// The record that this revision wrote.
         case record(Found)
-        /// What changed in a range, all of it and in order.
+        /// All changes in a range, in order.
         case changes(Range<Int>, [Change])
-        /// What a transaction that changes nothing was answered in that state.
+        /// The answer to a transaction that changed nothing in that state.
         case answered(Transaction, Outcome)
         /// All keys that were attached to a lease.
         case attached(lease: Int64, [Int])
@@ -29,7 +29,7 @@ extension KeyValueModel {
             case .changes(0..<keys, let changes) where whole[revision] == nil:
                 whole[revision] = changes
             case .record:
-                // Whoever reads a key shows the same record again.
+                // Every read of a key shows the same record again, so keep it once.
                 if byRevision[revision]?.contains(witness) != true { byRevision[revision, default: []].append(witness) }
             default:
                 byRevision[revision, default: []].append(witness)
@@ -73,7 +73,7 @@ extension KeyValueModel {
 
         func agree(with changes: [Change], _ after: State) -> Bool { objection(to: changes, after) == nil }
 
-        /// What somebody saw that was otherwise.
+        /// Returns an observation that contradicts these changes, if there is one.
         func objection(to changes: [Change], _ after: State) -> Witness? {
             if let expected = whole[after.revision], expected != changes { return .changes(0..<keys, expected) }
             return byRevision[after.revision]?.first { witness in

@@ -170,7 +170,7 @@ extension KeyValueModel {
         mutating func perform(_ call: Call) -> Result<Outcome, Refusal> {
             do {
                 if case .transaction(let transaction) = call {
-                    // What could be refused is, before anything is written.
+                    // Refusals are found before anything is written.
                     var paths: [Bool] = []
                     try choose(transaction, &paths)
                     var position = 0

@@ -20,7 +20,7 @@
 ///
 /// It shares no code with the store, and knows nothing of how the operations were carried out.
 
-/// What is to be said of a history.
+/// The checker's verdict on a history.
 public enum Verdict: Sendable {
     /// - Parameter order: in which the operations may have taken effect, as positions in the history; those without an
     ///   answer appear only where they are needed.

@@ -3,15 +3,15 @@ import SeededRandom
 /// The search for an order of a history's operations that its model agrees with.
 ///
 /// Calls and answers of the answered operations stand in a doubly linked list in the order of time. An operation
-/// is put next in the order by taking its call and answer out of the list, and taken back by putting them in again. Whatever
-/// is called before the first answer in the list may be next; that first answer's own operation must come before anything
-/// called after it. Operations without an answer are candidates from their call on, and need never be used.
+/// is put next in the order by taking its call and answer out of the list, and taken back by putting them in again. Any
+/// operation called before the first answer in the list may be next; that first answer's own operation must come before
+/// anything called after it. Operations without an answer are candidates from their call on, and need never be used.
 struct Search<Model: SequentialModel> {
     /// One operation put in order.
     private struct Step {
         var operation: Int
         var before: Model.State
-        /// What else could have been put here: `choices[nextChoice...]` up to the next step's. nil: nothing else need be.
+        /// The alternatives for this step: `choices[nextChoice...]` up to the next step's. nil: nothing else need be.
         var firstChoice: Int?
         var nextChoice = 0
     }
@@ -146,7 +146,7 @@ struct Search<Model: SequentialModel> {
             place = Int(next[place])
         }
         let deadline = place
-        // What was called last is most likely to be what took effect now; what has long been waiting may never have.
+        // Try the latest call first: it most likely took effect now, while an old one may never have.
         for operation in unanswered.reversed() where callPlace[operation] < deadline && !isOrdered[operation] {
             effort += 1
             // Third rule: an operation without an answer that changes nothing here need not have happened here.

@@ -1,4 +1,4 @@
-/// What an object does when it is asked one thing after another: the specification that a history is held against.
+/// The specification that a history is checked against: an object's behaviour when it gets one call after another.
 ///
 /// It must be a function of its arguments: the search asks about the same states again and again.
 public protocol SequentialModel {

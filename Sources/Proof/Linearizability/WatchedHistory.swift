@@ -95,7 +95,7 @@ struct WatchedHistory {
 
     private struct Violation: Error { var explanation: Explanation }
 
-    /// Who made a revision, as far as an answer says, and what it led to.
+    /// Returns the operation that made a revision, if an answer shows it, and the resulting state.
     private mutating func makeRevision(
         _ position: Int, from before: KeyValueModel.State
     ) -> Result<(maker: Int?, KeyValueModel.State), Violation> {
@@ -147,7 +147,7 @@ struct WatchedHistory {
 
     private mutating func appendToOrder(_ operation: Int, in last: inout (time: Int64, operation: Int)) {
         order.append(operation)
-        // Whoever has seen a revision may have looked at any time after.
+        // A client may have seen the revision at any later time.
         if case .reached = history.operations[operation].call { return }
         let time = history.operations[operation].calledAt
         if time > last.time { last = (time, operation) }
@@ -159,7 +159,7 @@ struct WatchedHistory {
     ///
     /// - Returns: the state that it led to; nil if there is none.
     private mutating func claim(_ position: Int) -> KeyValueModel.State? {
-        // What was called last is most likely to be what took effect.
+        // Try the latest call first: it most likely took effect.
         for call in calls(for: position).reversed() where claims[call] == nil {
             guard let after = result(of: call, position) else { continue }
             claims[call] = position
@@ -199,7 +199,7 @@ struct WatchedHistory {
         return after
     }
 
-    /// Who has seen something else than what a call would have led to.
+    /// Describes an observation that contradicts the call's result, if there is one.
     private func objection(to operation: Int, _ before: KeyValueModel.State) -> String? {
         var work = KeyValueModel.Work(before)
         guard case .success = work.perform(history.operations[operation].call) else { return nil }

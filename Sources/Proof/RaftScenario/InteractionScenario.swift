@@ -230,7 +230,7 @@ struct InteractionScenario {
         if let refusal = members[index].restart(applied: flushed) { throw .refusal(refusal) }
     }
 
-    /// What a member's threads had to say to it dies with it.
+    /// Messages from a member's own threads are lost with the member.
     private mutating func dropLocalMessages(of index: Int) {
         let id = members[index].id
         messages.removeAll { $0.message.to == id && $0.isLocal }

@@ -8,10 +8,10 @@
 /// To the third grammar come what it has no words for: `crash`, `restart`, `read` and `tick`, some more options of
 /// `add-nodes`, and the states of reads in a Ready. `docs/raft.md` lists them all.
 ///
-/// Whatever a file holds, running it ends in a result or in a `ScenarioError` with its line; it never traps.
+/// Running any file ends in a result or in a `ScenarioError` with its line; it never traps.
 
 /// Runs a scenario and returns the first mismatch, or nil when all steps printed what they should.
-/// What follows a mismatch means little, so it is not run.
+/// The steps after a mismatch mean little, so they are not run.
 /// - Throws: `ScenarioError` for a script that is not understood.
 public func runScenario(_ text: String) throws(ScenarioError) -> ScenarioMismatch? {
     var run = try ScenarioRun(text)

@@ -106,7 +106,7 @@ struct Envelope {
     static let applyThread = MemberID(.max - 1)
 
     var message: Message
-    /// What the addressed thread sends when it is done.
+    /// The messages that the addressed thread sends when it is done.
     var responses: [Envelope] = []
     /// On an append thread's response: the write it reports held entries.
     var reportsEntries = false

@@ -1,4 +1,4 @@
-/// What a step printed against what its file expects.
+/// Compares a step's output with the output that its file expects.
 
 /// Where a scenario's output first differs from its file.
 public struct ScenarioMismatch: Error, Sendable, Equatable, CustomStringConvertible {
@@ -6,7 +6,7 @@ public struct ScenarioMismatch: Error, Sendable, Equatable, CustomStringConverti
     public var line: Int
     /// The command whose output differs.
     public var command: String
-    /// What the file has there, and what came instead; empty for nothing.
+    /// The expected text and the actual one; empty for none.
     public var expected: String
     public var actual: String
     /// The whole lines in which the two stand.
@@ -31,7 +31,7 @@ package enum ScenarioComparison: Sendable {
     /// Word by word: log lines and `ok` say nothing, and neither does whether a list stands in one line or in several.
     case meaning
 
-    /// What a step printed, taken apart.
+    /// A step's output, split into pieces.
     package struct Output: Sendable {
         fileprivate var pieces: [Piece]
     }

@@ -17,7 +17,7 @@ struct ScenarioMember {
     /// The state after each entry applied, oldest first, as snapshots; never empty.
     private var history: [SnapshotMetadata]
 
-    /// What its threads have still to do.
+    /// The pending work of its threads.
     var appendWork: [Envelope] = []
     var applyWork: [Envelope] = []
     /// Writes handed to the append thread and performed by it.
@@ -78,7 +78,7 @@ struct ScenarioMember {
     private mutating func apply(_ committed: [Entry]) {
         for entry in committed {
             var members = applied.configuration
-            // What arrived was decoded before, so a change that cannot be is none of ours.
+            // Incoming changes were decoded on arrival, so an entry that does not decode is not a change.
             if let change = try? ConfChangeV2(entry) { members = node.applyConfChange(change) }
             history.append(SnapshotMetadata(index: entry.index, term: entry.term, configuration: members))
             node.offerSnapshot(applied)

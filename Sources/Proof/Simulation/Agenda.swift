@@ -1,4 +1,4 @@
-/// What is to happen, in the order of its time; what was scheduled first comes first at equal times.
+/// The scheduled events in the order of their time. At equal times, the one scheduled first comes first.
 struct Agenda<Event> {
     private struct Due {
         var time: Int64

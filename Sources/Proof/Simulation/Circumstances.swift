@@ -1,5 +1,5 @@
-/// What must have been the case, or may have been, while a request was under way, as far as its client can tell: which leases
-/// lived, what was compacted, which alarms were on.
+/// Tracks the facts that were certain or possible while a request was under way, as its client sees them: which leases
+/// were alive, which revisions were compacted, which alarms were on.
 ///
 /// None of this makes a revision, so the histories' checker knows nothing of it. But each of these things begins and ends once,
 /// between a request and its answer; so a refusal is wrong if its reason cannot have been there for as long as the request was
@@ -109,7 +109,7 @@ struct Circumstances {
         case .leaseGrant(let grant):
             leases[grant.id]?.grantedBy = now
             leases[grant.id]?.goneBy = .max
-            // What was promised of a former lease of this id is void.
+            // The promise for a former lease of this id is void.
             leases[grant.id]?.livesUntil = 0
             leases[grant.id]?.seconds = grant.ttl
         case .leaseRevoke(let revoke): leases[revoke.id]?.goneBy = now
@@ -258,7 +258,7 @@ struct Circumstances {
     }
 }
 
-/// What a request names that may be gone, compacted or forbidden.
+/// The things in a request that may be gone, compacted or forbidden.
 private struct Mentions {
     var leases: [Int64] = []
     /// Of earlier states.

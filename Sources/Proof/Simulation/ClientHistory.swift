@@ -1,12 +1,12 @@
 import Linearizability
 
-/// What all clients of a run asked and saw, kept for the end, when it is judged by a model of a store that has nothing in common
-/// with `Store`: could all of it have come from one store that does one thing after another?
+/// The requests and answers of all clients of a run. At the end, a model that shares nothing with `Store` judges
+/// whether one sequential store could have produced them.
 ///
 /// Every request that may change something is in it from when it reached a member, answered or not; every read and every refusal
 /// once it is answered. Reads of earlier revisions, reads that may be stale, and the keys of leases bear witness of the revision
 /// they tell of. So do the watches that show everything, which is what makes a judgement certain and quick
-/// (`KeyValueHistory.check`). What has no revision is checked at once: see `Circumstances`.
+/// (`KeyValueHistory.check`). Answers without a revision are checked at once: see `Circumstances`.
 struct ClientHistory {
     private typealias Model = KeyValueModel
 
@@ -18,7 +18,7 @@ struct ClientHistory {
     private let slowestClock: Int64
     /// Whether a watch has shown a revision whole.
     private var isWatched: [Bool] = []
-    /// Who ends leases that run out.
+    /// The pseudo-client that revokes expired leases.
     private static let members = -1
 
     init(_ swarm: Swarm) {

@@ -189,7 +189,7 @@ extension MemberLife {
         }
     }
 
-    /// What this member decides as the leader.
+    /// Proposes a command that this member has decided on as the leader.
     private func propose(_ command: StoreCommand) -> RequestID {
         internalRequests += 1
         let request = ClientAddress.internalRequest(place: place, life: number, count: internalRequests)

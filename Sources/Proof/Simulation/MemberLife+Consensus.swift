@@ -67,7 +67,7 @@ extension MemberLife: EffectPerformer {
         }
     }
 
-    /// Checked at once, because a restart or the next snapshot would mend wrong members before the run ends.
+    /// Checked at once, because a restart or the next snapshot would fix wrong members before the run ends.
     private func checkMembers(ofSnapshotAt index: LogIndex) {
         let status = consensus.status
         // A newer snapshot may be waiting already.

@@ -1,4 +1,4 @@
-/// What a client asks of a member about its watches.
+/// A client's request to a member about its watches.
 enum WatchOperation {
     case create(WatchOwner, WatchRequest)
     case cancel(WatchID)

@@ -1,4 +1,4 @@
-/// What a member's three threads tell each other.
+/// The events that a member's three threads send each other.
 enum ConsensusEvent {
     case messages([Message])
     case proposal(ProposedEntry)
@@ -54,7 +54,7 @@ final class MemberLife {
     let startedAt: Int64
     /// From then on its consensus thread makes proposals again that a leader may have lost.
     var repeatsProposalsSince = Int64.max
-    /// What its program speaks.
+    /// The protocol version of its program.
     let version: ProtocolVersion
     /// The whole process stands still.
     var pausedUntil: Int64 = 0
@@ -149,7 +149,7 @@ final class MemberLife {
             configuration: image.configuration, speaking: version)
         apply.nearWatchRevisions = cluster.swarm.nearWatchRevisions
         apply.leaseCheckpointInterval = cluster.swarm.leaseCheckpointInterval
-        // Whoever joins later knows nobody, until its leader sends a snapshot.
+        // A member that joins later knows no members until its leader sends a snapshot.
         if apply.members.isEmpty, let founders = cluster.founders(with: id) {
             apply.bootstrap(founders)
             disk.state.history = apply.store.history.content

@@ -167,7 +167,7 @@ struct ModelTerms {
     func page(_ result: RangeResult, of query: RangeQuery) throws -> Model.Page {
         let found = try result.kvs.map { record in
             var found = try self.found(record)
-            // What was to be left out must have been.
+            // A keys-only read must have omitted the value.
             if query.keysOnly, found.value == 0 { found.value = nil }
             return found
         }

@@ -1,4 +1,4 @@
-/// What a run must never show; thrown or noted, it ends the run.
+/// A broken invariant. Thrown or recorded, it ends the run.
 struct Violation: Error, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }
@@ -76,7 +76,7 @@ struct Oracle {
     private var sessions = ExpectedSessions()
     /// Proposals that are left out although none like them was applied.
     private var leftOut: [Proposal] = []
-    /// What the members have agreed to speak.
+    /// The protocol version that the members have agreed on.
     private(set) var clusterVersion = ProtocolVersion.first
     /// As ``digests``, over all that is replicated and not of the store alone.
     private var replicaDigests: [UInt64: UInt64] = [:]
@@ -134,7 +134,7 @@ struct Oracle {
             return false
         }
         // The last vote it needed, its own perhaps, may have been so slow that a later term already has a leader.
-        // What that one commits binds only its successors; what was applied before it led is of earlier terms.
+        // That leader's commits bind only its successors; the entries applied before it led are of earlier terms.
         let committed = leaders.lazy.filter { $0.key > term.rawValue }.map(\.value.applied).min() ?? lastApplied
         leaders[term.rawValue] = (member, lastIndex, lastApplied)
         if lastIndex < committed {
@@ -207,7 +207,7 @@ struct Oracle {
 
     // MARK: Commands
 
-    /// A member is about to apply entries. Those that nobody has applied yet are applied here.
+    /// A member is about to apply entries. Entries that no member has applied yet are applied here.
     mutating func observe(_ entries: [Entry], by member: MemberID, now: Int64) throws {
         for entry in entries {
             let position = Int(entry.index.rawValue) - 1
@@ -242,8 +242,8 @@ struct Oracle {
         if let proposal { membershipRequests.insert(proposal.requestID) }
     }
 
-    /// A clock has leapt ahead. Whoever looks at it soon after takes it for time that has passed; a gap of more than a second is
-    /// noticed, and given back to the leases.
+    /// A clock has leapt ahead. A member that reads it soon after takes the leap for elapsed time; a gap of more than a
+    /// second is noticed, and given back to the leases.
     mutating func clockLeapt(by length: Int64, at time: Int64) { leaps.append((time, min(length, 1_000_000))) }
 
     /// When a lease may end that was promised until then.
@@ -365,7 +365,7 @@ struct Oracle {
         switch (question, answer) {
         case (.range(var query), .range(.success(let result))):
             if query.revision <= 0 { query.revision = revision }
-            // What has been compacted since can no longer be compared.
+            // A revision that has since been compacted cannot be compared.
             guard case .success(let expected) = try reference.range(query) else { return }
             guard result.kvs == expected.kvs, result.more == expected.more, result.count == expected.count,
                 result.revision == revision

@@ -1,4 +1,4 @@
-/// What clients do.
+/// The clients' actions.
 extension SimulatedCluster {
     func addClients() {
         for number in 0..<swarm.clients {
@@ -115,7 +115,7 @@ extension SimulatedCluster {
     private func check(_ reply: ClientReply, to pending: SimulatedClient.Pending, of client: Int) throws {
         let place = clients[client].member
         if let life = reply.life {
-            // Whoever asks the same member again must not be taken back in time, however old its state may be.
+            // A client that asks the same member again must not see an earlier revision, however stale the member is.
             if life == pending.shown.life, reply.revision < pending.shown.revision {
                 throw Violation(
                     "member \(ids[place]) answers from revision \(reply.revision) after it has shown revision "

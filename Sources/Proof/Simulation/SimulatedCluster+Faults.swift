@@ -1,11 +1,11 @@
-/// A crash that lies in wait for its moment, which chance alone would seldom hit.
+/// A crash that waits for a specific moment, which chance alone would seldom hit.
 struct Ambush {
     enum Moment { case sync, voteSync, vote, install, election }
     let moment: Moment
     var random: SimulationRandom
 }
 
-/// What goes wrong now and then.
+/// Injects the faults.
 extension SimulatedCluster {
     func strike(_ strike: Strike) {
         var random = strike.random
@@ -37,7 +37,7 @@ extension SimulatedCluster {
         }
     }
 
-    /// Whoever takes itself for the leader, of the newest term.
+    /// The member that believes it leads, with the newest term.
     var leader: MemberLife? {
         let leaders = lives.compactMap { $0 }.filter { $0.consensus.leadership.isLeader }
         return leaders.max { $0.consensus.leadership.term < $1.consensus.leadership.term }
@@ -83,7 +83,7 @@ extension SimulatedCluster {
         // A voter that is back at once meets the other candidates of the term.
         let isVoter = ambush.moment == .vote || ambush.moment == .voteSync
         crash(place, &random, longestDown: isVoter ? 5_000 : nil)
-        // Whoever was elected by this vote should be forgotten as well.
+        // Sometimes crash all members, so that the leader elected by this vote is forgotten too.
         if isVoter, random.chance(perMille: 200) { crashAll(&random) }
     }
 
@@ -199,7 +199,7 @@ extension SimulatedCluster {
         // There may be nothing on a disk yet.
         guard places.allSatisfy({ disks[$0].isDamaged || disks[$0].log.hasEntries }) else { return }
         for place in places { _ = disks[place].log.damage(&random) }
-        // Those that were damaged before may not have noticed yet.
+        // Members that were damaged earlier may not have noticed yet.
         for place in ids.indices where disks[place].isDamaged { crash(place, &random) }
         census.count(.majoritiesDamaged)
         isRuined = true

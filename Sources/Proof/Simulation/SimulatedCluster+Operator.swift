@@ -1,4 +1,4 @@
-/// What the operator does, from one look at the cluster to the next.
+/// The operator's actions, from one look at the cluster to the next.
 extension SimulatedCluster {
     func operatorTurn() {
         agenda.schedule(.operatorTurn, at: now + 50_000 + admin.random.below(300_000))
@@ -67,7 +67,7 @@ extension SimulatedCluster {
             return admin.giveUp()
         }
         admin.askAgainAt = now + 500_000 + admin.random.below(1_500_000)
-        // Whoever is added needs a machine.
+        // A new member needs a machine.
         guard !adds || ids.contains(.none) else { return admin.departures.isEmpty ? admin.giveUp() : () }
         let running = lives.compactMap { $0 }
         if running.isEmpty { return }
@@ -227,7 +227,7 @@ extension SimulatedCluster {
             let disk = disks[place]
             let known = lives[place]?.apply.applied ?? max(disk.state.applied, disk.log.hardState.commit)
             let configuration = oracle.configuration(at: known)
-            // Who is about to join knows none.
+            // A member that is about to join knows no configuration.
             if known > .zero, !found.contains(configuration) { found.append(configuration) }
         }
         // Twice, since one may have to wait for another.
@@ -268,7 +268,7 @@ extension SimulatedCluster {
     }
 
     private func isSound(_ member: MemberID) -> Bool {
-        // Whoever was just added is about to get a machine.
+        // A member that was just added is about to get a machine.
         guard let place = place(of: member) else { return !oracle.removedMembers.contains(member) }
         return !staysDown[place] && !disks[place].isDamaged
     }

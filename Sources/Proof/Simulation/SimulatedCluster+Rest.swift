@@ -120,7 +120,7 @@ extension SimulatedCluster {
     /// With a majority damaged nobody may be served: what is left does not know what it has forgotten.
     private func standStill() {
         for place in ids.indices { start(place) }
-        // What the others had committed may still become known.
+        // Entries that the others had committed may still become known.
         advance(until: now + swarm.straggleDelay + swarm.longestDown + 5 * swarm.electionTimeout) { false }
         let last = oracle.lastApplied
         advance(until: now + 10 * swarm.electionTimeout) { false }

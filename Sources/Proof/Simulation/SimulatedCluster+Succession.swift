@@ -42,7 +42,7 @@ extension SimulatedCluster {
         clients[address.client].pending != nil && clients[address.client].attempt == address.attempt
     }
 
-    /// Those that have reached a living member other than the leader.
+    /// The writes that have reached a living member other than the leader.
     private var writesUnderWay: [ClientAddress] {
         guard let leader else { return [] }
         return clients.filter { client in

@@ -1,4 +1,4 @@
-/// What clients do about their watches.
+/// The clients' handling of their watches.
 extension SimulatedCluster {
     /// Looks after a client's watch: begins it anew where it is not served, and now and then does one of the things that
     /// clients do.

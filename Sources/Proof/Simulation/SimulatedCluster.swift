@@ -1,4 +1,4 @@
-/// What is on the agenda.
+/// An event on the agenda.
 enum SimulatedEvent {
     case tick(place: Int, life: Int)
     case leaseTurn(place: Int, life: Int)
@@ -29,7 +29,7 @@ final class SimulatedCluster {
     let options: SimulationOptions
     let swarm: Swarm
     let schedule: FaultSchedule
-    /// Who is at each place; `.none` where nobody is.
+    /// The member at each place; `.none` for an empty place.
     var ids: [MemberID]
     var clocks: [SimulatedClock]
 
@@ -63,7 +63,7 @@ final class SimulatedCluster {
     var acknowledged: Int64 = 1
     /// Cleared at the end, when the last requests have been answered.
     var clientsBeginAnew = true
-    /// Whoever is not answered goes on waiting.
+    /// Clients keep waiting for an answer instead of giving up.
     var clientsWait = false
     /// The faults have stopped.
     var isCalm = false
@@ -289,7 +289,7 @@ final class SimulatedCluster {
         }
     }
 
-    /// What was in memory is gone, and what was not synced.
+    /// Ends a member, which loses its memory and its unsynced writes.
     func end(_ place: Int, _ random: inout SimulationRandom) {
         guard lives[place] != nil else { return }
         lives[place] = nil
@@ -402,7 +402,7 @@ final class SimulatedCluster {
     func noteLeader(_ member: MemberID, _ term: Term, lastIndex: LogIndex) {
         guard oracle.checkLeader(member, term, lastIndex: lastIndex) else { return }
         census.count(.elections)
-        // Whoever did not hear of the election must still not win the same term.
+        // A candidate that missed the election must still not win the same term.
         if var ambush = takeAmbush(.election) {
             let time = 2 * swarm.syncTime + 20 * swarm.latency
             agenda.schedule(.crashAll, at: now + ambush.random.below(time))

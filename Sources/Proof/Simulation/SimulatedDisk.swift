@@ -1,4 +1,4 @@
-/// A state as it lies on a disk, or travels as a snapshot.
+/// A state as it is stored on a disk, or sent as a snapshot.
 struct StateImage {
     var history = MemoryHistory()
     var applied = LogIndex.zero
@@ -12,13 +12,14 @@ struct StateImage {
 enum MemberStop: Error {
     case diskFull
     case readFailed
-    /// What was read is not what was written. Such a member is removed, and comes back as another with an empty disk.
+    /// The bytes read differ from the bytes written. Such a member is removed, and comes back as another with an empty
+    /// disk.
     case damaged
     /// It is no member any more.
     case removed
 }
 
-/// What of a member survives its crash.
+/// The part of a member that survives its crash.
 struct SimulatedDisk {
     var log = SimulatedLog()
     /// As last flushed or installed.
@@ -38,7 +39,7 @@ struct SimulatedDisk {
     }
 }
 
-/// What a state's records lie on, and what is wrong with it. Shared by the disk and the history that is read from it.
+/// The medium under a state's records, with its faults. Shared by the disk and the history that is read from it.
 final class DiskSurface {
     var failsNextRead = false
     /// Where a bit flipped in the record.

@@ -10,7 +10,7 @@ struct SimulatedLog {
         case reset(to: LogIndex, term: Term)
     }
 
-    /// What is on the platter.
+    /// The durable hard state.
     private(set) var hardState = HardState()
     private(set) var base: (index: LogIndex, term: Term) = (.zero, .zero)
     private var kept: [Entry] = []

@@ -1,4 +1,4 @@
-/// What members send each other.
+/// A packet between members.
 final class Parcel {
     enum Content {
         case messages([Message])
@@ -12,7 +12,7 @@ final class Parcel {
     let from: Int
     let to: Int
     let content: Content
-    /// Whom it is for; nil for whoever is there.
+    /// The addressed member; nil for any member at that place.
     var recipient: MemberID? {
         switch content {
         case .messages(let messages): messages.first?.to

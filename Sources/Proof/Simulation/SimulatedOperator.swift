@@ -1,4 +1,4 @@
-/// Whoever runs the cluster: changes its members one step after another, asks again when there is no answer, and never
+/// The cluster's operator. It changes the members one step after another, asks again when there is no answer, and never
 /// uses an id twice.
 struct SimulatedOperator {
     /// Each is one change of the configuration; the next waits for it.
@@ -13,7 +13,7 @@ struct SimulatedOperator {
     private(set) var open: [(change: ConfChangeV2, requests: [RequestID])] = []
     /// Machines of removed members, and when each is shut down.
     var departures: [(place: Int, time: Int64)] = []
-    /// Who takes the place of a member with a damaged disk.
+    /// The successors of members with damaged disks.
     var replacements: [MemberID] = []
     /// How many were active at the last look.
     var alarms = 0
@@ -47,7 +47,7 @@ struct SimulatedOperator {
             open[position].requests.append(request)
         } else {
             open.append((change, [request]))
-            // What was asked for long ago has come to nothing.
+            // Assume that the oldest request had no effect.
             if open.count > 12 { open.removeFirst() }
         }
     }

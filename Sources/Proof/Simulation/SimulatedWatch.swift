@@ -1,8 +1,9 @@
 /// A client's watch, which goes on at another member when it ends at one.
 ///
-/// What is checked of it: every event of its range that its filters let through is shown once, in order, all of a revision at
-/// once, with the record before if that was asked for; nothing else is; and a notice of progress stands behind all that it
-/// covers. That must hold wherever the watch begins, whoever serves it, and whatever was compacted or installed meanwhile.
+/// These rules are checked: every event of its range that passes its filters is shown once, in order, in whole
+/// revisions, with the previous record if that was asked for; nothing else is shown; and a progress notice follows all
+/// events that it covers. That must hold wherever the watch begins, whoever serves it, and whatever was compacted or
+/// installed meanwhile.
 struct SimulatedWatch {
     /// Of the range, and what is to be shown of it.
     let request: WatchRequest
@@ -106,7 +107,7 @@ struct SimulatedWatch {
         next = max(next, revision + 1)
     }
 
-    /// What it still wanted was compacted: it goes on with what is left.
+    /// The watch's next revision was compacted, so it goes on with the remaining history.
     mutating func compacted(to revision: Int64, _ oracle: Oracle) throws {
         if revision <= next || revision > oracle.compactedRevision {
             throw Violation("watch from revision \(next) was ended by a compaction at \(revision)")

@@ -26,10 +26,10 @@
 
 @_exported import SimulationPlan
 
-/// What came of a run.
+/// The result of a run.
 public struct SimulationReport: Sendable {
     public var seed: UInt64
-    /// What was violated, and when; nil when the run passed.
+    /// The violation and its time; nil when the run passed.
     public var failure: String?
     /// Over everything that happened, in order.
     public var traceDigest: UInt64

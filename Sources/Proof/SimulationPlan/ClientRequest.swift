@@ -1,14 +1,14 @@
-/// What a client asks of a member.
+/// A client's request to a member.
 package enum ClientRequest {
     case write(StoreCommand)
     /// - Parameter isSerializable: the member's own state will do, however old it is.
     case read(ReadQuestion, isSerializable: Bool)
 }
 
-/// What is answered without an entry in the log.
+/// A request that is answered without an entry in the log.
 package enum ReadQuestion {
     case range(RangeQuery)
-    /// One that writes nothing.
+    /// A transaction that writes nothing.
     case transaction(TransactionCommand)
     case hashKV(revision: Int64)
     case leases

@@ -1,4 +1,5 @@
-/// What can go wrong in a run. A condition holds from the start to the end; everything else strikes at moments of its own.
+/// The kinds of faults in a run. A condition holds from the start to the end; everything else strikes at moments of its
+/// own.
 public enum FaultKind: String, CaseIterable, Sendable {
     // Conditions.
     case loss
@@ -80,7 +81,7 @@ public enum FaultKind: String, CaseIterable, Sendable {
         }
     }
 
-    /// Whether it lies in wait for a certain moment.
+    /// Whether it waits for a specific moment.
     package var isAmbush: Bool {
         switch self {
         case .crashInSync, .crashInVote, .crashInSnapshot, .crashAtElection: true
@@ -101,7 +102,7 @@ public enum FaultReference: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// What `description` wrote.
+    /// Parses the text of `description`.
     public init?(_ text: String) {
         if let number = Int(text), number >= 0 {
             self = .strike(number)

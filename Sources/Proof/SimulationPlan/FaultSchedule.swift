@@ -1,5 +1,4 @@
-/// A fault at its moment. What is random about it comes from a stream of its own: the others can be left out without
-/// changing it.
+/// A fault at its moment. It has its own random stream, so other faults can be left out without changing it.
 package struct Strike {
     package let number: Int
     package let time: Int64
@@ -21,7 +20,7 @@ public struct FaultSchedule {
         let kept = options.onlyFaults
         conditions = kinds.filter { $0.isCondition && (kept?.contains(.condition($0)) ?? true) }
         let end = Int64(options.virtualSeconds) * 1_000_000
-        // Those that lie in wait have their own pace: they are what chance alone seldom hits.
+        // Ambushes have their own pace, because chance alone seldom hits their moments.
         let sharing = Int64(kinds.count { !$0.isCondition && !$0.isAmbush })
         var planned: [(time: Int64, kind: FaultKind, random: SimulationRandom)] = []
         for kind in FaultKind.allCases {

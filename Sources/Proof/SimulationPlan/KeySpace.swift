@@ -1,6 +1,6 @@
 /// The keys and values of a run, and the numbers by which the checker of histories knows them: their order is the same.
 ///
-/// What a range holds is said here once more, and not asked of the store, which is to be checked.
+/// This type decides by itself which keys a range holds, because the store is under test.
 package struct KeySpace {
     /// In order.
     package let keys: [[UInt8]]

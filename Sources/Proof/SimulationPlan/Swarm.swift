@@ -3,7 +3,7 @@
 /// testing", 2012.) Times are microseconds, probabilities per mille.
 package struct Swarm {
     package let isTurmoil: Bool
-    /// What may happen.
+    /// The kinds of faults that may happen.
     package let kinds: [FaultKind]
     // Members.
     package let tick: Int64
@@ -42,7 +42,7 @@ package struct Swarm {
 
     // Faults that come now and then.
     package let faultInterval: Int64
-    /// How often one more lies in wait for its moment.
+    /// The interval between two ambushes.
     package let ambushInterval: Int64
     package let longestDown: Int64
     /// Whether at the end a bare quorum is healed first, and has to do without the others.
@@ -108,7 +108,7 @@ package struct Swarm {
         longestDown = draw([20_000, 500_000, 8_000_000])
         endsWithQuorum = random.chance(perMille: 500)
         clients = draw([5, 8, 12])
-        // Those that are held up by faults come to less: some twenty are left.
+        // Faults hold some operations up, so about twenty a second remain.
         operationsPerSecond = 30
         keys = draw([3, 8, 24])
         patience = draw([300_000, 1_000_000, 3_000_000])

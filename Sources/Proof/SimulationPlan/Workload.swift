@@ -17,7 +17,7 @@ package struct Workload {
         self.random = SimulationRandom(seed: random.next())
     }
 
-    /// What a client knows when it makes up its mind.
+    /// The facts that a client knows when it chooses a request.
     package struct Situation {
         /// The newest revision that anybody was told of.
         package var revision: Int64
@@ -322,7 +322,7 @@ package struct Workload {
 
     package enum WatchTurn { case pause, resume, progress, reconnect, replace }
 
-    /// What a client does about a watch that works.
+    /// Chooses a client's next action on a working watch.
     package mutating func watchTurn(isPaused: Bool) -> WatchTurn {
         if isPaused { return .resume }
         return random.pick([.pause, .pause, .progress, .progress, .reconnect, .replace])
@@ -331,7 +331,7 @@ package struct Workload {
     package mutating func timeToWatchTurn() -> Int64 { 1 + random.below(mixture.watchInterval) }
 }
 
-/// What a client remembers from one request to the next.
+/// A client's state from one request to the next.
 package struct ClientMemory {
     package let client: Int
     /// The last ones it asked for; they may be gone.

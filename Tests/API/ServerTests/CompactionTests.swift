@@ -4,7 +4,7 @@ import Testing
 
 @testable import Server
 
-/// What becomes of the room that removed records took.
+/// Checks that the disk space of removed records is freed.
 @Suite(.serialized) struct CompactionTests {
     private func size(_ client: TestClient) async throws -> Int64 {
         let status: Etcdserverpb_StatusResponse = try await client.call(

@@ -19,7 +19,7 @@ import Testing
         #expect(try objects("") == [])
         #expect(try objects(" \r\n\t") == [])
         #expect(try objects(#"{"a":{"b":"}{\"}"}} {}"#) == [#"{"a":{"b":"}{\"}"}}"#, "{}"])
-        // One that does not end is handed on: whoever reads it says what is missing.
+        // An unterminated object is passed on, and its parser reports the error.
         #expect(try objects(#"{"a":"\"#) == [#"{"a":"\"#])
         #expect(throws: GRPCStatus.self) { try objects("{} [1]") }
     }

@@ -23,7 +23,7 @@ import Testing
         return request
     }
 
-    /// What `/metrics` says of the watches.
+    /// Returns the lines of `/metrics` about watches.
     private func watchers(_ client: TestClient) async throws -> [String] {
         let (data, _) = try await URLSession.shared.data(
             from: #require(URL(string: "http://127.0.0.1:\(client.port)/metrics")))

@@ -12,7 +12,7 @@ private struct World {
     var watches: WatchHub
     var random: SplitMix64
     var procedures: [Int: any Procedure] = [:]
-    /// What each has to do next.
+    /// The next steps of each procedure.
     var steps: [Int: [ProcedureStep]] = [:]
     private var watchers: [WatchID: Int] = [:]
 
@@ -82,7 +82,7 @@ private struct World {
         steps[id] = nil
     }
 
-    /// One that has something to do.
+    /// Picks a procedure that has a step to take.
     mutating func anyone() -> Int? { steps.filter { !$0.value.isEmpty }.keys.sorted().randomElement(using: &random) }
 }
 

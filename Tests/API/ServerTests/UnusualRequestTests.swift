@@ -8,7 +8,7 @@ import Testing
 
 @testable import Server
 
-/// What clients may send by mistake or on purpose: each is answered, and the member goes on.
+/// Mistaken and hostile requests: each is answered, and the member keeps running.
 @Suite struct UnusualRequestTests {
     /// The requests' fields at their limits.
     private func extremes() throws -> [(String, [UInt8])] {
@@ -69,7 +69,7 @@ import Testing
                 requests.append((method.path, (0..<count).map { _ in UInt8.random(in: 0...40, using: &random) }))
             }
         }
-        // Whoever asks for a lock that another has waits.
+        // A request for a lock that another client holds waits.
         let waiting = ["/v3lockpb.Lock/Lock", "/v3electionpb.Election/Campaign"]
         for (path, bytes) in requests {
             let mayWait = waiting.contains(path)

@@ -27,7 +27,7 @@ extension WithServers {
             }
         }
 
-        /// What another client does between the reads and the end of a body, and how often the body runs because of it.
+        /// Each case gives another client's write between a body's reads and its end, and how often the body then runs.
         @Test(
             arguments: [
                 (.serializableSnapshot, "read", 2), (.serializableSnapshot, "written", 2), (.serializable, "read", 2),

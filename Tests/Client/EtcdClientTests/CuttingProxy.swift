@@ -10,7 +10,7 @@ final class CuttingProxy: Sendable {
 
     let port: Int
 
-    /// What all its connections share.
+    /// The state that all its connections share.
     fileprivate final class Gate: Sendable {
         let dropsAnswers = Atomic(false)
         let connectionCount = Atomic(0)

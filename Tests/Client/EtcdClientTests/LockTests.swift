@@ -49,7 +49,7 @@ extension WithServers {
                 try await eventually("the second waits") { try await client.get(.prefix("l/")).count == 2 }
                 let third = Task { try await client.lock("l", under: keepers[2]) }
                 try await eventually("the third waits") { try await client.get(.prefix("l/")).count == 3 }
-                // One that gives up does not block those behind it.
+                // A waiter that gives up does not block those behind it.
                 second.cancel()
                 await #expect(throws: CancellationError.self) { _ = try await second.value }
                 #expect(try await client.get(.prefix("l/")).count == 2)

@@ -169,7 +169,7 @@ extension WithServers {
                     return await client.endpoints.count == 3
                 }
                 await cluster.servers[0].signal(SIGSTOP)
-                // One that was given to the stopped member is lost; the others elect a leader and go on.
+                // A put that went to the stopped member is lost; the others elect a leader and go on.
                 try await eventually("a put is acknowledged") {
                     (try? await writer.put("k", "v", timeout: .seconds(3))) != nil
                 }
@@ -201,7 +201,7 @@ extension WithServers {
                         for writer in 0..<4 {
                             group.addTask {
                                 while !isDone.value {
-                                    // What was on its way to a leader that died is given up soon.
+                                    // A short timeout gives up soon on a put that went to a dead leader.
                                     if let put = try? await client.put("count/\(writer)", "", timeout: .seconds(1)) {
                                         acknowledged.change { $0.append(put.header.revision) }
                                     }

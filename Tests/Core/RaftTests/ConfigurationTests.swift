@@ -2,7 +2,7 @@ import Testing
 
 @testable import Raft
 
-/// What is refused before anything runs, and what an operator is shown.
+/// Checks that bad configurations are refused, and the status that an operator sees.
 @Suite struct ConfigurationTests {
     private static let faults: [(field: String, change: @Sendable (inout RaftConfiguration) -> Void)] = [
         ("id", { $0.id = .none }),

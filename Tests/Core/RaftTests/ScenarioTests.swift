@@ -159,7 +159,7 @@ extension Trait where Self == ConditionTrait {
     }
 
     /// Alters every word, number and payload that any file expects, one at a time; takes each line away, and adds one.
-    /// What a file expects has no influence on what its steps print, so each file runs once.
+    /// A file's expectations do not affect the output of its steps, so each file runs once.
     @Test func alteringAnyOneExpectationMakesAFileFail() throws {
         var altered = 0
         for file in try ScenarioSource.all() {
@@ -274,7 +274,7 @@ extension Trait where Self == ConditionTrait {
         #expect(error?.line == line && error?.reason.contains(reason) == true, "\(error?.description ?? "")")
     }
 
-    /// Whatever is in a file, running it ends.
+    /// Running a file ends, for any content.
     @Test(arguments: 0..<8) func filesWithRandomDamageNeverTrap(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         let files = try ScenarioSource.all().filter { $0.text.count < 12_000 }

@@ -10,7 +10,7 @@ extension LogIndex: ExpressibleByIntegerLiteral {
     public init(integerLiteral value: UInt64) { self.init(value) }
 }
 
-/// What survives a crash of a test member.
+/// The data that survives a crash of a test member.
 struct Disk {
     var hardState = HardState()
     var base: (index: LogIndex, term: Term) = (0, 0)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Raft
 
-/// Whatever arrives, a member throws or ignores, and what it had committed stays.
+/// A member throws on a bad message or ignores it, and keeps its committed entries.
 @Suite struct UntrustedMessageTests {
     private func follower() throws -> RaftNode {
         var node = try RaftNode(

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Replica
 
-/// What a leader takes into the log from another member: an entry that cannot be applied would stop them all.
+/// A leader checks forwarded entries, because an entry that cannot be applied would stop all members.
 @Suite struct ForwardedEntryTests {
     private func entry(_ kind: Entry.Kind, _ payload: [UInt8]) -> Entry {
         Entry(term: Term(1), index: LogIndex(1), kind: kind, payload: payload)

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Replica
 
-/// What a follower holds while no leader is known.
+/// Checks the requests that a follower holds while no leader is known.
 @Suite struct HeldRequestTests {
     private func follower() throws -> ConsensusMachine {
         try ConsensusMachine(

@@ -73,7 +73,7 @@ import Testing
         #expect(error(cluster[1].answer(to: 2)) == .memberRemoved)
         try cluster.change(3, on: 1, .remove(MemberID(3)))
         #expect(error(cluster[1].answer(to: 3)) == .memberRemoved)
-        // What it publishes late makes it no member again.
+        // A late publication does not make it a member again.
         let late = Proposal(origin: MemberID(3), requestID: RequestID(9), command: .publish(joiner(3)))
         cluster[1].consensus.propose([ProposedEntry(requestID: RequestID(9), payload: late.encoded())])
         try cluster.exchange()

@@ -18,7 +18,7 @@ import Testing
         let member = MemberAttributes(
             id: MemberID(0xdead), name: "größe", peerURLs: ["http://a:2380"], clientURLs: ["http://a:2379", ""],
             isLearner: true, protocolVersion: ProtocolVersion(300))
-        // What a member speaks is not known before it publishes it.
+        // A member's protocol version is unknown until it publishes it.
         var joiner = member
         joiner.protocolVersion = .first
         let plain =

@@ -22,7 +22,8 @@ import Testing
         [1, 2, 3].map { cluster[$0].apply.clusterVersion.rawValue }
     }
 
-    /// Whoever leads at the end: a program of the first version forgets what the others said.
+    /// Runs with each member as the last leader, because a program of the first version forgets the versions that
+    /// others published.
     @Test(arguments: [1, 2, 3] as [UInt64]) func theClusterSpeaksTheNewVersionOnceAllMembersDo(leader: UInt64) throws {
         var cluster = try cluster()
         for (number, next) in [(3, 1), (2, 1), (1, 2)] as [(UInt64, UInt64)] {

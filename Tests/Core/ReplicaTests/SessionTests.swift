@@ -3,7 +3,7 @@ import Testing
 
 @testable import Replica
 
-/// What the replicated state makes of proposals that come twice, late or from another run.
+/// Checks how the replicated state handles proposals that come twice, late or from another run.
 @Suite struct SessionTests {
     private let origin = MemberID(1)
 

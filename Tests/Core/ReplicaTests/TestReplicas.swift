@@ -5,7 +5,7 @@ struct TestReplica {
     let id: MemberID
     var consensus: ConsensusMachine
     var apply: ApplyMachine<MemoryHistory>
-    /// What is on its way to others, a snapshot with the state that it brings.
+    /// The messages in flight. A snapshot comes with its state.
     var sent: [(message: Message, state: MemoryHistory?)] = []
     var answers: [Answer] = []
     var refused: [(requestID: RequestID, reason: RefusalReason)] = []
@@ -177,7 +177,8 @@ struct TestReplicas {
         try exchange()
     }
 
-    /// What the drivers do now and then: members say what they speak, and the leader has the log draw the conclusion.
+    /// Does the drivers' periodic work: members publish their versions, and the leader raises the cluster's through the
+    /// log.
     mutating func agreeOnVersion() throws {
         for _ in 0..<3 {
             for number in numbers where self[number].apply.publicationIsDue {

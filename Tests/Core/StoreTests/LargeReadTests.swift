@@ -64,11 +64,11 @@ import Testing
         let cached = store.core.index.cachedBytes
         #expect(cached > 0)
         #expect(try store.range(few, effort: 100) == answer)
-        // What was written here is in memory.
+        // Records that were written here are in memory.
         #expect(written.rangeFromMemory(few, effort: 100) == answer)
         #expect(written.rangeFromMemory(few, effort: 5) == nil)
 
-        // Who reads many pushes nothing out of the cache.
+        // A large read evicts nothing from the cache.
         let many = RangeQuery(key: bytes("k2"), rangeEnd: bytes("k3"))
         #expect(try store.range(many, effort: 10_000)?.get().kvs.count ?? 0 > 60)
         #expect(store.core.index.cachedBytes == cached)

@@ -166,7 +166,7 @@ private let second: Int64 = 1_000_000_000
         for id in 1...12_000 as ClosedRange<Int64> { try store.run(grant(id, 10)) }
         store.leases.promote(now: 100 * second, extend: second)
         #expect(store.leases.hasWaiting)
-        // One that waits is renewed as any other.
+        // A lease that waits to be started is renewed like any other.
         #expect(store.leases.renew(12_000, now: 101 * second) == .success(10))
         var steps = 0
         while store.leases.hasWaiting {

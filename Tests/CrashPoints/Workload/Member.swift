@@ -78,7 +78,7 @@ final class Member {
         try append(entries, term: term, commit: entries.last?.index.rawValue ?? mark.index.rawValue)
     }
 
-    /// What the state comes to: the history's checksum as every member counts it, and all notes.
+    /// Returns a digest of the state: the history's checksum as every member computes it, and all notes.
     func digest() throws -> String {
         let hash = try machine.store.hashKV().get().hash
         var notes = UInt64(14_695_981_039_346_656_037)

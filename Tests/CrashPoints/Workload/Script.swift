@@ -3,7 +3,7 @@ import Raft
 import Replica
 import Storage
 
-/// What is done, and what is made of what is left of it.
+/// The workload, and the checks of the data that a crash leaves.
 extension Workload {
     /// Everything that the tests crash: a new member, appends, flushes, an unfinished leader's entries that are
     /// replaced, a log that is trimmed, a restart, a snapshot in the place of all that, and another restart.

@@ -1,8 +1,8 @@
 """Notes which of a client library's public methods a script calls, and what came back.
 
 The scripts beside this file use one library each as its users do: `python use_x.py HOST:PORT`, with a fresh member there. They
-assert what every call returns. What the library shows of the server's answers as they came, they also pass through `raw`, so
-that the test can compare a server with etcd. At the end the script prints both as JSON.
+assert what every call returns. They also pass the server's unprocessed answers through `raw`, so that the test can compare a server with
+etcd. At the end the script prints both as JSON.
 """
 
 import enum
@@ -18,7 +18,7 @@ METHODS = (types.FunctionType, staticmethod, classmethod, property, *NATIVE)
 
 
 class Recording:
-    """What a script does with `package`. `later` names the public methods that it does not call, and why."""
+    """Records a script's calls of `package`. `later` names the public methods that it does not call, and why."""
 
     def __init__(self, package, later=()):
         self.package = package

@@ -92,7 +92,7 @@ async def watches(client):
     assert raw(await client.watch_prefix_once(b"/w/", timeout=20, start_revision=first)).kv.value == b"3"
     await fails(aetcd.WatchTimeoutError, client.watch_once(b"/quiet", timeout=0.1))
 
-    # What these are made of, by itself.
+    # Use the underlying watcher directly.
     watcher = aetcd.Watcher(aetcd.rpc.WatchStub(client.channel), timeout=20)
     await watcher.setup()
     queue = asyncio.Queue()

@@ -8,7 +8,7 @@ import SwiftProtobuf
 @testable import GRPC
 @testable import Server
 
-/// What clients send, and what a server may send to ours.
+/// Fuzzes the input from clients, and the input from a server to our client.
 extension FuzzTarget {
     static let clientPort = [server, client, messages, gzip, requests, gateway]
 
@@ -98,7 +98,7 @@ extension FuzzTarget {
         do {
             while let object = try objects.next() {
                 let message = try route.message(of: object, limit: 1 << 20)
-                // Whatever is read can be written, if only by its own kind.
+                // Writing any parsed message must not crash, although it may fail.
                 _ = try? route.body(of: message)
             }
         } catch let error as GRPCStatus {
@@ -107,8 +107,8 @@ extension FuzzTarget {
         }
     }
 
-    /// Whatever swift-protobuf reads, which decodes the other requests, means the same to those that are decoded by hand.
-    /// (These take longer forms of a field's number, as etcd does.)
+    /// The hand-written decoders must agree with swift-protobuf, which decodes the other requests, on every input that
+    /// it accepts. (These take longer forms of a field's number, as etcd does.)
     private static let requests = FuzzTarget(name: "requests") { bytes in
         let message = ByteBuffer(bytes: bytes)
         let put = try? message.withProtoReader { reader throws(GRPCStatus) in try PutCommand(decoding: &reader) }

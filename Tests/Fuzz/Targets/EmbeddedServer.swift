@@ -20,7 +20,7 @@ public final class EmbeddedServer {
             }
         }
 
-        /// What the server has sent since the last call.
+        /// Returns the bytes that the server has sent since the last call.
         public func received() throws -> [UInt8] {
             var bytes: [UInt8] = []
             while let buffer = try channel.readOutbound(as: ByteBuffer.self) { bytes += buffer.readableBytesView }

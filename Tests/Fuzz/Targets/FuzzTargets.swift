@@ -1,4 +1,4 @@
-/// One target per parser of bytes that nobody vouches for: what comes over the network, and what lies on the disk.
+/// One target per parser of untrusted bytes, from the network or from the disk.
 ///
 /// A target takes any bytes. It finds something when it traps, runs for ever, or throws a `Finding`: a promise that does
 /// not hold for these bytes. Each has a corpus under `Tests/Fuzz/Corpus/NAME`, of inputs that reach different places, and of

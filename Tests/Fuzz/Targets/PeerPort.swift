@@ -6,7 +6,7 @@ import Raft
 @testable import MemberRuntime
 @testable import Transport
 
-/// What members send each other.
+/// Fuzzes the traffic between members.
 extension FuzzTarget {
     static let peerPort = [peer, peerMessages, consensus]
 

@@ -3,7 +3,7 @@ import EtcdAPI
 @testable import Replica
 @testable import Store
 
-/// What stands in the log and in the state.
+/// Fuzzes the contents of the log and the state.
 extension FuzzTarget {
     static let replicated = [records, commands, entries]
 
@@ -20,7 +20,7 @@ extension FuzzTarget {
         if let record { try expect(try KeyValueRecord(decoding: record.encoded()) == record, "a record comes back") }
     }
 
-    /// Whatever can be decoded can be applied, command after command.
+    /// Every command that decodes can be applied, one after the other.
     private static let commands = FuzzTarget(name: "commands") { bytes in
         var pieces = Pieces(bytes)
         var store = try Store(history: MemoryHistory(), cacheBytes: 100)
@@ -41,7 +41,7 @@ extension FuzzTarget {
         store = try Store(history: store.history)
     }
 
-    /// What a leader lets into the log stops nobody. The first byte of a piece is the entry's kind.
+    /// No entry that a leader accepts can stop a member. The first byte of a piece is the entry's kind.
     private static let entries = FuzzTarget(name: "entries") { bytes in
         var pieces = Pieces(bytes)
         let members = [1, 2, 3].map {

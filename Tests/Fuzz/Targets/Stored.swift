@@ -1,6 +1,6 @@
 @testable import Storage
 
-/// What lies on the disk.
+/// Fuzzes the files on the disk.
 extension FuzzTarget {
     static let stored = [manifest, logRecord]
 

@@ -248,7 +248,7 @@ func aFieldThatIsWrongSaysWhereAndWhatToDo(_ fields: String, _ place: String, _ 
         #expect(
             complaint(web("command: [a, \"\(many)\"]"), inputs: ["greeting": long])?.hasPrefix("a.yaml:6:18: ") == true)
     }
-    // What is read to its end takes hours. The bound is far from what a busy machine needs.
+    // Reading such input to its end would take hours. The bound is far from what a busy machine needs.
     #expect(elapsed < .seconds(120))
     // Neither character alone is suspicious.
     #expect(try read(web("command: [sh, -c, \"a && b *\"]")).component("web")?.arguments.last == "a && b *")

@@ -2,7 +2,7 @@ import Testing
 
 @testable import AssemblyFile
 
-/// What is wrong with a command; nil if it is split.
+/// Returns the error for a command; nil if it can be split.
 private func complaint(_ text: String) -> String? {
     do {
         _ = try CommandText.split(text)
@@ -23,7 +23,7 @@ private func complaint(_ text: String) -> String? {
         #expect(try CommandText.split(text) == words)
     }
 
-    /// What a shell would have done, and an argument would not.
+    /// A shell would interpret this syntax, and an argument would not.
     @Test(arguments: [
         ("a > b", ">"), ("a >b", ">"), ("a 2>&1", ">"), ("a <b", "<"), ("a b>c", ">"), ("a --log=b>c", ">"),
         ("a; b", ";"),

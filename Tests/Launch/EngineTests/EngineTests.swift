@@ -88,7 +88,7 @@ import Testing
                 try await state("two", client) == .initialized
             }
             #expect(try await leader(client) == "b")
-            // What the first one did was not done again.
+            // The second engine did not repeat the first one's work.
             #expect(try await client.get(.prefix(Keys.events("one"))).count == 2)
 
             // The key of the leader goes with its lease.

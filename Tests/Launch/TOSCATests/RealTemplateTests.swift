@@ -3,7 +3,7 @@ import Foundation
 import TOSCA
 import Testing
 
-/// A template of another project. They lie in `shared/tosca` beside the repository, with an index.
+/// A template of another project. They are in `shared/tosca` beside the repository, with an index.
 struct RealTemplate {
     static let folder = URL(fileURLWithPath: #filePath + "/../../../../../shared/tosca").standardized.path
     /// The tests are skipped without the folder, but not by a build server, where nobody would notice.

@@ -243,7 +243,7 @@ private func resolve(
         return (configuration, warnings)
     }
 
-    /// What etcd's sample file sets, in the versions of 3.5.
+    /// These settings are from etcd's sample file, in the versions of 3.5.
     @Test(arguments: [
         "enable-v2: true\ndebug: false",
         "log-level: debug\nself-signed-cert-validity: 1\ntls-min-version: 'TLS1.2'\ntls-max-version: 'TLS1.3'",

@@ -1,6 +1,6 @@
-import MemberIdentity
 import Foundation
 import Logging
+import MemberIdentity
 import NIOConcurrencyHelpers
 import NIOPosix
 import Replica
@@ -72,7 +72,7 @@ import Transport
         return .reads(after: index, [ReadBatch(origin: .loop(0), items: [item])])
     }
 
-    /// Whoever waits for something behind the failure, or for the thread's end, must not do so for ever.
+    /// Callers that wait for work behind the failure, or for the thread's end, must not hang.
     @Test func aTurnThatFailsRefusesTheRestAndEnds() async throws {
         let failures = NIOLockedValueBox(0)
         let (first, second) = (Completion(), Completion())

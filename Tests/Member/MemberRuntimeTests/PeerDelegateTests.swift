@@ -1,6 +1,6 @@
-import MemberIdentity
 import Foundation
 import Logging
+import MemberIdentity
 import Raft
 import Storage
 import Testing
@@ -9,7 +9,7 @@ import Testing
 @testable import Transport
 
 @Suite struct PeerDelegateTests {
-    /// What waits for consensus is what stops the reading from a peer.
+    /// Messages that wait for consensus hold back the reading from a peer.
     @Test(arguments: [
         [PeerMessage.raft(Message(kind: .heartbeat, to: MemberID(1)))], [.response(id: 1, body: [1])], [],
     ])

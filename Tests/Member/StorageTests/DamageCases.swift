@@ -222,7 +222,7 @@ struct DamageCases {
             }
             for (path, _) in try walk(former) {
                 guard path.contains("MANIFEST") || path.hasSuffix(".log") else { continue }
-                // What used to be under another name.
+                // Use the content of an older file of another name.
                 for now in files where kind(of: now) == kind(of: path) && now != path {
                     add(
                         "\(kind(of: now)), an older one in its place", now, .replace(with: former + "/" + path),

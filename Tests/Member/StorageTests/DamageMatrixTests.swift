@@ -108,13 +108,13 @@ struct DamageMatrix {
     }
 }
 
-/// What a case must come to.
+/// Decides whether a case's outcome is acceptable.
 private struct Judge: Sendable {
     private let checks: StorageChecks
     private let root: String
     private let sources: [StoredMember.Ending: String]
     private let originals: [StoredMember.Ending: [String: [UInt8]]]
-    /// What the whole member serves.
+    /// The data that the undamaged member serves.
     private let whole: [StoredMember.Ending: String]
     /// And what is left of it when its last record was dropped.
     private let without: [StoredMember.Ending: String]

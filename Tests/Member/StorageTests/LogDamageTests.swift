@@ -4,7 +4,7 @@ import Testing
 
 @testable import Storage
 
-/// What happens to a log whose files are not as they were written.
+/// Checks how a log with damaged files opens.
 @Suite struct LogDamageTests {
     let directory: TemporaryDirectory
     var log: String { directory.file("log") }
@@ -84,7 +84,7 @@ import Testing
 
     // MARK: The last record
 
-    /// What was there before stays where a sector never arrived: zeros, or what an earlier use of the file has left.
+    /// A sector that was never written keeps its old bytes: zeros, or data from an earlier use of the file.
     @Test(arguments: [(1, 9), (8, 0), (700, 0), (700, 9), (1400, 9), (1540, 9)])
     func aLastRecordThatDidNotAllArriveIsDroppedWithANotice(count: Int, byte: UInt8) throws {
         try forgetThatTheLastRecordWasSynced()
@@ -194,7 +194,7 @@ import Testing
             try expectRefusal(.corruption, naming: path)
             try Files.write(whole, to: path)
         }
-        // What the newest held is known from the witness alone.
+        // Only the witness shows that the newest file held entries.
         try Files.remove(files[2])
         try expectRefusal(.missingEntries, naming: "acknowledged entries are missing")
         for path in files { try Files.remove(path) }
@@ -337,7 +337,7 @@ import Testing
         #expect(recovered.base == (LogIndex(15), Term(1)) && recovered.entries.isEmpty)
     }
 
-    /// What follows the snapshot may be of an older term than what it replaced, and is missed all the same.
+    /// Entries after the snapshot may have an older term than the replaced ones. Their loss is still detected.
     @Test func whatWasAppendedAfterAResetIsMissed() throws {
         do {
             let (log, _) = try open()

@@ -36,7 +36,7 @@ import Testing
                     && offline.files.contains { $0.path.hasSuffix(".log") })
         }
         #expect(try listing(path) == before)
-        // What it found is what an opening finds.
+        // The offline read finds the same data as a real open.
         let offline = try OfflineMember(dataDirectory: path).log
         let (_, recovery) = try MemberStorage.open(
             dataDirectory: path, newIdentity: MemberIdentity(clusterID: 0, memberID: MemberID(0)))

@@ -112,7 +112,8 @@ import Testing
         #expect(recovered.entries == entries(101...103, term: 5))
     }
 
-    /// What was read may have come from the system's memory alone. Here the disk lacks the last record as soon as it was read.
+    /// A record that was read may have been only in the page cache. Here the disk lacks the last record as soon as it
+    /// was read.
     @Test(arguments: [0, 1, 3]) func aStartWritesTheLastRecordAgain(appends: Int) throws {
         try withLog { log, _ in
             for index in 0..<UInt64(appends) {

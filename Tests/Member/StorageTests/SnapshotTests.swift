@@ -52,7 +52,7 @@ import Testing
         let expected = try listing(source)
         let snapshot = source.makeSnapshot()
         #expect(snapshot.mark == mark)
-        // What is written later is not in it.
+        // Later writes are not in the snapshot.
         source.append(Revision(main: 1001), tombstone: false, record: bytes("later"))
         source.remove(Revision(main: 1), tombstone: false)
         try source.commit(applied: LogIndex(501), term: Term(7), configuration: mark.configuration)

@@ -76,7 +76,7 @@ import Testing
         #expect(try listing(state) == ["2/1t b", "3/0 c"])
         #expect(try state.readNote(bytes("note")) == nil)
         try state.commit(applied: LogIndex(2), term: Term(1), configuration: configuration)
-        // What a compaction removes is still there for those who began before.
+        // Readers that began before a compaction still see the records that it removes.
         #expect(try later.record(at: Revision(main: 2), tombstone: false) == bytes("a"))
         var revisions: [Int64] = []
         try later.scan(from: Revision(main: 0), through: Revision(main: 9)) { revision, _, _ in

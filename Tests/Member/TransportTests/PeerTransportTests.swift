@@ -339,7 +339,7 @@ import Testing
                     message(kind, from: 1).encode(into: &$0)
                     message(kind, from: 3).encode(into: &$0)
                 }
-                // What is asked of a leader may come by way of a follower.
+                // A follower may forward a request to the leader.
                 if [.propose, .readIndex, .transferLeader].contains(kind) {
                     try await eventually("both") { b.recorder.messages.contains(message(kind, from: 3)) }
                     try await peer.close()

@@ -108,7 +108,7 @@ private final class KindHider: ChannelOutboundHandler {
             let source = Source([[UInt8]](repeating: [UInt8](repeating: 7, count: 1 << 20), count: 48))
             async let result = send(source, from: a)
             try await eventually("the source to start") { source.asked.withLockedValue { $0 } > 8 }
-            // What is under way is bounded by the buffers between the two, which hold far less than everything.
+            // The buffers between the two limit the data in flight to far less than the whole snapshot.
             let asked = source.asked.withLockedValue { $0 }
             let taken = b.recorder.sinks.first?.notes.withLockedValue { $0.bytes.count } ?? 0
             #expect(asked - taken >> 20 < 40)

@@ -75,7 +75,7 @@ import Testing
             }
             do {
                 let message = try MessageCodec.decode(ByteBuffer(bytes: bytes))
-                // What was accepted must be what would be written for it.
+                // An accepted message must encode to the same bytes.
                 var again = ByteBuffer()
                 MessageCodec.encode(message, into: &again)
                 #expect(Array(again.readableBytesView) == bytes)

@@ -7,7 +7,7 @@ import Testing
 
 private typealias H = PlanHarness
 
-/// What holds while the store is away, and when it is back.
+/// Checks the agent while the store is unreachable, and when it is back.
 @Suite struct DisconnectTests {
     let web = PlanHarness.instance
     private static func stopping(_ component: inout ComponentSpecification) { component.onDisconnect = .stop }

@@ -147,7 +147,7 @@ struct World {
         if case .assigned(_, let assignment) = assigned[instance] { assignment.launch } else { 1 }
     }
 
-    /// What is assigned is destroyed, and a person's order follows.
+    /// Destroys the assigned instances, and adds a person's order to delete.
     mutating func destroy() {
         revision += 1
         (order, lastOrder) = (revision, revision)
@@ -211,7 +211,7 @@ struct World {
         for instance in Self.instances {
             var here: [FoundInstance.Run] = []
             for key in runs.keys.sorted() where key.instance == instance {
-                // What is only being started is not gone on with.
+                // A run that was still starting is not resumed.
                 if runs[key]?.isUp == false { end(key, .lost, .stopRequested) }
                 here.append(
                     FoundInstance.Run(

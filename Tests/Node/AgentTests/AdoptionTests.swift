@@ -12,7 +12,7 @@ import Testing
 @testable import AgentCore
 
 extension WithProcesses {
-    /// What an agent does with what it finds.
+    /// Checks how an agent adopts the runs that it finds.
     @Suite struct AdoptionTests {
         private let web = Scene.instance
 

@@ -4,7 +4,7 @@ import NIOPosix
 import Synchronization
 import TestSupport
 
-/// The way from an agent to its store, which can be cut and mended.
+/// The connection from an agent to its store, which can be cut and restored.
 final class Link: Sendable {
     private let listener: any Channel
     private let state: Shared<Wire>

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Guard
 
-/// What a disk that is full, or a file that is damaged or cannot be written, does to a run.
+/// Checks runs on a full disk, and with damaged or unwritable files.
 @Suite(.serialized, .ownThread) struct DiskTests {
     @Test(.enabled(if: geteuid() == 0, "mounting a small disk takes root"))
     func aRunIsRenewedOnAFullDisk() async throws {

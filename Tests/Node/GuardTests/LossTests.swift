@@ -4,7 +4,7 @@ import Testing
 
 @testable import Guard
 
-/// What becomes of a run whose guard is killed, and how a run is ended by force.
+/// Checks a run whose guard is killed, and how a run is ended by force.
 @Suite(.serialized, .ownThread) struct LossTests {
     /// A child, and a grandchild in a session of its own.
     private static let withEscape = "setsid sh -c 'echo $$ > $F/escaped; sleep 1000' & exec sleep 1000"
@@ -78,7 +78,7 @@ import Testing
         try await eventually("ten ends are told") { ends.all.count == 10 }
         #expect(Set(ends.all.map(\.ending)) == Set((0..<10).map { Ending.exited(code: $0) }))
         for run in runs { #expect(ProcessIdentity(of: try run.guardPid) == nil) }
-        // One that was over before.
+        // Watch a run that has already ended.
         watch.watch(runs[0]) { ends.add($0) }
         try await eventually("the old end is told again") { ends.all.count == 11 }
     }

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Guard
 
-/// A folder for the runs of one test. What the test leaves is killed and removed with it.
+/// A folder for the runs of one test. The test's remaining processes and files are removed with it.
 final class Scene {
     let folder: String
     /// The program under test: beside the test bundle, or where GULP_GUARD says.
@@ -98,7 +98,7 @@ func withDeadline(_ body: (Scene, BootTime) async throws -> Void) async throws {
     }
 }
 
-/// What a test had to do before a deadline was not done by then.
+/// A test missed a deadline.
 struct TooLate: Error, CustomStringConvertible {
     let description: String
 }

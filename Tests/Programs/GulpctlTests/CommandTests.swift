@@ -45,7 +45,7 @@ struct PreparedConnection: EtcdConnection {
     var error: RPCError?
     /// The answer to a call is the first of its type, or an empty one.
     var answers: [any SwiftProtobuf.Message] = []
-    /// What the commands have asked.
+    /// The requests that the commands have made.
     let requests = Locked<[any SwiftProtobuf.Message]>([])
     /// One list of answers for every watch stream that is opened; then no more streams.
     var streams: [[Etcdserverpb_WatchResponse]] = []
@@ -53,7 +53,7 @@ struct PreparedConnection: EtcdConnection {
     var endings: [String] = []
     /// Streams without prepared answers stay open and say nothing.
     var keepsStreamsOpen = false
-    /// What the commands have sent on watch streams.
+    /// The requests that the commands have sent on watch streams.
     let sent = Locked<[Etcdserverpb_WatchRequest]>([])
     private let opened = Locked(0)
 

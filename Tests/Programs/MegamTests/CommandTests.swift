@@ -120,7 +120,7 @@ extension WithStore {
             #expect(second.status == .failed)
             #expect(second.errors.contains("hello exists already") && second.errors.contains("--name"))
             #expect(await store.megam("launch", good, "--name", "other").status == .done)
-            // Whatever is left of the old one, its name is not free.
+            // The name stays taken while any key of the old assembly remains.
             try await store.client.delete(.key(Keys.specification("hello")))
             #expect(await store.megam("launch", good).status == .failed)
         }
@@ -198,7 +198,7 @@ extension WithStore {
             #expect(await store.megam("stop", "hello", "--wait").status == .done)
 
             let started = try await wait("start", until: Wanted(.running, generation: 2)) {
-                // What is said of the generation before does not end the wait.
+                // A state of the previous generation does not end the wait.
                 try await store.enter("hello", .posterror, launch: launch, event: 4, reason: "old")
                 try await store.enter("hello", .running, launch: launch, generation: 2, event: 5)
             }
@@ -372,7 +372,7 @@ extension WithStore {
                 switch change {
                 case .everything(let kvs, _):
                     told.append(kvs.count)
-                    // What comes next is told as it comes.
+                    // Later events are delivered as they happen.
                     try await store.enter("hello", .stopping, launch: launch, event: 6)
                 case .events(let events): told.append(-events.count)
                 }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import MegamCommands
 
-/// What nodes keep, whom they work for, and what is to run once more.
+/// Tests kept directories, the adoption of nodes, and jobs that are to run again.
 extension WithStore {
     @Test func whatIsKeptIsListedAndDeletedByName() async throws {
         try await withStore { store in
@@ -65,7 +65,7 @@ extension WithStore {
                 try await store.client.get(.key(Keys.wanted("hello"))).first.map { try Wanted(json: $0.value) }
             }
             #expect(try await wanted() == Wanted(.running, generation: 2, again: ["web": 2]))
-            // What was asked for is not forgotten by the next command.
+            // The next command keeps the request to run again.
             #expect(await store.megam("stop", "hello").status == .done)
             #expect(try await wanted() == Wanted(.stopped, generation: 2, again: ["web": 2]))
         }

@@ -43,7 +43,7 @@ struct TestStore: Sendable {
         return try #require(stored?.createRevision)
     }
 
-    /// What the engine writes: a state, with the event that goes with it.
+    /// Writes a state and its event, as the engine does.
     func enter(
         _ name: String, _ state: AssemblyState, launch: Int64, generation: Int = 1, event: Int, reason: String? = nil
     ) async throws {
@@ -54,7 +54,7 @@ struct TestStore: Sendable {
             Transaction().then(.put(Keys.state(name), record.json), .put(Keys.event(name, event), text.json)))
     }
 
-    /// What an agent writes of its node.
+    /// Registers a node, as its agent does.
     func node(_ name: String, agentAddress: String = "127.0.0.1:1", isUp: Bool = true) async throws {
         let record = NodeRecord(
             name: name, address: "10.0.0.1", agentAddress: agentAddress, zone: "a",
@@ -63,7 +63,7 @@ struct TestStore: Sendable {
         if isUp { try await put(Keys.alive(name), NodePresence(since: .now, pid: 1)) }
     }
 
-    /// What engine and agent write of an instance, and the assignment's token.
+    /// Writes an instance's assignment and report, as engine and agent do. Returns the assignment's token.
     @discardableResult
     func place(
         _ name: String, _ index: Int, on node: String, launch: Int64, report: Report.State? = .running,

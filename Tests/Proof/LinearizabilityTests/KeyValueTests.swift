@@ -25,7 +25,7 @@ import Testing
         }
     }
 
-    /// What a store that does one thing after another answers.
+    /// Returns the answer of a sequential store.
     static func answer(_ call: Model.Call, _ state: Model.State) -> (Model.Answer, Model.State) {
         var work = Model.Work(state)
         switch work.perform(call) {

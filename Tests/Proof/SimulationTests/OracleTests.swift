@@ -2,7 +2,7 @@ import Testing
 
 @testable import Simulation
 
-/// What the simulator's oracle says of a new leader's log.
+/// Tests the oracle's check of a new leader's log.
 @Suite struct LeaderCompletenessTests {
     private var oracle: Oracle
 

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Simulation
 
-/// What the simulator's clients make up.
+/// Tests the requests that the simulator's clients generate.
 @Suite struct WorkloadTests {
     /// Calls `body` with many requests of many seeds.
     private func draw(_ body: (Workload.Planned) -> Void) -> Census {

@@ -83,7 +83,7 @@ import Testing
     }
 }
 
-/// What a reader on another queue has read.
+/// The data that a reader on another queue has read.
 private final class Received: Sendable {
     private let data = Mutex(Data())
     func set(_ data: Data) { self.data.withLock { $0 = data } }

@@ -266,7 +266,7 @@ import Testing
             .bind(host: "127.0.0.1", port: 0).get()
         var options = RPCClientOptions()
         options.keepaliveTimeout = .milliseconds(50)
-        // Who owes an answer is asked soon, however seldom a silent server is asked otherwise.
+        // A server that owes an answer is pinged soon, even with a long keepalive interval.
         for interval in [TimeAmount.milliseconds(20), .hours(1)] {
             options.keepaliveInterval = interval
             let client = try await RPCClient.connect(

@@ -4,7 +4,7 @@ import Testing
 
 @testable import GRPC
 
-/// What a client may make the server hold or do before its connection ends.
+/// Checks the limits on the memory and the work that a client can cause.
 @Suite struct HostileClientTests {
     /// Sends what is too much, and awaits the GOAWAY with ENHANCE_YOUR_CALM and the connection's end. Others are served on.
     private func expectExpulsion(

@@ -1,7 +1,7 @@
 import CNghttp2
 import Testing
 
-/// What a server has said on one stream so far.
+/// A server's output on one stream so far.
 struct RawAnswer: Equatable {
     /// The head, and the trailers if they came apart from it.
     var heads: [[String: String]] = []
@@ -17,7 +17,7 @@ struct RawAnswer: Equatable {
 }
 
 extension RawConnection {
-    /// What was answered, by stream. Every header block is decoded anew, since each builds on those before it.
+    /// The answers, by stream. Every header block is decoded anew, since each builds on those before it.
     var answers: [Int32: RawAnswer] {
         let decoder = HeaderDecoder()
         var answers: [Int32: RawAnswer] = [:]

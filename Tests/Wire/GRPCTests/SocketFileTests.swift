@@ -14,7 +14,7 @@ import Testing
                 TestService(journal: Journal())
             }
         }
-        // What a process leaves that was killed.
+        // Leave a socket file behind, as a killed process does.
         let address = try SocketAddress(unixDomainSocketPath: path)
         let left = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0)
         #expect(address.withSockAddr { bind(left, $0, socklen_t($1)) } == 0)

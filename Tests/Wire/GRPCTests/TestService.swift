@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import Testing
 
-/// What the test service has seen, over all loops.
+/// The events that the test service has seen, over all loops.
 final class Journal: Sendable {
     private let box = NIOLockedValueBox<[String]>([])
     var lines: [String] { box.withLockedValue { $0 } }

@@ -2,7 +2,7 @@ import GRPC
 import NIOCore
 import Testing
 
-/// What the server makes of bytes, sent by hand.
+/// Checks the server's answers to hand-written frames.
 @Suite struct WireTests {
     /// The answers' header blocks are compressed with Huffman codes, so their texts cannot be seen here; the
     /// frames' order, flags and bodies can.

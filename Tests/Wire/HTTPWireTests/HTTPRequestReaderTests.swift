@@ -3,7 +3,8 @@ import Testing
 
 @testable import HTTPWire
 
-/// What a client has sent, as lines: `METHOD TARGET`, then its body if there is one, then `end`; the status of a refusal.
+/// Parses a client's input into lines: `METHOD TARGET`, then its body if there is one, then `end`; the status of a
+/// refusal.
 private func read(_ text: String, step: Int = .max, maxHeadBytes: Int = 1000) -> [String] {
     var reader = HTTPRequestReader(maxHeadBytes: maxHeadBytes)
     var lines: [String] = []
@@ -49,7 +50,7 @@ private func read(_ text: String, step: Int = .max, maxHeadBytes: Int = 1000) ->
                 + "Checksum: 1\r\n\r\nGET /b HTTP/1.1\r\n\r\n",
             ["POST /a", "abc0123456789", "end", "GET /b", "end"]
         ),
-        // What is asked to become of the connection does not end the reading.
+        // A request to switch protocols does not end the reading.
         (
             "GET /a HTTP/1.1\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AA\r\n\r\n"
                 + "CONNECT x:1 HTTP/1.1\r\nHost: x:1\r\n\r\nGET /b HTTP/1.1\r\n\r\n",
@@ -61,7 +62,7 @@ private func read(_ text: String, step: Int = .max, maxHeadBytes: Int = 1000) ->
         for step in 1...7 { #expect(read(text, step: step) == lines, "in pieces of \(step)") }
     }
 
-    /// What others might read in another way, or what has no end.
+    /// These requests are ambiguous or have no end.
     @Test(arguments: [
         ("hello\r\n", "400"), ("GET  /a HTTP/1.1\r\n", "400"), ("GET a HTTP/1.1\r\n", "400"),
         ("GET * HTTP/1.1\r\n", "400"),
@@ -89,7 +90,7 @@ private func read(_ text: String, step: Int = .max, maxHeadBytes: Int = 1000) ->
         #expect(read(text, step: 1).last == status)
     }
 
-    /// One that speaks TLS waits for an answer, and has no line that could end.
+    /// A TLS client waits for an answer, and never sends a line end.
     @Test func whatIsNoTextIsRefusedAtOnce() {
         #expect(read("\u{16}\u{3}\u{1}\u{2}") == ["400"])
     }
