@@ -1,6 +1,9 @@
 import LaunchModel
 import Yams
 
+/// The values of a component's `kind`. A job runs as a container if it has an image, and otherwise as a process.
+private enum WrittenKind: String, CaseIterable { case process, container, job }
+
 extension FileReader {
     /// All components, in the order of the file.
     func components(_ field: Field) throws(AssemblyFileError) -> [ComponentSpecification] {
@@ -24,7 +27,13 @@ extension FileReader {
                     "stop-signal",
                 ] + Self.partNames)
         let hasImage = fields["image"]?.isNull == false
-        let kind: ComponentSpecification.Kind = try choice(fields["kind"]) ?? (hasImage ? .container : .process)
+        let written = try choice(fields["kind"], WrittenKind.self)
+        let kind: ComponentSpecification.Kind =
+            switch written {
+            case .process: .process
+            case .container: .container
+            case .job, nil: hasImage ? .container : .process
+            }
         // A container without a command keeps its image's entry point.
         var words = [""]
         if let command = fields["command"], !command.isNull {
@@ -47,7 +56,8 @@ extension FileReader {
             arguments: Array(words.dropFirst()), environment: try texts(fields["env"]),
             workingDirectory: try optionalText(fields["working-directory"]), user: try optionalText(fields["user"]),
             count: try quantity(fields["count"], Quantity.wholeNumber) ?? plain.count,
-            restart: try restart(fields["restart"]), requirements: try requirements(fields["requirements"]),
+            restart: try restart(fields["restart"], default: written == .job ? .never : .always),
+            requirements: try requirements(fields["requirements"]),
             dependsOn: dependsOn, onDisconnect: try choice(fields["on-disconnect"]) ?? plain.onDisconnect,
             readyAfterMilliseconds: try quantity(fields["ready-after"], Quantity.duration)
                 ?? plain.readyAfterMilliseconds,
@@ -58,6 +68,7 @@ extension FileReader {
         if kind == .container, try optionalText(fields["stop-signal"]) != nil, component.stopSignal == nil {
             component.stopSignal = "SIGTERM"
         }
+        if written == .job { component.isJob = true }
         try readParts(fields, into: &component)
         return component
     }
@@ -80,14 +91,16 @@ extension FileReader {
     }
 
     /// `restart: never`, or a mapping.
-    private func restart(_ field: Field?) throws(AssemblyFileError) -> RestartPolicy {
-        var policy = RestartPolicy()
+    private func restart(_ field: Field?, default when: RestartPolicy.When) throws(AssemblyFileError) -> RestartPolicy {
+        var policy = RestartPolicy(when: when)
         guard let field, !field.isNull else { return policy }
         guard case .mapping = field.node else {
             policy.when = try choice(field) ?? policy.when
             return policy
         }
         let fields = try self.fields(of: field.node, path: field.path, known: ["when", "attempts", "backoff"])
+        // A job that is given attempts is meant to be tried again.
+        if when == .never, fields["attempts"]?.isNull == false { policy.when = .onFailure }
         policy.when = try choice(fields["when"]) ?? policy.when
         if let attempts = try quantity(fields["attempts"], Quantity.wholeNumber) {
             policy.attempts = attempts

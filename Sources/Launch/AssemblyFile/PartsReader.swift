@@ -15,7 +15,7 @@ extension FileReader {
         component.secrets = try named(fields["secrets"], secret)
         component.ports = try named(fields["ports"], port)
         component.binds = try named(fields["binds"], binding)
-        component.update = try fields["update"].map(updateRule)
+        if let field = fields["update"] { component.update = try updateRule(field, ofJob: component.isJob == true) }
         if let field = fields["files"] {
             let path = try text(field)
             do { component.files = try packFiles(path) } catch { throw complaint(about: field, "\(error)") }
@@ -61,7 +61,7 @@ extension FileReader {
     private func health(_ field: Field) throws(AssemblyFileError) -> HealthCheck {
         let fields = try fields(
             of: field.node, path: field.path,
-            known: ["command", "http", "tcp", "port", "interval", "timeout", "threshold", "grace"])
+            known: ["command", "http", "tcp", "port", "host", "headers", "interval", "timeout", "threshold", "grace"])
         let kinds = HealthCheck.Kind.allCases.filter { fields[$0.rawValue] != nil }
         guard kinds.count == 1, let value = fields[kinds[0].rawValue] else {
             throw complaint(
@@ -76,6 +76,9 @@ extension FileReader {
             case .http: HealthCheck(.http, port: try optionalText(fields["port"]), path: try optionalText(value) ?? "/")
             case .tcp: HealthCheck(.tcp, port: try optionalText(value))
             }
+        check.host = try optionalText(fields["host"])
+        let headers = try texts(fields["headers"])
+        check.headers = headers.isEmpty ? nil : headers
         check.intervalMilliseconds = try quantity(fields["interval"], Quantity.duration) ?? check.intervalMilliseconds
         check.timeoutMilliseconds = try quantity(fields["timeout"], Quantity.duration) ?? check.timeoutMilliseconds
         check.threshold = try quantity(fields["threshold"], Quantity.wholeNumber) ?? check.threshold
@@ -124,10 +127,12 @@ extension FileReader {
         return Binding(component: component, onChange: .signal, signal: text)
     }
 
-    private func updateRule(_ field: Field) throws(AssemblyFileError) -> UpdateRule {
+    private func updateRule(_ field: Field, ofJob isJob: Bool) throws(AssemblyFileError) -> UpdateRule {
         let fields = try fields(
-            of: field.node, path: field.path, known: ["max-unavailable", "healthy-within", "linger"])
+            of: field.node, path: field.path, known: ["max-unavailable", "healthy-within", "stable-for", "linger"])
         var rule = UpdateRule()
+        if isJob { rule.healthyWithinMilliseconds = UpdateRule.defaultJobMilliseconds }
+        rule.stableForMilliseconds = try quantity(fields["stable-for"], Quantity.duration)
         rule.maxUnavailable = try quantity(fields["max-unavailable"], Quantity.wholeNumber) ?? rule.maxUnavailable
         rule.healthyWithinMilliseconds =
             try quantity(fields["healthy-within"], Quantity.duration) ?? rule.healthyWithinMilliseconds

@@ -69,6 +69,8 @@ public struct Assignment: Record {
     public var bound: [String: [String: String]]?
     /// Increases with each change of ``bound``; nil for 0.
     public var boundVersion: Int?
+    /// The secret inputs that the component uses. The agent keeps them out of its own log.
+    public var secretValues: [String]?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {
@@ -147,6 +149,8 @@ public struct Report: Record {
     /// Set while the health check fails beyond its threshold and grace: the answer that it got. The state is then
     /// `starting`, because earlier releases know no other state for a live run that does not count as running.
     public var unhealthy: String?
+    /// nil if no run of this revision has crashed, or an earlier release wrote the report.
+    public var crashes: Crashes?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

@@ -8,6 +8,11 @@ public struct HealthCheck: Record {
     public var port: String?
     /// For `http`: the path to get. A status from 200 to 399 passes.
     public var path: String?
+    /// For `http`: the `Host` header; nil for the address that is probed. If it is an IP address of the node, that
+    /// address is probed first, also by `tcp`.
+    public var host: String?
+    /// For `http`: more headers. They replace the agent's own of the same name.
+    public var headers: [String: String]?
     public var intervalMilliseconds: Int64 = 5_000
     public var timeoutMilliseconds: Int64 = 2_000
     /// This many failures in a row make an instance unhealthy.
@@ -103,6 +108,13 @@ public struct UpdateRule: Record {
     public var healthyWithinMilliseconds: Int64 = 120_000
     /// How long an old run with a port serves on after its address was withdrawn, so that clients can follow.
     public var lingerMilliseconds: Int64 = 2_000
+    /// How long a new run must stay healthy before it counts as updated; nil for the engine's default.
+    public var stableForMilliseconds: Int64?
+
+    /// The default of ``stableForMilliseconds``, unless megamd is given another.
+    public static let defaultStableForMilliseconds: Int64 = 10_000
+    /// The default of ``healthyWithinMilliseconds`` for a job, which is stopped if it has not completed by then.
+    public static let defaultJobMilliseconds: Int64 = 3_600_000
 
     public init() {}
 }
@@ -116,6 +128,10 @@ public struct ContainerSpecification: Record {
     public var pull = Pull.missing
     /// The most that a container may use; 0 for no limit.
     public var limits = Resources()
+    /// The registry's digest of the build that the revision pins; nil if it pins none.
+    public var digest: String?
+    /// The id of the pinned build, for an image that no registry has.
+    public var imageId: String?
 
     public init(image: String) { self.image = image }
 }

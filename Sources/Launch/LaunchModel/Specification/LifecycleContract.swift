@@ -7,6 +7,10 @@ public enum LifecycleContract {
     public static let readyState = "started"
     /// The output that says why the runner has ended.
     public static let failureOutput = "failure"
+    /// The output with the title of the script whose failure has ended the runner.
+    public static let failedScriptOutput = "failed-script"
+    /// Begins each of the runner's own lines in the log. The line before a script's output has the script's title.
+    public static let logPrefix = "lifecycle: "
     /// The exit code that asks for no restart.
     public static let finalExitCode: Int32 = 78
     /// The variable with ``Assignment/launch``.

@@ -11,6 +11,9 @@ extension ComponentSpecification {
         try checkSecrets()
         try checkBindings()
         try checkUpdate()
+        try require(
+            isJob != true || restart.when != .always, "restart",
+            "a job that is always restarted never completes; write `never` or `on-failure`, or remove `kind: job`")
         if let files {
             let isDigest =
                 files.digest.utf8.count == 64 && files.digest.utf8.allSatisfy("0123456789abcdef".utf8.contains)
@@ -96,10 +99,38 @@ extension ComponentSpecification {
                 path.hasPrefix("/") && path.utf8.allSatisfy { (0x21...0x7E).contains($0) }, "health.http",
                 "\"\(path)\" must be a path such as /health, in ASCII and without spaces; `port` names the port")
         }
+        try checkRequest(of: health)
         try requireDuration(health.intervalMilliseconds, atLeast: 100, "health.interval")
         try requireDuration(health.timeoutMilliseconds, atLeast: 1, "health.timeout")
         try requireDuration(health.graceMilliseconds, atLeast: 0, "health.grace")
         try require((1...1_000).contains(health.threshold), "health.threshold", "must be between 1 and 1000")
+    }
+
+    /// Refuses any text that could end its header, or change how the request is framed.
+    private func checkRequest(of health: HealthCheck) throws(SpecificationComplaint) {
+        if let host = health.host {
+            try require(health.kind != .command, "health.host", "belongs to `http` or `tcp`; remove it")
+            try require(
+                host.consists(ofLettersDigitsAnd: "-._:[]") && host.utf8.count <= 260, "health.host",
+                "\"\(host)\" must be a name or an address, such as shop.example.com, without a scheme or a path")
+        }
+        guard let headers = health.headers else { return }
+        try require(health.kind == .http, "health.headers", "belongs to `http`; remove it")
+        try requireDistinct(headers.keys.map { $0.lowercased() }.sorted(), "health.headers")
+        for (name, value) in headers.sorted(by: { $0.key < $1.key }) {
+            let field = "health.headers.\(name)"
+            try require(
+                name.consists(ofLettersDigitsAnd: "!#$%&'*+-.^_`|~") && name.utf8.count <= 256, field,
+                "a header needs a name of at most 256 letters, digits and hyphens, such as X-Forwarded-Proto")
+            try require(
+                !["connection", "content-length", "transfer-encoding", "upgrade"].contains(name.lowercased()), field,
+                "the agent decides this header; remove it")
+            try require(name.lowercased() != "host" || health.host == nil, field, "is also set by `host`; remove one")
+            // The message does not quote the value, which may be a password.
+            try require(
+                value.utf8.count <= 4_096 && value.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F }, field,
+                "must be one line of at most 4096 bytes, without control characters")
+        }
     }
 
     private func checkVolumes() throws(SpecificationComplaint) {
@@ -154,9 +185,15 @@ extension ComponentSpecification {
             "must be at least 1: with a volume, a fixed port or `on-disconnect: stop` the old run stops first")
         try requireDuration(update.healthyWithinMilliseconds, atLeast: 1, "update.healthy-within")
         try requireDuration(update.lingerMilliseconds, atLeast: 0, "update.linger")
+        try requireDuration(update.stableForMilliseconds ?? 0, atLeast: 0, "update.stable-for")
     }
 }
 
 extension String {
     var hasNul: Bool { utf8.contains(0) }
+
+    /// Whether the text is not empty, and has only ASCII letters, digits and these signs.
+    fileprivate func consists(ofLettersDigitsAnd signs: String) -> Bool {
+        !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }
+    }
 }

@@ -7,6 +7,8 @@ public struct AssemblySpecification: Record {
     public var inputs: [String: String]
     /// The names of the inputs that a person gave, which an update keeps; nil if an earlier release wrote this.
     public var givenInputs: [String]?
+    /// The inputs that the file declares secret or not secret. The name decides for all others.
+    public var declaredSecrets: [String: Bool]?
     /// The components, in the order of the file.
     public var components: [ComponentSpecification]
     public var policies: [Policy]?
@@ -76,6 +78,8 @@ public struct ComponentSpecification: Record {
     public var update: UpdateRule?
     /// The process is the agent's own gulpd, which follows a plan among the files. See ``LifecycleContract``.
     public var runsLifecycle: Bool?
+    /// `kind: job`: an instance is ready only when it has ended with exit code 0. ``kind`` says how it runs.
+    public var isJob: Bool?
 
     public init(
         name: String, kind: Kind = .process, command: String, arguments: [String] = [],

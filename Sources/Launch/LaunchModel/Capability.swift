@@ -1,0 +1,30 @@
+/// Something that agents or engines of release 0.2 cannot do. Newer ones list its name beside their ``Feature``s.
+public struct Capability: Hashable, Sendable {
+    /// The program that must have a capability.
+    public enum Program: Sendable { case agent, engine }
+
+    public let name: String
+    public let program: Program
+
+    /// The engine knows `kind: job` and `update.stable-for`.
+    public static let trials = Capability(name: "trials", program: .engine)
+    /// The agent knows `health.host` and `health.headers`.
+    public static let healthHeaders = Capability(name: "health-headers", program: .agent)
+
+    private static let all = [trials, healthHeaders]
+
+    /// The names that a program of this release lists.
+    public static func names(of program: Program) -> [String] { all.filter { $0.program == program }.map(\.name) }
+}
+
+extension ComponentSpecification {
+    /// The fields in use that release 0.2 would drop, by their names in the file.
+    public var neededCapabilities: [(field: String, capability: Capability)] {
+        var needed: [(field: String, capability: Capability)] = []
+        if isJob == true { needed.append(("kind", .trials)) }
+        if update?.stableForMilliseconds != nil { needed.append(("update.stable-for", .trials)) }
+        if health?.host != nil { needed.append(("health.host", .healthHeaders)) }
+        if health?.headers != nil { needed.append(("health.headers", .healthHeaders)) }
+        return needed
+    }
+}
