@@ -10,8 +10,14 @@ public struct Capability: Hashable, Sendable {
     public static let trials = Capability(name: "trials", program: .engine)
     /// The agent knows `health.host` and `health.headers`.
     public static let healthHeaders = Capability(name: "health-headers", program: .agent)
+    /// The agent answers a ``Preflight``. Without it the engine replaces a run unchecked.
+    public static let preflights = Capability(name: "preflights", program: .agent)
+    /// The agent answers an ``ImageLookup``, and runs the pinned build of an image.
+    public static let pins = Capability(name: "pins", program: .agent)
+    /// The engine passes an image's pin on to the agents.
+    public static let pinsInEngine = Capability(name: "pins", program: .engine)
 
-    private static let all = [trials, healthHeaders]
+    private static let all = [trials, healthHeaders, preflights, pins, pinsInEngine]
 
     /// The names that a program of this release lists.
     public static func names(of program: Program) -> [String] { all.filter { $0.program == program }.map(\.name) }

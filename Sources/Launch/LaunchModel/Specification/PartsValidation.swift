@@ -53,6 +53,9 @@ extension ComponentSpecification {
         try require(
             isPlain && hasSoundParts && container.image.utf8.count <= 512, "image",
             "\"\(container.image)\" is no image; write [HOST/]NAME[:TAG] or NAME@sha256:DIGEST")
+        try require(
+            container.pin.map { ContainerSpecification.isDigest($0) && container.isPinnable } ?? true, "image",
+            "its pinned build must be sha256: and 64 hexadecimal digits, for a tag without `pull: always`")
         let limits = container.limits
         try require(
             limits.millicores == 0 || (10...1_000_000_000).contains(limits.millicores), "limits.cores",
