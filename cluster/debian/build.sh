@@ -140,7 +140,7 @@ make_gulpd() {
     unit gulpd gulpd.service
     unit gulpd gulpd-member.service
     defaults gulpd gulpd 644
-    documents gulpd docs/operating.md docs/discovery.md cluster/cloud-init.yaml
+    documents gulpd docs/{discovery,operating,store,troubleshooting}.md cluster/cloud-init.yaml
     # /etc/default/gulpd names this path. If that file changed, dpkg would stop every upgrade to ask about the machine's own settings in it.
     mkdir "$work/gulpd/usr/share/doc/gulp"
     ln -s ../gulpd/operating.md "$work/gulpd/usr/share/doc/gulp/"
@@ -153,7 +153,7 @@ make_megam() {
     completion megam megam --generate-completion-script=SHELL
     unit megam megamd.service
     defaults megam megamd 644
-    documents megam docs/{assemblies,commands,components,containers,files,messaging,policies,tosca,updates}.md cluster/samples/hello.yaml
+    documents megam docs/{assemblies,commands,components,containers,files,glossary,messaging,policies,tosca,tutorial,updates}.md cluster/samples/hello.yaml
     pack megam
 }
 

@@ -1,0 +1,44 @@
+"""Every link in the README and the manual leads to a file and a heading that exist, and the index lists every page."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+DOCS = ROOT / "docs"
+FENCED = re.compile(r"^```.*?^```", re.MULTILINE | re.DOTALL)
+
+
+def anchors(page: Path) -> set[str]:
+    """Returns the anchors of a page's headings, as GitHub and GitLab make them."""
+    headings = re.findall(r"^#+ (.*)", FENCED.sub("", page.read_text()), re.MULTILINE)
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links(page: Path) -> list[str]:
+    """Returns the targets of a page's links and images, without those in code and those to other sites."""
+    prose = re.sub(r"`[^`\n]*`", "", FENCED.sub("", page.read_text()))
+    return [target for target in re.findall(r"\]\(([^)\s]+)\)", prose) if "://" not in target]
+
+
+def broken_links(page: Path) -> list[str]:
+    def resolves(link: str) -> bool:
+        name, _, anchor = link.partition("#")
+        target = page.parent / name if name else page
+        return target.exists() and (not anchor or anchor in anchors(target))
+
+    return [link for link in links(page) if not resolves(link)]
+
+
+def test_every_link_resolves() -> None:
+    pages = [ROOT / "README.md", *DOCS.rglob("*.md")]
+    assert {str(page.relative_to(ROOT)): broken for page in pages if (broken := broken_links(page))} == {}
+
+
+def test_the_index_lists_every_page() -> None:
+    assert {page.name for page in DOCS.glob("*.md")} - set(links(DOCS / "README.md")) == {"README.md"}
+
+
+def test_a_missing_file_and_a_missing_heading_are_found(tmp_path: Path) -> None:
+    page = tmp_path / "a.md"
+    page.write_text("# Ports, `auto`\n```\n# Code\n```\n[a](#ports-auto) [b](a.md#code) [`c`](b.md) `[d](e)` [f](https://example.org)\n")
+    assert broken_links(page) == ["a.md#code", "b.md"]
