@@ -135,7 +135,7 @@ def test_an_absence_is_made_up_for_and_its_gaps_are_marked(platform: Platform) -
     wait_found(platform, doomed, "up")
     wait_found(platform, reborn, "up")
     assert platform.analytics.stop() == 0
-    assert admin.get(LOGS).json()["part"] == "analytics" and "is away" in site.megam("search", expect=1).err
+    assert admin.get(LOGS).json()["part"] == "analytics" and "is unreachable" in site.megam("search", expect=1).err
     site.megam("destroy", doomed, "--wait")
     site.megam("destroy", reborn, "--wait")
     site.megam("launch", site.write({"name": reborn, "components": [site.shell("web", "echo again; exec sleep 1000")]}))
@@ -212,7 +212,7 @@ def test_the_size_holds_and_a_disk_without_room_loses_nothing(platform: Platform
     wait_found(platform, name, "n689")
     resource.prlimit(analytics.pid, resource.RLIMIT_FSIZE, (0, -1))
     printer.print(lines[690:])
-    wait_health(analytics, "make room")
+    wait_health(analytics, "free some space")
     wait_found(platform, name, "n689")
     resource.prlimit(analytics.pid, resource.RLIMIT_FSIZE, (-1, -1))
     wait_found(platform, name, "n699")

@@ -128,7 +128,7 @@ def test_the_manuals_examples_run(site: Site) -> None:
         file.write_text(text)
         site.megam(*command)
     assert len(nodes(site, name, "web")) >= 2 and "memory at 256MiB" in site.megam("policy", "list", name).out
-    assert "it has busy, mend, zones" in site.megam("policy", "rm", name, "idle", expect=1).err
+    assert "it has busy, repair, zones" in site.megam("policy", "rm", name, "idle", expect=1).err
     site.megam("policy", "rm", name, "busy", "--wait")
     assert len(nodes(site, name, "web")) == 1
     wait_until(lambda: "jobs=12" in site.megam("top").out, 60, "the worker's report")

@@ -149,7 +149,7 @@ make_gulpd() {
 
 make_megam() {
     program megam megamd 8 "places components on the nodes of a gulp cluster"
-    program megam megam 1 "launches assemblies of components and looks after them" $(subcommands megam)
+    program megam megam 1 "launches assemblies of components and manages them" $(subcommands megam)
     completion megam megam --generate-completion-script=SHELL
     unit megam megamd.service
     defaults megam megamd 644

@@ -1,8 +1,8 @@
 /// A command that is written as one text.
 ///
 /// It is split as a shell splits: at white space, unless that is quoted (`'…'`, `"…"`) or follows a backslash. Nothing is
-/// expanded, as no shell runs. What a shell would have done something with is therefore refused rather than passed on as an
-/// argument (``ShellSyntax``), and what is quoted is text.
+/// expanded, as no shell runs. Unquoted shell syntax is therefore refused rather than passed on as an argument
+/// (``ShellSyntax``). Quoted characters are plain text.
 struct CommandText {
     /// Says what is wrong and what to do.
     struct Complaint: Error { var text: String }

@@ -34,7 +34,7 @@ public struct BundleUpload: Sendable {
         }
         let causes = failures.sorted().prefix(5).joined(separator: "; ")
         guard copies > 0 else {
-            throw BundleError("no node took the files (\(causes)); megam must reach an agent that has room")
+            throw BundleError("no node took the files (\(causes)); megam must reach an agent with free disk space")
         }
         return copies < min(BundleTransfer.copies, peers)
             ? "only \(copies) of \(peers) nodes took the files so far (\(causes))" : nil

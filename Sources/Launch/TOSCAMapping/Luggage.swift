@@ -59,7 +59,7 @@ final class Luggage {
             (artifact.isImage, "gulp boots no machines, and runs an image only for a Container.Application"),
             (artifact.isRemote, "nothing is downloaded; put the file beside the template"),
             (artifact.isMissing, "there is no such file"),
-            (top == "..", "it lies outside the template's folder; move it there, or launch a CSAR"),
+            (top == "..", "it is outside the template's folder; move it there, or launch a CSAR"),
             (top == LifecycleLayout.folder, "the folder \(top) is reserved; rename it"),
         ]
         if let obstacle = obstacles.first(where: \.0) { throw EvaluationError(obstacle.1) }

@@ -1,7 +1,7 @@
 /// Says which named things come before which.
 struct Precedence {
     private(set) var earlier: [String: Set<String>] = [:]
-    /// Nothing comes before a name of a lower rank. Names share a rank only if they may lie on one circle.
+    /// Nothing comes before a name of a lower rank. Names share a rank only if they may be on one cycle.
     private var ranks: [String: Int] = [:]
 
     mutating func put(_ first: String, before second: String) { earlier[second, default: []].insert(first) }

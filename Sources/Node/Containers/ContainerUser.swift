@@ -7,8 +7,8 @@ struct ContainerUser: Hashable {
 }
 
 extension ContainerUser {
-    /// Looks `USER[:GROUP]` up in the image's /etc/passwd and /etc/group; nil for an unknown name. Either file may lie
-    /// in a tar archive, whose headers end with NUL and do not look like entries.
+    /// Looks `USER[:GROUP]` up in the image's /etc/passwd and /etc/group; nil for an unknown name. Either file may be
+    /// inside a tar archive, whose headers end with NUL and do not look like entries.
     init?(_ text: String, passwd: Data, groups: Data) {
         let parts = text.split(separator: ":")
         guard let user = parts.first else { return nil }

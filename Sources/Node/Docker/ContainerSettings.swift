@@ -45,7 +45,7 @@ package struct ContainerSettings: Codable, Sendable {
         hostConfig.portBindings["\(inside)/tcp", default: []].append(["HostIp": address, "HostPort": "\(port)"])
     }
 
-    /// Limits processor time, and memory together with swap.
+    /// Limits CPU time, and memory together with swap.
     package mutating func limit(millicores: Int64, memoryBytes: Int64) {
         hostConfig.memory = memoryBytes
         hostConfig.memorySwap = memoryBytes

@@ -15,7 +15,7 @@ struct ReservedFile: ~Copyable {
         let file = try Descriptor(
             open(temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600), cannot: "create", temporary)
         let error = posix_fallocate(file.number, 0, Self.roomBytes)
-        guard error == 0 else { throw GuardError(cannot: "take room for", temporary, error) }
+        guard error == 0 else { throw GuardError(cannot: "allocate space for", temporary, error) }
         self.file = file
     }
 

@@ -60,7 +60,8 @@ extension RunDirectory {
         while try !settle(cause: cause) {
             guard BootTime.now < giveUp else {
                 throw GuardError(
-                    "\(specification.runID) was sent SIGKILL \(Self.killPatience) ago and lives; \(Self.whyAlive)")
+                    "\(specification.runID) was sent SIGKILL \(Self.killPatience) ago and is still alive; \(Self.whyAlive)"
+                )
             }
             usleep(2000)
         }

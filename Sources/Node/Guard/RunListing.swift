@@ -1,6 +1,6 @@
 import Glibc
 
-/// The runs whose directories lie in one folder.
+/// The runs whose directories are in one folder.
 public struct RunListing: Sendable {
     /// The runs that can be adopted, sorted by path.
     public var runs: [RunDirectory] = []

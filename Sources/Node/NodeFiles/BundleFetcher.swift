@@ -84,7 +84,7 @@ actor BundleFetcher {
             do {
                 if let packed = try await blocking({ [shelf, chunk] in try shelf.write(chunk) }) { return packed }
             } catch let error as RPCError {
-                // The holder learns of the damage this way, and mends its copy.
+                // The holder learns of the damage this way, and repairs its copy.
                 _ = try? await connection.verify(digest)
                 throw error
             }

@@ -123,7 +123,7 @@ final class BundleShelf: Sendable {
         guard fstatvfs(folder.descriptor, &disk) == 0, disk.f_blocks > 0 else { return }
         let needed = bytes + Self.reserveBytes
         guard Double(disk.f_bavail) * Double(disk.f_frsize) >= Double(needed) else {
-            throw BundleError("the files need \(needed >> 20) MiB free in \(data.path); make room there")
+            throw BundleError("the files need \(needed >> 20) MiB free in \(data.path); free some space there")
         }
     }
 

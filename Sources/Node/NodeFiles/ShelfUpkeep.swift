@@ -35,7 +35,7 @@ struct ShelfUpkeep {
             } catch {
                 context.logger.log(
                     level: isFailing || Task.isCancelled ? .debug : .warning,
-                    "cannot look after the packed files; trying again", metadata: ["error": "\(error)"])
+                    "cannot maintain the packed files; trying again", metadata: ["error": "\(error)"])
                 isFailing = true
             }
         }

@@ -140,7 +140,7 @@ extension DataDirectory {
         guard let bytes = try readSmallFile("\(path)/cluster") else { return nil }
         do throws(RecordError) { return try ClusterNote(json: bytes) } catch {
             throw AgentError(
-                "\(path)/cluster says nothing of use (\(error)); restore it, or remove it and adopt the node anew")
+                "\(path)/cluster is unreadable (\(error)); restore it, or remove it and adopt the node again")
         }
     }
 

@@ -38,7 +38,7 @@ struct WebReply: Error {
                 }
             self.init(status, error: error.description)
         case let error as EtcdError where error.reason == .noSpace:
-            self.init(507, error: "the store is full; its operator must make room")
+            self.init(507, error: "the store is full; its operator must free some space")
         default: self.init(503, error: "the store did not answer; try again: \(error)")
         }
     }

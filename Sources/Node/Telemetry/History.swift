@@ -8,7 +8,7 @@ struct History: Sendable {
         init(after time: Int64) { self.time = time }
     }
 
-    /// Seconds are summed up in batches, so that the means are fetched into the processor's cache less often.
+    /// Seconds are summed up in batches, so that the means are fetched into the CPU's cache less often.
     private static let summedAtOnce = 15
 
     private(set) var seconds: Ring

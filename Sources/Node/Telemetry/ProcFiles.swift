@@ -8,7 +8,7 @@ final class ProcFiles {
     struct Status {
         var isGuard: Bool
         var parent: Int32
-        /// The processor time of the children that the process has waited for.
+        /// The CPU time of the children that the process has waited for.
         var reapedSeconds: Double
         var threads: Int
         /// Tells the process from a later one with the same pid.
@@ -118,7 +118,7 @@ final class ProcFiles {
         return threads
     }
 
-    /// Returns the processor time of all threads of a process, by one system call and without a file.
+    /// Returns the CPU time of all threads of a process, by one system call and without a file.
     static func processorSeconds(of pid: Int32) -> Double? {
         var time = timespec()
         // clock_getcpuclockid(3) computes this id too, but spends a system call on checking it.

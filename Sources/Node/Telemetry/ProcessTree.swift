@@ -54,7 +54,7 @@ struct ProcessTree {
         !isKnown || secondsSinceSurvey >= 0.02 || findings.unclockedCores > 0 || findings.disk ?? .zero != .zero
     }
 
-    /// Returns the processor time that the known processes have used since the last call.
+    /// Returns the CPU time that the known processes have used since the last call.
     mutating func readClocks(at now: Int64) -> Double {
         var used = 0.0
         for index in members.indices {

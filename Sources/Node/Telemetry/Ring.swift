@@ -1,6 +1,6 @@
 /// Keeps the latest changes, up to a number and a size. An idle run takes no room, because its sample stays the same.
 struct Ring: Sendable {
-    /// Dropped changes are merged in batches, while their series are in the processor's cache.
+    /// Dropped changes are merged in batches, while their series are in the CPU's cache.
     private static let mergedAtOnce = 16
 
     private let mostChanges: Int

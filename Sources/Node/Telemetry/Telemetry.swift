@@ -13,7 +13,7 @@ import Synchronization
 ///   "NAME VALUE" ──▶ MetricSocket ──▶ Receiver ──┘
 /// ```
 ///
-/// One thread, `feedback`, samples once a second while the node has runs, and sleeps otherwise. The history lies in
+/// One thread, `feedback`, samples once a second while the node has runs, and sleeps otherwise. The history is kept in
 /// memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
 package final class Telemetry: AgentPart {
     private static let tickMilliseconds: Int64 = 1_000

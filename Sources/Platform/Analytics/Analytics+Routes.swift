@@ -14,7 +14,7 @@ extension Analytics {
             route(.text) { TextPage(try await archive.search($0, until: .now + searchTime)) },
             route(.graphs) { try await archive.graphs($0, until: .now + .seconds(10)) },
             route(.means) { try await archive.means($0) },
-            .json(.get, "/v1/health", "Names the present trouble.") { _ in PartHealth(.ok, detail: status.complaint) },
+            .json(.get, "/v1/health", "Names the current problem.") { _ in PartHealth(.ok, detail: status.complaint) },
             .json(.get, "/health", "Answers 503 while nothing is collected.", access: .anyone) { _ in
                 if let complaint = status.complaint { throw Problem.unavailable(.analytics, complaint) }
                 return ["health": "true"]

@@ -103,7 +103,8 @@ public struct ArchiveError: Error, Sendable, CustomStringConvertible {
     init(_ error: DatabaseError, path: String) {
         let isDamage = [.SQLITE_CORRUPT, .SQLITE_NOTADB].contains(error.resultCode)
         let remedy =
-            isDamage ? "stop megam-analytics and move that file away" : "make room on its disk, or lower --keep-size"
+            isDamage
+            ? "stop megam-analytics and move that file away" : "free some space on its disk, or lower --keep-size"
         self.init("\(path): \(error.message ?? error.resultCode.description); \(remedy)")
         self.isDamage = isDamage
     }

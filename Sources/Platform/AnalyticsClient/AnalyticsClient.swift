@@ -113,7 +113,7 @@ public final class AnalyticsClient: Sendable {
                 case nil: "\(error)"
                 }
             throw AnalyticsError.away(
-                "megam-analytics at \(record.address) is away (\(reason)); when it is back, it fetches the lines that the agents still have"
+                "megam-analytics at \(record.address) is unreachable (\(reason)); when it is back, it fetches the lines that the agents still have"
             )
         }
         if status == 200 { return answer }

@@ -16,7 +16,7 @@ struct Figure: Sendable {
     let meaning: (unit: Unit, help: String)?
 
     private static let meanings: [String: (unit: Unit, help: String)] = [
-        "cpu": (.cores, "Processor in use."),
+        "cpu": (.cores, "CPU in use."),
         "memory": (.bytes, "Memory in use."),
         "disk-read": (.bytesPerSecond, "Reads from disks."),
         "disk-write": (.bytesPerSecond, "Writes to disks."),
@@ -25,9 +25,9 @@ struct Figure: Sendable {
         "restarts": (.plain, "Restarts since the instance was placed, updated or started."),
         "healthy": (.plain, "1 while the instance runs, 0 while its health check fails."),
         "memory-free": (.bytes, "Memory that is available."),
-        "disk-free": (.bytes, "Room for the data of components."),
+        "disk-free": (.bytes, "Free disk space for the data of components."),
         "instances": (.plain, "Instances that are up."),
-        "capacity-cpu": (.cores, "Processor that components may reserve."),
+        "capacity-cpu": (.cores, "CPU that components may reserve."),
         "capacity-memory": (.bytes, "Memory that components may reserve."),
     ]
 

@@ -62,7 +62,7 @@ public actor LiveView {
                 try await readAll()
                 try await follow()
             } catch let error as EtcdError where error.reason != .compacted && !Task.isCancelled {
-                if isStoreThere == true { logger.warning("the store is away: \(error.message)") }
+                if isStoreThere == true { logger.warning("the store is unreachable: \(error.message)") }
                 isStoreThere = false
                 failWaiters(error.message)
             } catch {

@@ -82,7 +82,7 @@ extension ClusterSnapshot {
         return (Overview.Row(summary: summary, tone: tone, latest: viewed.moments(last: 1).first), trouble)
     }
 
-    /// The newest moments lie in the assemblies whose latest moments are the newest.
+    /// The newest entries belong to the assemblies that changed last.
     private func recent(among rows: [Overview.Row]) -> [TimelineEntry] {
         func newest(_ moments: [TimelineEntry]) -> [TimelineEntry] {
             Array(moments.sorted { $0.id > $1.id }.prefix(Overview.mostRecent))

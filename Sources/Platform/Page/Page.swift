@@ -2,7 +2,7 @@ internal import CPage
 import Foundation
 import REST
 
-/// Serves the web page, whose sources lie in `Files` and run in the browser as they are.
+/// Serves the web page, whose sources are in `Files` and run in the browser as they are.
 ///
 /// The page speaks only the REST API, so any web server can serve `Files` instead. The C target `CPage` puts the files
 /// into the program. Each file has a route of its own, so no path of a request ever reaches the disk.

@@ -5,7 +5,7 @@ import AssemblyFile
 struct Megam: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "megam",
-        abstract: "Launches assemblies of components on the nodes of a gulp cluster, and looks after them.",
+        abstract: "Launches assemblies of components on the nodes of a gulp cluster, and manages them.",
         discussion: """
             A day with it:
               megam launch hello.yaml --wait
@@ -76,7 +76,7 @@ struct GlobalOptions: ParsableArguments {
         help: "table for people; json and yaml are documents for programs.")
     var output: OutputFormat = .table
 
-    @Option(help: "How long the store may take to answer, or the gateway be away (default: 10s).", transform: duration)
+    @Option(help: "How long to wait for the store or the gateway (default: 10s).", transform: duration)
     var timeout: Duration = .seconds(10)
 }
 

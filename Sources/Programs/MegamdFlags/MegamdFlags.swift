@@ -11,7 +11,7 @@ package struct Megamd: ParsableCommand {
         commandName: "megamd",
         abstract: "Places the components of launches on the nodes of the cluster and keeps them running.",
         discussion: """
-            Any number may run; one leads, the others stand by. What is launched, where it stands and what happened lies \
+            Any number may run; one leads, the others stand by. The assemblies, their placement and their events are kept \
             in the store under /megam/. The log goes to standard error, one JSON object a line.
             """)
 

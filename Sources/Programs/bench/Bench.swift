@@ -123,7 +123,7 @@ struct Rows: ParsableCommand {
         let report = runner.run(Set(chosen))
         print(report.table)
         print(
-            "\nmedian (lowest-highest) of \(rounds) rounds of \(seconds(settings.seconds)); \(report.processors) processors, "
+            "\nmedian (lowest-highest) of \(rounds) rounds of \(seconds(settings.seconds)); \(report.processors) CPUs, "
                 + "with the load beside the servers; \(keys) keys in the large data set")
         try common.write(report)
         for reason in report.void { print("void: \(reason)") }

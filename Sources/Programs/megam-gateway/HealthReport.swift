@@ -28,7 +28,7 @@ struct HealthReport: Codable {
     }
 
     static func route(_ probes: [Problem.Part: Probe]) -> Route {
-        let strict = Parameter.flag("strict", "Answers 503 while the store or the database is away.")
+        let strict = Parameter.flag("strict", "Answers 503 while the store or the database is unreachable.")
         return .json(.get, "/v2/health", "Shows which parts answer.", access: .anyone, parameters: [strict]) { call in
             let report = await HealthReport(probes)
             for part in [Problem.Part.store, .database]

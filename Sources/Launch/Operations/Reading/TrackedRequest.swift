@@ -66,7 +66,7 @@ extension LaunchStore {
             for value in values {
                 guard let value, let new = try? Request(json: value) else {
                     throw OperationError(
-                        .notFound, "request \(request.id) is gone or unreadable; megam list shows how things stand")
+                        .notFound, "request \(request.id) is gone or unreadable; megam list shows the current state")
                 }
                 request.value = new
                 if new.state.isFinal { return true }

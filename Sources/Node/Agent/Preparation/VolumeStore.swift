@@ -5,7 +5,7 @@ import NodeKit
 
 /// Keeps the volumes' directories. All methods block.
 ///
-/// A volume is `volumes/CLUSTER/INSTANCE.NAME/data`, and exists if that directory does. Its note lies beside it,
+/// A volume is `volumes/CLUSTER/INSTANCE.NAME/data`, and exists if that directory does. Its note is stored beside it,
 /// because programs such as `initdb` want an empty directory.
 struct VolumeStore: Sendable {
     let data: DataDirectory

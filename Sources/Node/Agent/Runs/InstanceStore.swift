@@ -111,7 +111,7 @@ struct InstanceStore: Sendable {
             let id = try data.keep(instance, token: record.token)
             for runtime in runtimes.all { runtime.forgetRuns(of: instance) }
             logger.info(
-                "a directory makes room for another launch of that name; it is kept (megam volumes shows it)",
+                "a directory is moved aside for another launch of that name; it is kept (megam volumes shows it)",
                 metadata: ["instance": "\(instance)", "path": "\(data.keptDirectory(id))"])
             emit(.movedAway(id, kept))
             emit(.cleared(instance, true))

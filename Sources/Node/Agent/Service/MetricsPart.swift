@@ -18,7 +18,7 @@ struct MetricsPart: AgentPart {
         var disk = statvfs()
         if statvfs(dataDirectory, &disk) == 0 {
             page.add(
-                "megam_agent_disk_free_bytes", .gauge, "Room on the file system of the agent's data.",
+                "megam_agent_disk_free_bytes", .gauge, "Free space on the file system of the agent's data.",
                 Double(disk.f_bavail) * Double(disk.f_frsize))
         }
         return page

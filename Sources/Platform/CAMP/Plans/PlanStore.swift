@@ -11,8 +11,9 @@ import REST
 ///   /megam/assemblies/NAME/camp      Origin; the engine deletes it with the assembly
 /// ```
 ///
-/// Plans lie outside /megam/, which engines and gateways keep in memory. The record is written first, and a piece only
-/// while the record exists. So a gateway that dies halfway leaves a plan that can be seen and deleted, and no stray keys.
+/// Plans are stored outside /megam/, which engines and gateways keep in memory. The record is written first, and a
+/// piece only while the record exists. So a gateway that dies halfway leaves a plan that can be seen and deleted, and
+/// no stray keys.
 struct PlanStore: Sendable {
     static let maximumBytes = 16 << 20
     /// Plans must not fill the store that the running assemblies need.

@@ -29,7 +29,7 @@ extension Launches {
                 .post, "\(one)/scale", "Sets the counts of components.", access: access, parameters: name,
                 body: ScaleOrder.self, handler: scale),
             .json(
-                .post, "\(one)/rollback", "Goes back to an earlier revision.", access: access, parameters: name,
+                .post, "\(one)/rollback", "Rolls back to an earlier revision.", access: access, parameters: name,
                 body: RollbackOrder.self, handler: rollBack),
             .json(.post, "\(one)/cancel", "Calls an update off.", access: access, parameters: name, handler: cancel),
             .json(

@@ -31,16 +31,18 @@ extension Launches {
     var nodeRoutes: [Route] {
         let one = "/v2/nodes/{node}"
         return [
-            .json(.get, "/v2/nodes", "Lists the nodes with their room.", parameters: Paging.parameters, handler: nodes),
+            .json(
+                .get, "/v2/nodes", "Lists the nodes with their capacity.", parameters: Paging.parameters, handler: nodes
+            ),
             .json(.get, one, "Shows a node, and your instances on it.", parameters: [Self.node], handler: showNode),
             .json(.post, "\(one)/drain", "Drains a node.", access: .admin, parameters: [Self.node], handler: drain),
             order(.delete, "\(one)/drain", "Ends the drain of a node.") { try await $0.endDrain(of: $1) },
-            order(.delete, one, "Forgets a node that is down for good.") { try await $0.forget(node: $1) },
+            order(.delete, one, "Forgets a node that is permanently down.") { try await $0.forget(node: $1) },
             order(.post, "\(one)/adopt", "Adopts a node of another cluster, or takes a retired one back.") {
                 try await $0.adopt(node: $1)
             },
             .json(
-                .post, "\(one)/retire", "Takes a machine out for good. Repeat it until the stage is `retired`.",
+                .post, "\(one)/retire", "Takes a machine out permanently. Repeat it until the stage is `retired`.",
                 access: .admin, parameters: [Self.node], body: RetirementOrder.self, handler: retire),
         ]
     }

@@ -25,7 +25,8 @@ extension Launches {
             Route.events("/v2/stream", "Follows the overview.", of: StreamEvent.self) { call in
                 EventFeed { send in try await self.broadcast.feed(call.caller.scope, to: send) }
             }.described(
-                "`parts` says which parts are away. `overview` replaces all that came before, and `change` amends it."),
+                "`parts` says which parts are unreachable. `overview` replaces all that came before, and `change` amends it."
+            ),
             Route.json(.get, "/v2/engine", "Names the leading engine, or warns that no fit one leads.") { _ in
                 let inventory = try await self.snapshot().inventory
                 return EngineNews(leader: inventory.engineLeader?.valueText, warning: inventory.engineWarning)

@@ -1,5 +1,5 @@
-import Operations
 import LaunchModel
+import Operations
 
 extension Session {
     /// With `--wait`, follows a request to its end and throws unless it is done. Without, returns it as it is.
@@ -76,7 +76,7 @@ extension TrackedRequest {
     var target: String { value.instance?.description ?? value.subject }
 
     fileprivate var title: String {
-        let nouns: [Request.Action: String] = [.scale: "scaling", .policy: "policy change", .cancel: "way back"]
+        let nouns: [Request.Action: String] = [.scale: "scaling", .policy: "policy change", .cancel: "rollback"]
         return "the \(nouns[value.action] ?? value.action.rawValue) of \(target)"
     }
 }

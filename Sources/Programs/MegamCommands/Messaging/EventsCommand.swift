@@ -2,8 +2,8 @@ import ArgumentParser
 import ClusterAccess
 import EventStream
 import Foundation
-import Operations
 import LaunchModel
+import Operations
 
 struct EventsCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -12,7 +12,7 @@ struct EventsCommand: StoreCommand {
             The newest 200 or so are kept, for as long as the assembly is there. \
             With -w, json is one line an event and yaml one document an event; without, it is one list.
 
-            With --from or --all, each event has its position, and -w never ends. Missing events are told in a \
+            With --from or --all, each event has its position, and -w never ends. Missing events are reported in a \
             warning, and as "gap" in json and yaml.
 
             \(CommandStatus.help)

@@ -1,15 +1,15 @@
 import ArgumentParser
 import Foundation
-import Operations
 import LaunchModel
 import MessageQueues
+import Operations
 
 struct QueuesCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "queues", abstract: "Show the components' queues, and retry or delete given-up messages.",
         discussion: """
             STORED counts the queue's log. For each group, WAITING messages were never claimed, and OPEN ones are \
-            with a worker or pause before another try. The oldest given-up messages stand below their group: \
+            with a worker or pause before another try. The oldest given-up messages are listed below their group: \
             3 of them, or 100 if a queue is named.
 
             \(CommandStatus.help)

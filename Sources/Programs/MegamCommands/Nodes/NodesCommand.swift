@@ -13,7 +13,7 @@ struct NodesCommand: ParsableCommand {
 
 struct NodesListCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the nodes, with what is taken of them.", discussion: CommandStatus.help)
+        commandName: "list", abstract: "List the nodes, with their reserved capacity.", discussion: CommandStatus.help)
 
     @OptionGroup var global: GlobalOptions
 
@@ -48,7 +48,7 @@ struct NodesListCommand: StoreCommand {
 
 struct NodesForgetCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "forget", abstract: "Forget a node that is down for good.",
+        commandName: "forget", abstract: "Forget a node that is permanently down.",
         discussion: "Its record goes, so that nobody waits for it any longer.\n\n\(CommandStatus.help)")
 
     @Argument(help: "The node.")

@@ -5,7 +5,7 @@ import Voters
 
 struct NodesRetireCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "retire", abstract: "Take a machine out of the cluster for good, whether it runs or is dead.",
+        commandName: "retire", abstract: "Take a machine out of the cluster permanently, whether it runs or is dead.",
         discussion: """
             It is drained, a proxy takes its seat in the store if there is one, and it is forgotten. Nothing on its \
             disk is deleted. The command waits until all is done; if it is interrupted, repeat it. \

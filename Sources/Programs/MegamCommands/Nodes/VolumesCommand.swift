@@ -41,7 +41,7 @@ struct VolumesRemoveCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm", abstract: "Delete volumes that are not in use, and kept directories.",
         discussion: """
-            Each is named as "megam volumes" shows it. A node that is away deletes it when it is back.
+            Each is named as "megam volumes" shows it. An unreachable node deletes it when it is back.
 
             \(CommandStatus.help)
             """)

@@ -1,12 +1,12 @@
 import ArgumentParser
 import AssemblySources
-import Operations
 import LaunchModel
+import Operations
 import Policy
 
 struct PolicyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "policy", abstract: "List, set, remove and try the policies of an assembly.",
+        commandName: "policy", abstract: "List, set, remove and test the policies of an assembly.",
         subcommands: [PolicyListCommand.self, PolicySetCommand.self, PolicyRemoveCommand.self, PolicyTestCommand.self])
 }
 

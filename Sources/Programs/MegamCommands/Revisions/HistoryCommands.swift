@@ -31,7 +31,7 @@ struct HistoryCommand: StoreCommand {
 
 struct RollbackCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rollback", abstract: "Go back to an earlier revision of an assembly.",
+        commandName: "rollback", abstract: "Roll back to an earlier revision of an assembly.",
         discussion: """
             It writes a new revision with the old content. Completed jobs do not run again, and the data in volumes \
             stays as it is. A second rollback goes further back.
@@ -43,7 +43,8 @@ struct RollbackCommand: StoreCommand {
     var name: String
 
     @Option(
-        help: ArgumentHelp("The revision (default: the last one that ran and was not taken back).", valueName: "number")
+        help: ArgumentHelp(
+            "The revision (default: the last one that ran and was not rolled back).", valueName: "number")
     )
     var to: Int?
 

@@ -22,7 +22,7 @@ enum CommandStatus: Int32, Sendable {
     static let help = """
         Exit codes:
           0  done
-          1  failed: not found, exists, refused, an agent out of reach, output that cannot be written
+          1  failed: not found, exists, refused, an unreachable agent, output that cannot be written
           2  the command line or the file is wrong; nothing was done
           3  the assembly is in an error state (preerror, posterror), or the request has failed
           4  not reached within --wait-timeout

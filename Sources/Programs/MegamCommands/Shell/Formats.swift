@@ -67,8 +67,8 @@ struct Table {
         for index in rows.indices { rows[index].remove(at: column) }
     }
 
-    /// - Parameter limit: the width of the terminal that it is for, if there is one. What does not fit is cut, in the
-    ///   widest columns first.
+    /// - Parameter limit: the width of the terminal that it is for, if there is one. Text that does not fit is cut, in
+    ///   the widest columns first.
     func text(within limit: Int? = nil) -> String {
         var widths = (rows.first ?? []).indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
         if let limit {
@@ -107,7 +107,7 @@ func printable(_ text: String) -> String {
 
 /// Texts for people.
 enum Words {
-    /// `5s`, `3m`, `2h`, `4d`; what lies in the future, by another host's clock, is now.
+    /// `5s`, `3m`, `2h`, `4d`. A future time, by another host's clock, counts as now.
     static func age(since moment: Timestamp, now: Timestamp = .now) -> String {
         let seconds = max(0, (now.milliseconds - moment.milliseconds) / 1_000)
         return switch seconds {

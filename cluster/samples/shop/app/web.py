@@ -21,7 +21,7 @@ class Shop(http.server.BaseHTTPRequestHandler):
         try:
             count = query("SELECT count(*) FROM orders")[0][0]
         except UNAVAILABLE:
-            return self.answer(503, "the database is away; try again")
+            return self.answer(503, "the database is unreachable; try again")
         return self.answer(200, f"{count} orders are booked")
 
     def do_POST(self) -> None:
@@ -32,7 +32,7 @@ class Shop(http.server.BaseHTTPRequestHandler):
         try:
             queue("orders", json.dumps(order))
         except UNAVAILABLE:
-            return self.answer(503, "the queue is away; try again")
+            return self.answer(503, "the queue is unreachable; try again")
         return self.answer(202, f"order {order['id']} is taken")
 
     def answer(self, status: int, text: str) -> None:

@@ -30,8 +30,8 @@ export function actionButtons(assembly) {
   const start = () => report(order(assembly, "start"), `${name} is starting.`);
   return mayChange(assembly) && [
     h("a.button.main", { href: assemblyLink(name, "update") }, "Update…"),
-    canCancel && button("Cancel update", () => report(order(assembly, "cancel"), "The update is called off.")),
-    !canCancel && rollbackTo && button(`Back to ${rollbackTo}…`, () => askRollback(assembly, rollbackTo), { key: "back" }),
+    canCancel && button("Cancel update", () => report(order(assembly, "cancel"), "The update is cancelled.")),
+    !canCancel && rollbackTo && button(`Roll back to ${rollbackTo}…`, () => askRollback(assembly, rollbackTo), { key: "back" }),
     button("Scale…", () => askScale(assembly)),
     !isStopped && assembly.instances.some(each => each.state === "failed") && button("Try again", start),
     button(isStopped ? "Start" : "Stop…", isStopped ? start : () => askStop(assembly), { key: "power" }),
@@ -52,12 +52,12 @@ function askStop(assembly) {
 /** @param {Assembly} assembly @param {number} to */
 export function askRollback(assembly, to) {
   ask({
-    title: `Take ${assembly.name} back to revision ${to}?`,
-    body: () => h("p", {}, `It rolls over to a new revision with the content of revision ${to}. The data in volumes is not restored.`),
-    verb: "Go back",
+    title: `Roll ${assembly.name} back to revision ${to}?`,
+    body: () => h("p", {}, `This rolls out a new revision with the content of revision ${to}. The data in volumes is not restored.`),
+    verb: "Roll back",
     async submit() {
       const answer = await order(assembly, "rollback", { to });
-      tell(answer.changed ? `${assembly.name} goes back to revision ${to}.` : `Revision ${to} equals the current one.`, answer);
+      tell(answer.changed ? `${assembly.name} rolls back to revision ${to}.` : `Revision ${to} equals the current one.`, answer);
     },
   });
 }
@@ -101,7 +101,7 @@ function askDestroy(assembly) {
     verb: "Destroy",
     isDangerous: true,
     async submit({ confirmation }) {
-      if (volumes && confirmation !== name) throw new Problem({ detail: `Type ${name} to delete its data for good.` });
+      if (volumes && confirmation !== name) throw new Problem({ detail: `Type ${name} to delete its data permanently.` });
       await change("DELETE", withQuery(path`assemblies/${name}`, { volumes }), undefined, versionOf(assembly));
       tell(`${name} is being destroyed.`);
       location.hash = "#/";

@@ -52,7 +52,7 @@ export function instanceTable(assembly, latest = {}) {
     "Instance.lead": each => details(each, assembly),
     State: each => [instanceState(each), each.report?.restarts ? aside(count(each.report.restarts, "restart")) : null],
     Node: each => h("span", { title: each.placement }, nodeLink(each.node)),
-    "Processor.number.wide": each => measure("cpu", latest[each.instance]?.cpu),
+    "CPU.number.wide": each => measure("cpu", latest[each.instance]?.cpu),
     "Memory.number.wide": each => measure("memory", latest[each.instance]?.memory),
   });
 }

@@ -11,7 +11,7 @@ import { timeline } from "../parts/timeline.js";
 import { askRollback, mayChange } from "./actions.js";
 
 const kinds = [
-  ["", "Everything"], ["revision request", "What people did"], ["decision placement", "Decisions"], ["health end", "Health and ends"],
+  ["", "Everything"], ["revision request", "What people did"], ["decision placement", "Decisions"], ["health end", "Health and exits"],
 ];
 
 /** @param {Visit} visit @returns {Draw} */
@@ -26,12 +26,12 @@ export function timelineTab({ signal, name }) {
 
 /** @type {Values} */
 const causes = {
-  launch: "Launched", update: "Updated", scale: "Scaled", policy: "Policies changed", rollback: "Taken back", cancel: "Update called off",
+  launch: "Launched", update: "Updated", scale: "Scaled", policy: "Policies changed", rollback: "Rolled back", cancel: "Update cancelled",
 };
 
 /** @param {Note} note */
 const origin = note => [
-  note.cause === "failure" ? "The engine went back" : `${causes[note.cause] ?? note.cause} by ${who(note)}`,
+  note.cause === "failure" ? "The engine rolled back" : `${causes[note.cause] ?? note.cause} by ${who(note)}`,
   aside(when(note.time), note.restores && ` · restores revision ${note.restores}`, note.reason && ` · ${note.reason}`),
 ];
 
@@ -44,6 +44,6 @@ export function revisionsTab({ signal, name }) {
       [state(status === "current" ? "good" : status === "failed" ? "bad" : "idle", revision), aside(status)],
     Change: ({ note, changes }) => [note ? origin(note) : "Launched", differences(changes)],
     ".actions": mayChange(assembly) && (({ revision, status }) =>
-      status !== "current" && rowButton("Go back…", `to revision ${revision}`, () => askRollback(assembly, revision))),
+      status !== "current" && rowButton("Roll back…", `to revision ${revision}`, () => askRollback(assembly, revision))),
   }));
 }

@@ -99,7 +99,7 @@ export function policiesTab({ signal, name }) {
         rowButton(mayChange(assembly) ? "Edit or replay…" : "Replay…", policy.name, () => editPolicy(assembly, text)),
         mayChange(assembly) && rowButton("Remove…", policy.name, () => remove(policy)),
       ],
-    }, "No policies yet. A policy scales, heals or places instances by itself, and you can try it on the past first.")),
+    }, "No policies yet. A policy scales, heals or places instances automatically. You can replay recorded metrics to test it first.")),
     mayChange(assembly) && row(Object.entries(starters).map(starter =>
       button(`Add ${starter[0]}…`, () => editPolicy(assembly, starterFile(assembly, starter)), { class: "slim" }))));
 }

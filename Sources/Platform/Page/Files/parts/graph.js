@@ -5,7 +5,7 @@ import { clock, day, measure, when } from "../base/words.js";
 import { section } from "./layout.js";
 
 const titles = new Map([
-  ["cpu", "Processor, in % of a core"], ["memory", "Memory"], ["disk-read", "Read from disk"], ["disk-write", "Written to disk"],
+  ["cpu", "CPU, in % of a core"], ["memory", "Memory"], ["disk-read", "Read from disk"], ["disk-write", "Written to disk"],
   ["network-in", "Received"], ["network-out", "Sent"], ["restarts", "Restarts"], ["healthy", "Healthy instances"],
 ]);
 
@@ -41,7 +41,7 @@ function scale(points, leastTop) {
 const box = { viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img" };
 
 /**
- * Draws the processor time of all components together.
+ * Draws the CPU use of all components together.
  * @param {Series[]} series
  */
 export function sparkline(series) {

@@ -17,8 +17,8 @@ function fate({ action, from = "no node", to = from }) {
   const fates = {
     keep: ["idle", `stays as it is on ${from}`],
     add: ["good", `starts on ${to}`],
-    "replace-beside": ["busy", `starts anew on ${to}, then ends on ${from}`],
-    "replace-in-place": ["warn", `stops, then starts anew on ${to}`],
+    "replace-beside": ["busy", `starts on ${to}, then stops on ${from}`],
+    "replace-in-place": ["warn", `stops, then starts again on ${to}`],
     move: ["busy", `moves from ${from} to ${to}`],
     remove: ["warn", `ends on ${from}`],
     blocked: ["bad", "finds no node"],

@@ -16,7 +16,7 @@ const mayDelete = assembly => may("operator", rowOf(assembly)?.organisation);
 /** @param {List<Volume>} list */
 function volumeTable({ items }) {
   const remove = (/** @type {Volume} */ { directory, node }) => confirmLoss("Delete", directory,
-    `All its files on ${node} are deleted for good.`, () => change("POST", "volumes/delete", { directories: [directory], node }));
+    `All its files on ${node} are deleted permanently.`, () => change("POST", "volumes/delete", { directories: [directory], node }));
   return table(items, each => `${each.node} ${each.directory}`, {
     Name: each => [each.directory, aside(`${each.kind} on `, nodeLink(each.node), `, since ${when(each.since)}`)],
     "State.name": each => [
@@ -44,7 +44,7 @@ function drawGroup({ assembly, queue, givenUp }, { name, waiting, open, givenUp:
 /** @param {List<Queue>} list */
 function queueTable({ items }) {
   const remove = (/** @type {Queue} */ { assembly, queue }) => confirmLoss("Delete", `the queue ${queue.name}`,
-    "All its messages and groups are deleted for good.", () => change("DELETE", path`queues/${assembly}/${queue.name}`));
+    "All its messages and groups are deleted permanently.", () => change("DELETE", path`queues/${assembly}/${queue.name}`));
   return table(items, each => `${each.assembly} ${each.queue.name}`, {
     "Queue.roomy": ({ assembly, queue }) =>
       [`${assembly} · ${queue.name}`, aside(count(queue.next - queue.first, "message"), ", ", bytes(queue.bytes))],

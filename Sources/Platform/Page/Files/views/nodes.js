@@ -62,7 +62,7 @@ function nodeButtons({ up, drain, record: { name } }) {
   return isAdmin() && [
     drain ? rowButton("End drain", name, endDrain) : rowButton("Drain…", name, () => askDrain(name)),
     !up && rowButton("Forget…", name, () => confirmLoss("Forget", name,
-      "Do this only for a node that is gone for good. The cluster stops counting it.", () => change("DELETE", path`nodes/${name}`))),
+      "Do this only for a node that is permanently lost. The cluster stops counting it.", () => change("DELETE", path`nodes/${name}`))),
   ];
 }
 

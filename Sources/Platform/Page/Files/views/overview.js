@@ -40,7 +40,7 @@ export function overviewView({ signal, query }) {
   });
   const filters = () => h("div.filters", {},
     field("Name or organisation", "text", { type: "search", ...bind(filter, "text", filtered) }),
-    choice("State", "tones", [["", "Any"], ["bad,warn", "In trouble"], ["busy", "Changing"], ["good", "Well"], ["idle", "At rest"]],
+    choice("State", "tones", [["", "Any"], ["bad,warn", "With problems"], ["busy", "Changing"], ["good", "Healthy"], ["idle", "Idle"]],
       bind(filter, "tones", filtered)));
 
   /** @param {Row[]} all @param {Row[]} rows */
@@ -48,7 +48,7 @@ export function overviewView({ signal, query }) {
     "Name.roomy": row => [link(assemblyLink(row.name), row.name), row.organisation !== "default" && aside(row.organisation)],
     "State.name": row => state(row.tone, condition(row)),
     "Instances.number": row => `${row.running} of ${row.instances}`,
-    "Processor.wide": rows.length <= shortList && (row => sparklines?.value?.get(row.name)),
+    "CPU.wide": rows.length <= shortList && (row => sparklines?.value?.get(row.name)),
     "Latest.wide": ({ name, latest }) => latest && h("div.quiet.small.brief", {}, `${ago(latest.time)}: ${plain(latest.text, name)}`),
   }, all.length ? "No assembly matches." : ["Nothing is launched yet. ", may("operator") && link("#/catalogue", "See the catalogue")]);
 
