@@ -10,7 +10,7 @@ final class ConnectionSet {
 
     /// - Parameter ports: of the servers; connections go to them in turn.
     init(ports: [Int], count: Int) throws {
-        // Of thousands of connections each has little to do.
+        // With thousands of connections, each has little to do.
         connections = try (0..<count).map {
             try LoadConnection(port: ports[$0 % ports.count], places: count > 64 ? 64 : 16_384)
         }

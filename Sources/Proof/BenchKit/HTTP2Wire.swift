@@ -73,7 +73,7 @@ struct RequestHeadEncoder {
         bytes.append(0x80 | UInt8(62 + entries - 1 - entry))
     }
 
-    /// A field whose name stands in the static table.
+    /// Writes a field whose name is in the static table.
     private mutating func insert(name: UInt8, _ value: String, into bytes: inout [UInt8]) -> Int {
         bytes.append(0x40 | name)
         append(value, to: &bytes)

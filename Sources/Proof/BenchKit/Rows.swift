@@ -23,7 +23,7 @@ public struct BenchSettings: Codable, Sendable {
     public var seconds = 5.0
     public var warmUp = 2.0
     public var rounds = 3
-    /// Of the large data set.
+    /// The number of keys in the large data set.
     public var keys = 1_000_000
     public init() {}
 }

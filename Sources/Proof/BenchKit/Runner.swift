@@ -17,7 +17,7 @@ public struct RowResult: Codable, Sendable {
     }
 }
 
-/// All that a run measured, and with what.
+/// A run's results and its settings.
 public struct BenchReport: Codable, Sendable {
     public var date: String
     public var settings: BenchSettings

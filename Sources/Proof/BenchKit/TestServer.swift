@@ -2,7 +2,7 @@ import Foundation
 import FreePorts
 import Synchronization
 
-/// Which program is measured.
+/// The program that is measured.
 public enum Contestant: String, CaseIterable, Sendable, Codable {
     case etcd, gulpd
 }

@@ -145,7 +145,7 @@ struct Reads: RequestSource {
 struct Mixed: RequestSource {
     var reads: Reads
     var puts: Puts
-    /// Of a hundred requests.
+    /// The reads among a hundred requests.
     var readShare = 90
     private var random = Randomness(seed: 13)
 

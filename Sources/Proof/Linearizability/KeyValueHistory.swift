@@ -13,7 +13,7 @@ public struct KeyValueHistory: Sendable {
         newest = revision
     }
 
-    /// Records a call of unknown outcome. Of a call that only reads, record what it showed (`append`).
+    /// Records a call of unknown outcome. For a call that only reads, record what it showed (`append`).
     ///
     /// - Returns: which operation it is, for `answer`.
     public mutating func call(_ call: KeyValueModel.Call, by client: Int, at time: Int64) -> Int {
@@ -39,7 +39,7 @@ public struct KeyValueHistory: Sendable {
         _ witness: KeyValueModel.Witness, at revision: Int64, by client: Int, seenAt time: Int64
     ) {
         if revision <= model.initialState.revision {
-            // No call leads to the first state: whoever is asked first must agree.
+            // No call leads to the first state, so check the observation as a read before all others.
             let first: (call: KeyValueModel.Call, outcome: KeyValueModel.Outcome)
             switch witness {
             case .read(let query, let page): first = (.query(query), .page(page))

@@ -80,7 +80,7 @@ extension KeyValueModel {
         }
     }
 
-    /// Of every key there is in a range; if there is none, of numbers that all are 0, and of no value.
+    /// A comparison on every key in a range. An empty range compares as zeros and no value.
     public struct Condition: Sendable, Hashable {
         public enum Relation: Sendable, Hashable { case equal, greater, less, notEqual }
         public enum Target: Sendable, Hashable {
@@ -126,7 +126,7 @@ extension KeyValueModel {
         case put(previous: Found?)
         case deleted(Int, previous: [Found])
         case transaction(succeeded: Bool, [Outcome])
-        /// Of a `revoke` and of `reached`.
+        /// The outcome of a `revoke` and of `reached`.
         case nothing
     }
 

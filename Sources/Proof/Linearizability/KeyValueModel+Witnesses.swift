@@ -16,12 +16,12 @@ extension KeyValueModel {
     struct Witnesses: Sendable {
         private let keys: Int
         private var byRevision: [Int64: [Witness]] = [:]
-        /// All that a revision changed, where somebody saw all of it.
+        /// All changes of a revision, where a client saw them all.
         private var whole: [Int64: [Change]] = [:]
 
         init(keys: Int) { self.keys = keys }
 
-        /// Of how many revisions it is known what they changed.
+        /// The number of revisions whose changes are known.
         var wholeCount: Int { whole.count }
 
         mutating func add(_ witness: Witness, at revision: Int64) {

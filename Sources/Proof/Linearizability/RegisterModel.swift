@@ -9,7 +9,7 @@ public struct RegisterModel: SequentialModel, Sendable {
     public enum Answer: Sendable, Hashable {
         case value(Int?)
         case written
-        /// Of a `compareAndSet`, whether it wrote.
+        /// Whether a `compareAndSet` wrote.
         case compared(Bool)
     }
 

@@ -2,7 +2,7 @@ import SeededRandom
 
 /// The search for an order of a history's operations that its model agrees with.
 ///
-/// Calls and answers of the answered operations stand in a doubly linked list in the order of time. An operation
+/// Calls and answers of the answered operations form a doubly linked list in the order of time. An operation
 /// is put next in the order by taking its call and answer out of the list, and taken back by putting them in again. Any
 /// operation called before the first answer in the list may be next; that first answer's own operation must come before
 /// anything called after it. Operations without an answer are candidates from their call on, and need never be used.
@@ -16,8 +16,8 @@ struct Search<Model: SequentialModel> {
         var nextChoice = 0
     }
 
-    /// Which operations are in the order, and the state they led to. The set is represented by the sum of 128-bit random
-    /// numbers, one for each operation: two of a billion sets coincide with a probability of 10⁻²¹.
+    /// The operations that are in the order, and the state they led to. The set is represented by the sum of 128-bit
+    /// random numbers, one for each operation: two of a billion sets coincide with a probability of 10⁻²¹.
     private struct Visited: Hashable {
         var low: UInt64
         var high: UInt64

@@ -28,7 +28,7 @@ public struct VersionedRegister: SequentialModel, Sendable {
         public var version: Int64 = 0
         /// nil: by a write nobody was answered about.
         public var modRevision: Int64? = 0
-        /// Of the last write or deletion that is known.
+        /// The revision of the last known write or deletion.
         var knownRevision: Int64 = 0
     }
 

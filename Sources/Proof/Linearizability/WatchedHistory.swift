@@ -24,7 +24,7 @@ struct WatchedHistory {
     /// In the order of their calls.
     private var unanswered: [Int] = []
     private var unclaimed: [Unclaimed] = []
-    /// Which of the `unclaimed` revisions a call is to have made.
+    /// The `unclaimed` revision that each call is assumed to have made.
     private var claims: [Int: Int] = [:]
 
     // For explanations.

@@ -13,7 +13,7 @@ public struct ScenarioMismatch: Error, Sendable, Equatable, CustomStringConverti
     public var expectedLine: String
     public var actualLine: String
 
-    /// One line: what differs; then the two lines that it stands in.
+    /// One line with the difference, then the two lines that contain it.
     public var description: String {
         func quote(_ text: String) -> String { text.isEmpty ? "nothing" : "'\(text)'" }
         return """
@@ -28,7 +28,7 @@ public struct ScenarioMismatch: Error, Sendable, Equatable, CustomStringConverti
 package enum ScenarioComparison: Sendable {
     /// Character by character but for spaces at the ends of lines.
     case exact
-    /// Word by word: log lines and `ok` say nothing, and neither does whether a list stands in one line or in several.
+    /// Word by word: log lines and `ok` are ignored, and so are line breaks in a list.
     case meaning
 
     /// A step's output, split into pieces.

@@ -221,7 +221,7 @@ struct Circumstances {
             if lease.isAlive(since: start, until: now), told.ttl < least {
                 throw Violation("lease \(id) has \(told.ttl) s left, and must have \(least) s at least")
             }
-            // A new leader lets each run anew, and for an election timeout longer.
+            // A new leader lets each run again, and for an election timeout longer.
             if told.ttl > told.grantedTTL + electionTimeout / 1_000_000 + 1 {
                 throw Violation("lease \(id) of \(told.grantedTTL) s has \(told.ttl) s left")
             }
@@ -261,7 +261,7 @@ struct Circumstances {
 /// The things in a request that may be gone, compacted or forbidden.
 private struct Mentions {
     var leases: [Int64] = []
-    /// Of earlier states.
+    /// The earlier revisions that it reads.
     var revisions: [Int64] = []
     /// It could add to the state.
     var grows = false

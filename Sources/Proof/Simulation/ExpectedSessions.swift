@@ -1,5 +1,5 @@
-/// Which proposals are to be applied, by the plainest of accounts: where the members keep a few numbers, this keeps all that they
-/// stand for.
+/// Decides which proposals must be applied, in the plainest way: the members keep a few numbers, and this keeps the
+/// full sets.
 struct ExpectedSessions {
     private struct Session {
         let number: UInt64

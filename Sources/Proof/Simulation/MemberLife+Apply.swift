@@ -132,7 +132,7 @@ extension MemberLife {
     // MARK: Reads
 
     private func answer(_ read: WaitingRead) throws {
-        // Confirmed while this member led, and come up after it ceased to: whoever leads now is asked.
+        // The read was confirmed while this member led, but it leads no longer, so ask the present leader.
         if read.question.needsLeader, !apply.store.leases.isPrimary {
             switch read.asker {
             case .client: post(.read(read))

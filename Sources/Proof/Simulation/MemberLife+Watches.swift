@@ -11,7 +11,7 @@ enum WatchOperation {
 
 struct WatchOwner {
     var client: Int
-    /// Which of its connections.
+    /// The number of its connection.
     var serial: Int
 }
 

@@ -1,4 +1,4 @@
-/// Which attempt of which client waits for an answer; also the request's id in the log.
+/// Identifies a client's attempt that waits for an answer; also the request's id in the log.
 struct ClientAddress: Equatable {
     var client: Int
     var attempt: UInt64

@@ -166,7 +166,7 @@ extension SimulatedCluster {
         case .damagedMajority:
             damageMajority(&random)
         default:
-            // The cluster can do without a minority alone, and whoever is damaged is lost to it.
+            // The cluster can lose only a minority, and a damaged member counts as lost.
             guard keepsQuorum(without: [ids[place]]) else { return }
             if kind == .damagedState { return damageState(at: place, &random) }
             // A running member has its log in memory and does not read it.

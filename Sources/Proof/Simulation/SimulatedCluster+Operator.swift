@@ -218,8 +218,8 @@ extension SimulatedCluster {
 
     // MARK: Who can be done without
 
-    /// Which configurations members may count majorities of, now or soon: one that was cut off or is down has not applied the
-    /// last change, and one that was asked for may stand in some log.
+    /// The configurations whose majorities members may count, now or soon: a member that was cut off or is down has not
+    /// applied the last change, and a requested change may be in some log.
     private var possibleConfigurations: [ConfState] {
         var found = [oracle.configuration]
         for member in oracle.members {

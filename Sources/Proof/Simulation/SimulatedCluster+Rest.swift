@@ -51,7 +51,7 @@ extension SimulatedCluster {
 
     /// Until a leader is there, and then until every client was answered several times.
     private func serveAll() {
-        // Stragglers of the old network, and whoever is still down or waits for its disk.
+        // Wait for late messages, and for members that are still down or wait for their disk.
         let leftovers = swarm.straggleDelay + swarm.longestDown + 2 * swarm.slowSyncTime + 2_000_000
         // Without pre-vote a slow clock may be long in coming first, and its log be the only one that can win.
         let elections = (swarm.isTurmoil ? 400 : 20) * swarm.electionTimeout

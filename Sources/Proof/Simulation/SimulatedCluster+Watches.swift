@@ -1,7 +1,7 @@
 /// The clients' handling of their watches.
 extension SimulatedCluster {
-    /// Looks after a client's watch: begins it anew where it is not served, and now and then does one of the things that
-    /// clients do.
+    /// Looks after a client's watch: begins it again where it is not served, and now and then does one of the things
+    /// that clients do.
     func watchTimer(_ number: Int) {
         let watch = clients[number].watch
         guard now >= clients[number].watchTurnAt || watch.service == nil else { return }

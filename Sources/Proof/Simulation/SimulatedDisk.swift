@@ -24,7 +24,7 @@ struct SimulatedDisk {
     var log = SimulatedLog()
     /// As last flushed or installed.
     var state = StateImage()
-    /// Of the state.
+    /// The medium under the state.
     let surface = DiskSurface()
     var fullUntil: Int64 = 0
     var stalledUntil: Int64 = 0

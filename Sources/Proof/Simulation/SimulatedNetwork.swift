@@ -4,7 +4,7 @@ final class Parcel {
         case messages([Message])
         /// A state and the message it travels beside.
         case snapshot(Message, StateImage)
-        /// Of which only the leader knows the answer, for a request at the sender.
+        /// A question that only the leader can answer, for a request at the sender.
         case question(ReadQuestion, token: UInt64)
         /// nil if the member did not lead.
         case answer(token: UInt64, ClientReply?)
@@ -84,7 +84,7 @@ struct SimulatedNetwork {
 
     mutating func losesSnapshot() -> Bool { !isCalm && snapshotLoss.strikes() }
 
-    /// Of proposals only those are doubled that are applied once nevertheless. Others are not made twice either, and a
+    /// Proposals are duplicated only if they are still applied once. Others are not made twice either, and a
     /// connection delivers what it is given once or not at all.
     mutating func duplicates(_ messages: [Message]) -> Bool {
         !isCalm && duplication.strikes()

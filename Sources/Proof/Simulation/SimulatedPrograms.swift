@@ -1,5 +1,5 @@
-/// Which members run a program of the first version. Some clusters begin with such members, and a restart may bring them the
-/// present one: a rolling upgrade, with its pauses.
+/// Tracks the members that run a program of the first version. Some clusters begin with such members, and a restart may
+/// bring them the present one: a rolling upgrade, with its pauses.
 struct SimulatedPrograms {
     private var old: [MemberID]
     private var random: SimulationRandom

@@ -5,9 +5,9 @@
 /// events that it covers. That must hold wherever the watch begins, whoever serves it, and whatever was compacted or
 /// installed meanwhile.
 struct SimulatedWatch {
-    /// Of the range, and what is to be shown of it.
+    /// The range, and the events to show of it.
     let request: WatchRequest
-    /// Which of its client's watches it is; each connection to a member counts as one.
+    /// Its number among its client's watches; each connection to a member counts as one.
     private(set) var serial: Int
     /// Where it is served, or was asked for; nil while it is not.
     private(set) var service: (place: Int, life: Int)?

@@ -50,7 +50,7 @@ package struct ClientReply {
     package var content: Content
     /// The store's, for the header.
     package var revision: Int64 = 0
-    /// Which life of a member answered from its own state; nil if that does not matter.
+    /// The life of the member that answered from its own state; nil if that does not matter.
     package var life: Int?
 
     package init(content: Content, revision: Int64 = 0, life: Int? = nil) {

@@ -6,7 +6,7 @@ package struct Strike {
     package var random: SimulationRandom
 }
 
-/// All that will go wrong in a run, known before it begins.
+/// All faults of a run, known before it begins.
 ///
 /// Each kind strikes at times of its own stream, so that a schedule can be thinned out, to find what a failure needs, or cut
 /// short, without moving what remains.

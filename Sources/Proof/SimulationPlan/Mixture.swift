@@ -6,7 +6,7 @@ struct Mixture {
         case leaseGrant, leaseRenewal, leaseRevocation, timeToLive, leases
         case compaction, raisedAlarm, alarms, hash
 
-        /// Of a hundred or so, where the mixture changes nothing.
+        /// The default weight; all add up to about a hundred.
         fileprivate var share: Int {
             switch self {
             case .put: 34
@@ -24,15 +24,15 @@ struct Mixture {
 
     private let shares: [Int]
     private let total: Int
-    /// Of any one option to be set.
+    /// The chance that any one option is set.
     let option: Int
-    /// Of a read to be of an earlier revision.
+    /// The chance that a read is of an earlier revision.
     let pastRead: Int
-    /// Of a read to be content with the member's own state.
+    /// The chance that a read is serializable.
     let serializable: Int
-    /// Of a request that can only be refused.
+    /// The chance of a request that can only be refused.
     let invalid: Int
-    /// Of a put to be attached to a lease.
+    /// The chance that a put is attached to a lease.
     let lease: Int
     /// How long clients leave their watches alone, on average half of it; microseconds.
     let watchInterval: Int64

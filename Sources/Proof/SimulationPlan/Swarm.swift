@@ -1,4 +1,4 @@
-/// Which faults one run knows, how hard they strike and how its members are set up. Drawn from the seed: a run
+/// One run's kinds of faults, their strength and its members' settings. Drawn from the seed: a run
 /// without partitions reaches depths that one with everything switched on never sees. (Groce and others, "Swarm
 /// testing", 2012.) Times are microseconds, probabilities per mille.
 package struct Swarm {

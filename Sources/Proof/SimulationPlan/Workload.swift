@@ -192,8 +192,9 @@ package struct Workload {
 
     // MARK: Transactions
 
-    /// Which keys a transaction writes, as bits: no key may be written twice. As in etcd's check, the deletion of all that
-    /// follows a key meets no put, and one of two nested transactions may delete what the other before it has put.
+    /// The keys that a transaction writes, as bits: no key may be written twice. As in etcd's check, the deletion of
+    /// all that follows a key meets no put, and one of two nested transactions may delete what the other before it has
+    /// put.
     private struct Writes {
         var puts: UInt32 = 0
         var deletions: UInt32 = 0
