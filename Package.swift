@@ -198,7 +198,8 @@ addWing(
         .target(
             name: "Server",
             dependencies: [
-                "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService", "EtcdAPI",
+                "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
+                "EtcdAPI",
                 "Backups", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(
@@ -282,8 +283,8 @@ addWing(
         .target(
             name: "NodeMessaging", dependencies: ["COpenSSL", "EventStream", "GoValues", "MessageQueues", "NodeKit"]),
         .target(name: "RunModel"),
-        .target(name: "Docker", dependencies: ["WebClient"] + nio),
-        .target(name: "Containers", dependencies: ["Docker", "NodeKit", "Retry", "WebClient"] + nio),
+        .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
+        .target(name: "Containers", dependencies: ["Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
         .testTarget(name: "ContainersTests", dependencies: ["Containers", "SeededRandom"]),
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
         .target(
@@ -451,7 +452,8 @@ addWing(
         .target(
             name: "GulpctlCommands",
             dependencies: [
-                "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpdFlags", "MemberIdentity", "Raft",
+                "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpdFlags", "MemberIdentity",
+                "Raft",
                 "Release", "Replica", "Snapshots", "Storage", "Voters", "WebClient",
             ] + nio),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),

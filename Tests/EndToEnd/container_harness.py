@@ -15,6 +15,7 @@ import shutil
 import socket
 import subprocess
 import tarfile
+import urllib.parse
 import urllib.request
 from collections.abc import Sequence
 from pathlib import Path
@@ -99,6 +100,8 @@ class Registry:
             (folder / address).write_text(json.dumps({**common, "http": {"addr": address}, **extra}))
             processes.start(["docker-registry", "serve", folder / address], "registry")
         self.layer = busybox_layer()
+        # The digest of each name's last push.
+        self.digests: dict[str, str] = {}
         wait_until(lambda: is_listening(self.public) and is_listening(self.private), 60, "the registries to listen")
 
     def push(self, name: str, **settings: Any) -> str:
@@ -129,6 +132,7 @@ class Registry:
             "layers": [upload(gzip.compress(self.layer, 0, mtime=0), "image.rootfs.diff.tar.gzip")],
         }
         send("PUT", f"{base}/manifests/latest", json.dumps(manifest).encode(), manifest["mediaType"])
+        self.digests[name] = digest(json.dumps(manifest).encode())
         return f"{self.public}/{name}"
 
 
@@ -209,6 +213,12 @@ class ContainerEngine:
             content = answer.read()
         assert answer.status < 300 or not check, f"{method} {path}: {answer.status} {content}"
         return content
+
+    def build(self, name: str, variable: str) -> str:
+        """Makes a local image of busybox with this NAME=VALUE in its environment, and returns its id."""
+        query = urllib.parse.urlencode({"fromSrc": "-", "repo": name, "changes": f"ENV {variable}"})
+        self.call("POST", f"/images/create?{query}", busybox_layer())
+        return json.loads(self.call("GET", f"/images/{name}/json"))["Id"]
 
     def containers(self) -> list[dict[str, Any]]:
         # podman refuses to list while it removes a container.

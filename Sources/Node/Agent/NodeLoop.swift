@@ -135,6 +135,7 @@ actor NodeLoop {
         case .news(.changes(let number, let wishes, let deletions)):
             guard number == registration?.number else { return }
             events += [.changedDeletions(deletions), .changed(wishes)]
+        case .news(.preflights): break
         case .news(.retired):
             // The machine may have been away during its retirement. Its instances run elsewhere by now.
             events.append(.assignments([:]))

@@ -13,6 +13,8 @@ enum Parts {
 
     /// Returns the parts, in the order in which they prepare and amend a run.
     static func all(_ context: NodeContext) throws -> [any AgentPart] {
-        [NodeFiles(context), NodeMessaging(context), try Telemetry(context)]
+        let always: [any AgentPart] = [NodeFiles(context), NodeMessaging(context), try Telemetry(context)]
+        guard let images = NodeImages(context) else { return always }
+        return always + [images]
     }
 }

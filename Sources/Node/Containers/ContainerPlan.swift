@@ -42,7 +42,7 @@ struct ContainerPlan: Codable, Sendable {
         self.name = name
         stopSignal = component.stopSignal.flatMap(StopSignal.number)
         needsExitCode = component.restart.when != .always
-        settings = ContainerSettings(image: ImageName(container.image))
+        settings = ContainerSettings(image: container.build)
         var inside = run
         mountDirectories(of: &inside)
         if container.network == .bridge { notices = bridge.connect(&inside, &settings) }

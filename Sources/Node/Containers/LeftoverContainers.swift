@@ -12,7 +12,7 @@ struct LeftoverContainers: Sendable {
     private let engine: ContainerEngine
     private let requests = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
 
-    private static let instanceLabel = "io.megam.instance"
+    static let instanceLabel = "io.megam.instance"
     private static let runLabel = "io.megam.run"
 
     init(_ context: NodeContext, _ process: ProcessRuntime, _ engine: ContainerEngine) {
@@ -23,10 +23,12 @@ struct LeftoverContainers: Sendable {
 
     /// The agent's data directory decides whose a container is, because a node may be renamed or adopted by another
     /// cluster. The path tells the directory from a copy of it.
-    private var ownLabels: [String: String] { ["io.megam.agent": "\(context.data.identity):\(context.data.path)"] }
+    static func ownLabels(_ context: NodeContext) -> [String: String] {
+        ["io.megam.agent": "\(context.data.identity):\(context.data.path)"]
+    }
 
     func labels(for key: RunKey) -> [String: String] {
-        var labels = ownLabels
+        var labels = Self.ownLabels(context)
         labels["io.megam.cluster"] = try? context.data.readCluster()?.id
         labels["io.megam.node"] = context.configuration.nodeName
         labels[Self.instanceLabel] = "\(key.instance)"
@@ -36,7 +38,7 @@ struct LeftoverContainers: Sendable {
 
     /// Removes the leftovers of one instance or of all. Throws if one may remain.
     func remove(of instance: InstanceID? = nil) async throws {
-        var wanted = ownLabels
+        var wanted = Self.ownLabels(context)
         wanted[Self.instanceLabel] = instance?.description
         var failure: (any Error)?
         for container in try await engine.containers(labelled: wanted) {

@@ -22,6 +22,7 @@ package struct ContainerState: Decodable, Sendable {
 package struct ListedContainer: Decodable, Sendable {
     package var id: String
     package var labels: [String: String]?
+    package var imageID: String?
 }
 
 extension ContainerEngine {

@@ -9,14 +9,40 @@ package struct ImageSettings: Decodable, Sendable {
     package var volumes: [String: [String: String]?]?
 }
 
+/// An image that the engine has.
+package struct StoredImage: Decodable, Sendable {
+    package var id: String
+    var config: ImageSettings?
+    /// `NAME@DIGEST` for each repository that the image is known in.
+    var repoDigests: [String]?
+
+    /// Returns the image's digests in the repository of `name`.
+    package func digests(in name: ImageName) -> [String] {
+        (repoDigests ?? []).map(ImageName.init)
+            .filter { $0.registry == name.registry && $0.repository == name.repository }.compactMap(\.digest)
+    }
+}
+
 extension ContainerEngine {
     /// Returns nil if the engine does not have the image.
-    package func settings(of image: ImageName) async throws -> ImageSettings? {
-        struct Image: Decodable { var config: ImageSettings? }
-        return try await unlessMissing {
-            try await decode(Image.self, from: Request(path: "/images/\(image)/json", patience: .minutes(1))).config
-                ?? ImageSettings()
+    package func inspect(_ image: ImageName) async throws -> StoredImage? {
+        try await unlessMissing {
+            try await decode(StoredImage.self, from: Request(path: "/images/\(image)/json", patience: .minutes(1)))
         }
+    }
+
+    /// Returns nil if the engine does not have the image.
+    package func settings(of image: ImageName) async throws -> ImageSettings? {
+        try await inspect(image).map { $0.config ?? ImageSettings() }
+    }
+
+    /// Returns the registries that the engine is set up to use without a verified certificate.
+    package func insecureRegistries() async throws -> [String] {
+        struct Index: Decodable { var secure: Bool? }
+        struct Registries: Decodable { var indexConfigs: [String: Index]? }
+        struct Info: Decodable { var registryConfig: Registries? }
+        let indexes = try await decode(Info.self, from: Request(path: "/info")).registryConfig?.indexConfigs ?? [:]
+        return indexes.filter { $0.value.secure == false }.map(\.key)
     }
 
     /// Fetches an image. It may take any time, but fails after ten minutes without progress.

@@ -1,10 +1,10 @@
 /// # Docker: a client of the Docker Engine API
 ///
 /// ``ContainerEngine`` has the calls that running a container needs, for Docker and for podman's service. Each call
-/// opens its own connection, so the engine may restart between two. The module knows nothing of components or runs;
-/// the module Containers does.
+/// opens its own connection, so the engine may restart between two. ``Registry`` asks a registry for digests. The
+/// module knows nothing of components or runs; the module Containers does.
 ///
-/// Every call throws this error or `CancellationError`.
+/// Every call of the engine throws this error or `CancellationError`.
 package enum DockerError: Error, Hashable, CustomStringConvertible {
     /// There was no usable answer, so the request may have been carried out or not.
     case noAnswer(engine: String, reason: String)
@@ -19,7 +19,8 @@ package enum DockerError: Error, Hashable, CustomStringConvertible {
             "the container engine at \(engine) does not answer (\(reason)); start it, or correct "
                 + "--agent-container-engine"
         case .refused(_, let message): message
-        case .badLogins(let path, let reason): "\(path) \(reason); correct it, or write it anew with `docker login`"
+        case .badLogins(let path, let reason):
+            "\(path) \(reason); correct it, or write it anew with `docker login` or `podman login`"
         }
     }
 }

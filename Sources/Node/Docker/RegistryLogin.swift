@@ -1,6 +1,6 @@
 import Foundation
 
-/// A login from the `auths` of a config.json, as `docker login` writes it. The fields have the API's names.
+/// A login from the `auths` of one of the ``LoginFiles``. The fields have the API's names.
 package struct RegistryLogin: Codable, Sendable {
     var username: String?
     var password: String?
@@ -9,22 +9,8 @@ package struct RegistryLogin: Codable, Sendable {
     /// `USER:PASSWORD` in Base64. Only the file has this form.
     var auth: String?
 
-    /// The file that Docker's own client would read for this process.
-    package static var usualPath: String {
-        let variables = ProcessInfo.processInfo.environment.filter { !$0.value.isEmpty }
-        return (variables["DOCKER_CONFIG"] ?? "\(variables["HOME"] ?? NSHomeDirectory())/.docker") + "/config.json"
-    }
-
-    /// Returns nil if there is no such file, or if it has no login for the registry.
-    package static func read(for registry: String, from path: String) throws(DockerError) -> RegistryLogin? {
-        guard FileManager.default.fileExists(atPath: path) else { return nil }
-        guard let json = FileManager.default.contents(atPath: path) else {
-            throw .badLogins(path: path, reason: "cannot be read")
-        }
-        return try find(for: registry, in: json, path: path)
-    }
-
-    static func find(for registry: String, in json: Data, path: String) throws(DockerError) -> RegistryLogin? {
+    /// Returns nil if the file has no login for the image.
+    static func find(for image: ImageName, in json: Data, path: String) throws(DockerError) -> RegistryLogin? {
         struct File: Decodable { var auths: [String: RegistryLogin]? }
         if json.isEmpty { return nil }
         // The decoder's own error could quote a password.
@@ -32,11 +18,10 @@ package struct RegistryLogin: Codable, Sendable {
             throw .badLogins(path: path, reason: "is not JSON with logins under \"auths\"")
         }
         let logins = file.auths ?? [:]
-        // A key is a host, or a URL such as https://index.docker.io/v1/.
-        let key = ([registry] + logins.keys.sorted()).first { key in
-            let host = key.split(separator: "/").first { !$0.hasSuffix(":") }
-            return logins[key] != nil && host.map(ImageName.registry) == registry
-        }
+        // The login of the narrowest namespace wins, and then that of the plain host over one of a URL.
+        let wanted = "\(image.registry)/\(image.repository)/"
+        let key = logins.keys.sorted().filter { wanted.hasPrefix(scope(of: $0)) }
+            .max { (scope(of: $0).count, -$0.count) < (scope(of: $1).count, -$1.count) }
         guard let key, var login = logins[key] else { return nil }
         if let auth = login.auth.take(), !auth.isEmpty {
             guard let pair = Data(base64Encoded: auth), let colon = pair.firstIndex(of: UInt8(ascii: ":")) else {
@@ -45,9 +30,25 @@ package struct RegistryLogin: Codable, Sendable {
             login.username = String(decoding: pair[..<colon], as: UTF8.self)
             login.password = String(decoding: pair[colon...].dropFirst(), as: UTF8.self)
         }
-        login.serveraddress = key
+        // An engine looks the login up by the registry's address, so a namespace must not be part of it.
+        login.serveraddress = scope(of: key) == "\(image.registry)/" ? key : image.registry
         // A credential helper leaves an empty entry.
         return login.username == nil && login.identitytoken == nil ? nil : login
+    }
+
+    /// Returns the beginning of the names that a key is for. A key is a host, a URL such as https://index.docker.io/v1/,
+    /// or in podman's files a namespace such as quay.io/team.
+    private static func scope(of key: String) -> String {
+        let parts = key.split(separator: "/")
+        let isURL = parts.first?.hasSuffix(":") == true
+        guard let host = parts.dropFirst(isURL ? 1 : 0).first else { return "/" }
+        let path = parts.dropFirst().joined(separator: "/")
+        return ImageName.registry(named: host) + (isURL || ["", "v1", "v2"].contains(path) ? "/" : "/\(path)/")
+    }
+
+    /// The value of `Authorization` for a registry or its token service.
+    var basicAuthorization: String? {
+        username.map { "Basic " + Data("\($0):\(password ?? "")".utf8).base64EncodedString() }
     }
 
     /// The value of `X-Registry-Auth`: JSON in the Base64 of URLs.

@@ -1,6 +1,7 @@
 import BundleTransfer
 import Bundles
 import GRPC
+import LaunchModel
 import NodeKit
 
 /// # NodeFiles: the agent's part in bringing files to components
@@ -13,7 +14,7 @@ import NodeKit
 ///
 /// A bundle is checked against its digest when it arrives, and again before it is unpacked. This part writes nothing to the
 /// store and watches nothing; on a node without bundles it reads nothing either.
-package struct NodeFiles: AgentPart {
+package struct NodeFiles: AgentPart, Preflighting {
     private let context: NodeContext
     private let shelf: BundleShelf
     private let fetcher: BundleFetcher
@@ -33,6 +34,16 @@ package struct NodeFiles: AgentPart {
         if installation.has(bundle) { return }
         let packed = try await fetcher.obtain(bundle.digest) { progress("fetching its files") }
         try await blocking { try installation.install(packed) }
+    }
+
+    /// Fetches the bundle to the shelf. It is unpacked later, because the old run still uses the directory.
+    package func preflight(_ component: ComponentSpecification, progress: @escaping PreparedRun.Progress)
+        async throws(Preflight.Failure)
+    {
+        guard let bundle = component.files else { return }
+        do { _ = try await fetcher.obtain(bundle.digest) { progress("fetching its files") } } catch {
+            throw Preflight.Failure(.files, bundle.digest, detail: "\(error)")
+        }
     }
 
     package func run() async {

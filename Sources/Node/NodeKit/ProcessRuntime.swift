@@ -17,6 +17,11 @@ package final class ProcessRuntime: Runtime {
     /// The runs whose end was reported. Their directories may be too damaged to show it.
     private let over = Mutex<Set<RunKey>>([])
 
+    /// The PATH of a component that sets none.
+    static var searchPath: String {
+        ProcessInfo.processInfo.environment["PATH"] ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+    }
+
     package init(_ data: DataDirectory, _ configuration: AgentConfiguration, logger: Logger) throws {
         self.data = data
         self.configuration = configuration
@@ -33,9 +38,10 @@ package final class ProcessRuntime: Runtime {
         let component = run.component
         var defaults = ComponentUser.variables(
             of: component.user.flatMap(ComponentUser.init), workingDirectory: run.work)
-        defaults["PATH"] =
-            ProcessInfo.processInfo.environment["PATH"]
-            ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+        defaults["PATH"] = Self.searchPath
+        // Without a locale, Java prints ? for letters beyond ASCII and initdb chooses SQL_ASCII. The agent's own locale
+        // would differ from node to node.
+        defaults["LANG"] = "C.UTF-8"
         let specification = RunSpecification(
             runID: data.runID(run.key),
             command: component.runsLifecycle == true ? configuration.ownExecutable : component.command,

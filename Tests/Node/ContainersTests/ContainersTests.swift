@@ -11,6 +11,7 @@ import Testing
     let passwd = Data("passwd\0\00644\0root:x:0:0::/:/bin/sh\napp:x:70:71::/:\n\0\0".utf8)
     let logins = Data(
         #"{"auths":{"https://index.docker.io/v1/":{"auth":"YTpiOmM="},"helped.io":{},"bad.io":{"auth":"YQ=="}}}"#.utf8)
+    let challenge = #"Bearer realm="https://a.example/t?x=1",Service=r, scope="repository:a:pull,push""#
 
     @Test func framesMayBeCutAnywhere() {
         for cut in frames.indices {
@@ -32,10 +33,49 @@ import Testing
 
     @Test func aLoginGoesOnlyToItsRegistry() throws {
         let found = try ["docker.io", "helped.io", "docker.io.example"].map {
-            try RegistryLogin.find(for: $0, in: logins, path: "")?.password
+            try RegistryLogin.find(for: ImageName("\($0)/a"), in: logins, path: "")?.password
         }
         #expect(found == ["b:c", nil, nil])
-        #expect(throws: DockerError.self) { try RegistryLogin.find(for: "bad.io", in: logins, path: "") }
+        #expect(throws: DockerError.self) { try RegistryLogin.find(for: ImageName("bad.io/a"), in: logins, path: "") }
+    }
+
+    @Test(arguments: [
+        ("nginx", "library/nginx latest nginx@D"), ("docker.io/a/b:1", "a/b 1 docker.io/a/b@D"),
+        ("h:5/a", "a latest h:5/a@D"), ("h:5/a/b:2@sha256:0", "a/b 2 h:5/a/b@D"),
+    ])
+    func anImageHasARepositoryAndATag(text: String, expected: String) {
+        let image = ImageName(text)
+        #expect("\(image.repository) \(image.tag) \(image.at("D"))" == expected)
+    }
+
+    @Test func theLoginOfTheNarrowestNamespaceWins() throws {
+        let file = #"{"auths":{"q.io":{"username":"all"},"q.io/a":{"username":"a"},"r.io/a/b":{"username":"b"}}}"#
+        let found = try ["q.io/a/x", "q.io/ab/x", "r.io/a/b:1", "r.io/a/c"].map {
+            let login = try RegistryLogin.find(for: ImageName($0), in: Data(file.utf8), path: "")
+            return "\(login?.username ?? "-") \(login?.serveraddress ?? "-")"
+        }
+        #expect(found == ["a q.io", "all q.io", "b r.io", "- -"])
+    }
+
+    @Test func loginsAreSoughtInTheFilesOfDockerAndPodman() {
+        #expect(
+            LoginFiles(variables: ["HOME": "/h", "XDG_CONFIG_HOME": ""], uid: 7).paths == [
+                "/h/.docker/config.json", "/run/user/7/containers/auth.json", "/run/containers/7/auth.json",
+                "/h/.config/containers/auth.json",
+            ])
+        let set = ["REGISTRY_AUTH_FILE": "/f", "DOCKER_CONFIG": "/d", "XDG_RUNTIME_DIR": "/r", "XDG_CONFIG_HOME": "/c"]
+        #expect(
+            LoginFiles(variables: set, uid: 7).paths == [
+                "/f", "/d/config.json", "/r/containers/auth.json", "/run/containers/7/auth.json",
+                "/c/containers/auth.json",
+            ])
+    }
+
+    @Test func aChallengeMayHaveCommasInQuotes() {
+        let read = Challenge(challenge)
+        #expect(read.scheme == "bearer")
+        #expect(
+            read.parameters == ["realm": "https://a.example/t?x=1", "service": "r", "scope": "repository:a:pull,push"])
     }
 
     @Test func usersAreThoseOfTheImage() {
@@ -59,7 +99,9 @@ import Testing
             var reader = OutputFrames()
             _ = reader.read(ByteBuffer(bytes: altered(frames))) { _, _ in }
             _ = ContainerUser("app:root", passwd: altered(passwd), groups: altered(passwd))
-            _ = try? RegistryLogin.find(for: "docker.io", in: altered(logins), path: "")
+            _ = try? RegistryLogin.find(for: ImageName("a"), in: altered(logins), path: "")
+            _ = Challenge(String(decoding: altered(challenge.utf8), as: UTF8.self))
+            _ = ImageName(String(decoding: altered("h:5/a/b:1@sha256:0".utf8), as: UTF8.self))
         }
     }
 }

@@ -28,7 +28,7 @@ struct Registration: Sendable {
     func isShown(by alive: KeyValue?) -> Bool { alive?.lease == keeper.lease && alive?.value == presence }
 }
 
-/// Keeps the node registered, and passes on its assignments and deletion orders.
+/// Keeps the node registered, and passes on its assignments, deletion orders and preflights.
 ///
 /// ```
 /// lease: the noted one if it lives, else a new one ──► `alive` and the node's record, in one transaction
@@ -52,6 +52,8 @@ struct Registrar: Sendable {
         case all(number: Int, [InstanceID: Wish], [Deletion.Subject: Int64])
         /// The assignments and orders that have changed since; nil means that the order was deleted.
         case changes(number: Int, [InstanceID: Wish], [Deletion.Subject: Int64?])
+        /// The keys of all preflights, or of those that have changed since; nil means that the key was deleted.
+        case preflights([InstanceID: KeyValue?], areAll: Bool)
         case unregistered
         /// A person has retired the node, so nothing is assigned to it.
         case retired
@@ -254,14 +256,17 @@ struct Registrar: Sendable {
             }
             var wishes: [InstanceID: Wish] = [:]
             var deletions: [Deletion.Subject: Int64] = [:]
+            var preflights: [InstanceID: KeyValue?] = [:]
             for kv in own {
                 switch content(of: kv) {
                 case .assignment(let instance): wishes[instance] = Wish(kv, of: instance)
                 case .deletion(let subject): deletions[subject] = kv.modRevision
+                case .preflight(let instance): preflights[instance] = kv
                 case .other: break
                 }
             }
             tell(.all(number: registration.number, wishes, deletions))
+            tell(.preflights(preflights, areAll: true))
             try await watch(registration, from: read.header.revision + 1)
             logger.info("changes were compacted before they were read; reading everything")
         }
@@ -277,6 +282,7 @@ struct Registrar: Sendable {
             case .events(let events):
                 var wishes: [InstanceID: Wish] = [:]
                 var deletions: [Deletion.Subject: Int64?] = [:]
+                var preflights: [InstanceID: KeyValue?] = [:]
                 for event in events {
                     if event.kv.keyText == aliveKey {
                         guard event.kind == .put, event.kv.lease == registration.keeper.lease else {
@@ -291,12 +297,14 @@ struct Registrar: Sendable {
                         wishes[instance] = isThere ? Wish(event.kv, of: instance) : .absent
                     case .deletion(let subject):
                         deletions.updateValue(isThere ? event.kv.modRevision : nil, forKey: subject)
+                    case .preflight(let instance): preflights.updateValue(isThere ? event.kv : nil, forKey: instance)
                     case .other: break
                     }
                 }
                 if !wishes.isEmpty || !deletions.isEmpty {
                     tell(.changes(number: registration.number, wishes, deletions))
                 }
+                if !preflights.isEmpty { tell(.preflights(preflights, areAll: false)) }
             }
         }
         throw Ended("the watch of the assignments has ended")
@@ -305,10 +313,12 @@ struct Registrar: Sendable {
     private enum Content {
         case assignment(InstanceID)
         case deletion(Deletion.Subject)
+        case preflight(InstanceID)
         case other
     }
 
     private func content(of kv: KeyValue) -> Content {
+        if let id = Preflight.ID(key: kv.keyText) { return .preflight(id.instance) }
         switch ParsedKey(key: kv.key) {
         case .assignment(configuration.nodeName, let instance): return .assignment(instance)
         case .deletion(configuration.nodeName, let subject): return .deletion(subject)

@@ -1,0 +1,63 @@
+import Docker
+import LaunchModel
+import NodeKit
+
+/// Finds the build that an image's tag names for this node. It pulls nothing.
+struct ImageResolver: Sendable {
+    let context: NodeContext
+    let engine: ContainerEngine
+
+    func answer(_ lookup: ImageLookup) async -> ImageLookup.Answer {
+        let image = ImageName(lookup.image)
+        do {
+            var answer = try await resolve(image, mayPull: lookup.mayPull)
+            if let build = answer.digest.map(image.at) ?? answer.imageId.map(ImageName.init) {
+                answer.runsOtherBuild = try await runsOtherBuild(than: build, lookup)
+            }
+            return answer
+        } catch {
+            return ImageLookup.Answer(reason: "\(error)")
+        }
+    }
+
+    /// A local build wins over the registry, because `pull: missing` would not replace it.
+    private func resolve(_ image: ImageName, mayPull: Bool) async throws -> ImageLookup.Answer {
+        let local = try await engine.inspect(image)
+        let digests = local?.digests(in: image) ?? []
+        let asksRegistry = mayPull && !image.isLocal
+        if let local, !asksRegistry || digests.isEmpty { return .init(imageId: local.id) }
+        guard asksRegistry else {
+            return .init(reason: "it is not loaded" + (mayPull ? "" : ", and `pull` is never"), isMissing: true)
+        }
+        let login = try LoginFiles().login(for: image)?.login
+        var registry = Registry(of: image, login: login, isInsecure: try await isInsecure(image))
+        guard let digest = try await registry.digest(of: image.tag) else {
+            return local.map { .init(imageId: $0.id) }
+                ?? .init(reason: "\(image.registry) has no such image", isMissing: true)
+        }
+        guard let local, !digests.contains(digest) else { return .init(digest: digest) }
+        // podman gives its own builds digests too. Only an image that the registry knows was pulled from it.
+        for known in digests.prefix(4) where try await registry.digest(of: known) != nil {
+            return .init(digest: digest)
+        }
+        return .init(imageId: local.id)
+    }
+
+    /// Docker allows plain HTTP on loopback without being told to.
+    private func isInsecure(_ image: ImageName) async throws -> Bool {
+        let host = image.registry.prefix { $0 != ":" }
+        let isLoopback = host == "localhost" || (host.hasPrefix("127.") && !host.contains(where: \.isLetter))
+        return isLoopback ? true : try await engine.insecureRegistries().contains(image.registry)
+    }
+
+    private func runsOtherBuild(than build: ImageName, _ lookup: ImageLookup) async throws -> Bool {
+        guard !lookup.components.isEmpty else { return false }
+        let id = try await engine.inspect(build)?.id
+        return try await engine.containers(labelled: LeftoverContainers.ownLabels(context)).contains { container in
+            guard let instance = container.labels?[LeftoverContainers.instanceLabel].flatMap({ InstanceID($0) })
+            else { return false }
+            return instance.assembly == lookup.assembly && lookup.components.contains(instance.component)
+                && container.imageID != id
+        }
+    }
+}

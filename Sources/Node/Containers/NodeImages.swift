@@ -1,0 +1,68 @@
+import Docker
+import GRPC
+import LaunchModel
+import NIOCore
+import NodeKit
+
+/// The agent's part that deals with images apart from any run. It tells `megam` and gateways which build a tag names, and
+/// pulls an image while the run that is to be replaced still serves.
+package struct NodeImages: AgentPart, Preflighting {
+    private let resolver: ImageResolver
+
+    /// Returns nil if the node has no container engine.
+    package init?(_ context: NodeContext) {
+        guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
+        resolver = ImageResolver(context: context, engine: engine)
+    }
+
+    package func preflight(_ component: ComponentSpecification, progress: @escaping PreparedRun.Progress)
+        async throws(Preflight.Failure)
+    {
+        guard let container = component.container else { return }
+        do { try await ImagePull.perform(container, on: resolver.engine, progress: progress) } catch {
+            throw Preflight.Failure(.image, container.image, detail: "\(error)")
+        }
+    }
+
+    package var methods: [RPCMethod] { [RPCMethod(path: ImageLookup.method)] }
+
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? { Service(resolver) }
+
+    private final class Service: RPCLoopService {
+        /// Each call may hold a connection to a registry.
+        private static let mostCalls = 64
+
+        private let resolver: ImageResolver
+        private var openCalls = 0
+
+        init(_ resolver: ImageResolver) { self.resolver = resolver }
+
+        func handle(_ batch: [RPCEvent]) {
+            for case .message(let call, let bytes) in batch {
+                guard let lookup = try? ImageLookup(json: Array(buffer: bytes)), Self.isImage(lookup.image) else {
+                    call.finish(code: .invalidArgument, message: "the request names no image")
+                    continue
+                }
+                guard openCalls < Self.mostCalls else {
+                    call.finish(code: .resourceExhausted, message: "it is busy with other look-ups")
+                    continue
+                }
+                openCalls += 1
+                let answer = call.eventLoop.makeFutureWithTask { [resolver] in await resolver.answer(lookup).json }
+                answer.assumeIsolated().whenSuccess { json in
+                    self.openCalls -= 1
+                    call.respond { $0.writeBytes(json) }
+                }
+            }
+        }
+
+        func handleHTTP(_ request: HTTPExchange) { request.respond(status: 404) }
+
+        /// The name becomes a part of URLs and paths, so it must pass the check of a specification.
+        private static func isImage(_ name: String) -> Bool {
+            var component = ComponentSpecification(name: "any", kind: .container, command: "")
+            component.container = ContainerSpecification(image: name)
+            return component.complaint == nil
+        }
+    }
+}
