@@ -53,6 +53,8 @@ public struct HostMachine: Sendable {
     public internal(set) var journal: Journal
     /// The last failure that did not end the run.
     public internal(set) var problem: String?
+    /// The title of the script whose failure ends the run.
+    public private(set) var failedScript: String?
     /// Whether every node has started and has its first links. It stays true while a node is configured anew.
     public private(set) var isReady = false
 
@@ -168,6 +170,8 @@ public struct HostMachine: Sendable {
                 failure = "\(call.title) left no service running"
             }
         }
+        let wasEnding = ending != nil
+        defer { if !wasEnding, ending != nil { failedScript = call.title } }
         switch purpose {
         case .undo: problem = failure ?? problem
         case .link(let index, _):

@@ -162,7 +162,7 @@ public final class Agent: Sendable {
             version: configuration.version, onlyUser: ComponentUser.canBeChanged ? nil : ComponentUser.ownNames)
         var features = [Feature.revisions]
         for runtime in runtimes.all { features += await runtime.features() }
-        record.features = features.map(\.rawValue)
+        record.features = features.map(\.rawValue) + Capability.names(of: .agent)
         return record
     }
 }

@@ -9,7 +9,7 @@ package enum Effect: Hashable, Sendable {
     case prepare(Preparation)
     case cancelPreparation(InstanceID)
     /// Probe a run until `endChecks`. `health` follows with each change.
-    case check(RunKey, HealthJudge, port: Int?)
+    case check(RunKey, HealthJudge, ProbeTarget?)
     case endChecks(RunKey)
     /// Replace the file of a run's bound variables, and then send the signals. `rebound` follows.
     case rebind(RunKey, Rebinding)

@@ -18,7 +18,11 @@ extension InstanceMachine {
         if let reason = record.change(in: assignment), isRevised || record.state != .completed {
             record.failuresInRow = 0
             record.failedPreparations = nil
-            if isRevised { (record.starts, record.outputs) = (0, [:]) }
+            if isRevised {
+                record.starts = 0
+                record.outputs = [:]
+                record.crashes = nil
+            }
             if let reported = record.state, reported != .stopped { record.enter(.waiting, now, reason: reason) }
             state.endPause()
         }

@@ -9,14 +9,13 @@ extension InstanceMachine {
             checked = nil
             return [.endChecks(key)]
         }
-        guard case .up(let run, let since) = state, let record,
-            let check = record.assignment?.component.health
+        guard case .up(let run, let since) = state, let record, let component = record.assignment?.component,
+            let check = component.health
         else { return [] }
         checked = run.key
-        let first = record.assignment?.component.ports?.first?.name
-        let port = (check.port ?? first).flatMap { record.ports?[$0] ?? Int($0) }
+        let target = ProbeTarget(check, of: component, numbers: record.ports ?? [:])
         let health = record.state == .running ? .healthy : record.unhealthy.map(Health.unhealthy) ?? .pending(nil)
-        return [.check(run.key, HealthJudge(check, health, upSince: since, now.boot), port: port)]
+        return [.check(run.key, HealthJudge(check, health, upSince: since, now.boot), target)]
     }
 
     mutating func healthChanged(_ key: RunKey, to health: Health, _ now: Now) {

@@ -150,7 +150,9 @@ extension InstanceMachine {
     /// Handles the end of a run. All of its processes are dead.
     mutating func ended(_ key: RunKey, _ outcome: RunOutcome, _ now: Now) {
         guard state.run?.key == key, var record else { return }
-        let outcome = record.takeRunnerFailure(into: outcome)
+        var outcome = outcome
+        let runnerFailure = record.takeRunnerFailure()
+        if let runnerFailure { outcome.detail = "ended because \(runnerFailure.text)" }
         let wasUp = state.upSince != nil
         state.ended()
         failedStarts = 0
@@ -163,8 +165,9 @@ extension InstanceMachine {
         let upMilliseconds = wasUp ? record.startedAt.map { outcome.endedAt - $0.milliseconds } : nil
         let sequel = RestartRules.sequel(
             of: outcome, upMilliseconds: upMilliseconds, failures: record.failuresInRow,
-            policy: assignment.component.restart, instance: instance)
-        follow(record.runnerSequel(of: outcome) ?? sequel, &record, now)
+            policy: assignment.component.restart)
+        if outcome.cause == .byItself, sequel != .completed { record.countCrash(outcome, upMilliseconds) }
+        follow(record.runnerSequel(of: outcome, runnerFailure) ?? sequel, &record, now)
     }
 
     /// Handles a run that the node failed to create. None of its processes is alive.

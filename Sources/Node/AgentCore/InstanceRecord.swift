@@ -1,4 +1,5 @@
 import LaunchModel
+import RunModel
 
 /// The saved state of an instance, from which the next agent continues. The agent writes it to the instance's directory
 /// before it performs the step that the record describes.
@@ -19,6 +20,7 @@ package struct InstanceRecord: Record {
     var starts = 0
     /// The number of consecutive restarts after runs of less than a minute.
     var failuresInRow = 0
+    var crashes: Report.Crashes?
 
     /// The state to report; nil while there is nothing to report.
     var state: Report.State?
@@ -88,7 +90,15 @@ package struct InstanceRecord: Record {
         (report.revision, report.restart, report.boundVersion) = (revision, restart, boundVersion)
         report.ports = ports
         report.unhealthy = unhealthy
+        report.crashes = crashes
         return report
+    }
+
+    mutating func countCrash(_ outcome: RunOutcome, _ upMilliseconds: Int64?) {
+        let end = outcome.end
+        var counted = crashes ?? Report.Crashes()
+        counted.append(.init(time: end.time, code: end.code, signal: end.signal, upMilliseconds: upMilliseconds))
+        crashes = counted
     }
 
     mutating func enter(_ state: Report.State, _ now: Now, reason: String? = nil) {
@@ -108,6 +118,7 @@ package struct InstanceRecord: Record {
         state = report.state
         startedAt = report.startedAt
         lastEnd = report.lastEnd
+        crashes = report.crashes
         reason = report.reason
         outputs = report.outputs
         starts = min(max(0, report.restarts), Int(Int32.max)) + 1

@@ -36,7 +36,7 @@ enum RestartRules {
     ///   - upMilliseconds: how long the child ran; nil if it never did.
     ///   - failures: restarts in a row before this end.
     static func sequel(
-        of outcome: RunOutcome, upMilliseconds: Int64?, failures: Int, policy: RestartPolicy, instance: InstanceID
+        of outcome: RunOutcome, upMilliseconds: Int64?, failures: Int, policy: RestartPolicy
     ) -> Sequel {
         let row = (upMilliseconds ?? 0) >= steadyAfterMilliseconds ? 0 : failures
         switch outcome.cause {
@@ -55,30 +55,22 @@ enum RestartRules {
         case .notStarted(let error, let message) where ![EAGAIN, ENOMEM, EMFILE, ENFILE].contains(error):
             // The cause is most likely a wrong name, so report trouble at once.
             let reason = "could not be started: \(message)"
-            guard policy.limit == nil else {
-                return .failed(reason: "\(reason); \(remedy(instance))", isFinal: policy.when == .never)
-            }
+            guard policy.limit == nil else { return .failed(reason: reason, isFinal: policy.when == .never) }
             let trouble = max(row + 1, Report.troublingFailures)
             return .again(after: backoff(policy, after: trouble), failures: trouble, reason: reason)
         case .exited, .signalled, .lost, .notStarted: break
         }
-        let look = "see \"megam logs \(instance.assembly)\"; \(remedy(instance))"
         if policy.when == .never {
-            return .failed(reason: "\(outcome.words), and its restart policy is never; \(look)", isFinal: true)
+            return .failed(reason: "\(outcome.words), and its restart policy is never", isFinal: true)
         }
         if let limit = policy.limit, row >= limit {
             return .failed(
                 reason: row == 0
-                    ? "\(outcome.words), and its restart policy allows no restart; \(look)"
-                    : "ended \(row + 1) times in a row, last: \(outcome.words); \(look)",
+                    ? "\(outcome.words), and its restart policy allows no restart"
+                    : "ended \(row + 1) times in a row, last: \(outcome.words)",
                 isFinal: false)
         }
         return .again(after: backoff(policy, after: row), failures: row + 1, reason: outcome.words)
-    }
-
-    /// `start` runs what was launched, so a change of the file needs an update.
-    private static func remedy(_ instance: InstanceID) -> String {
-        "\"megam start \(instance.assembly)\" tries again; \"megam update FILE\" applies a changed file"
     }
 }
 

@@ -98,6 +98,11 @@ package final class ContainerRuntime: Runtime {
         return try await checks.check(key, container: id, words: command, timeout: timeout)
     }
 
+    package func processes(of key: RunKey) async -> RunProcesses? {
+        guard let id = note(key)?.id, let state = try? await engine.state(of: id) else { return nil }
+        return Kernel.confirm(state.pid, inContainer: id).map(RunProcesses.from)
+    }
+
     // MARK: Ending
 
     package func stop(_ key: RunKey) throws { try process.stop(key) }

@@ -34,7 +34,7 @@ public enum LifecycleProgram {
 
 /// Writes a line to the instance's log.
 func say(_ text: String) {
-    let line = "\(LifecycleContract.stateOutput): \(text)\n"
+    let line = "\(LifecycleContract.logPrefix)\(text)\n"
     _ = write(STDOUT_FILENO, line, line.utf8.count)
 }
 

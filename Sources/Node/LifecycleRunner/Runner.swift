@@ -88,7 +88,9 @@ final class Runner {
         case .serviceDied(let text), .startFailed(let text), .stepFailed(let text):
             say(text)
             exchange.close(keepsRecord: ending == .serviceDied(text))
-            writeOutputs([LifecycleContract.failureOutput: text])
+            var account = [LifecycleContract.failureOutput: text]
+            account[LifecycleContract.failedScriptOutput] = machine.failedScript
+            writeOutputs(account)
             return ending == .stepFailed(text) ? LifecycleContract.finalExitCode : 1
         }
     }

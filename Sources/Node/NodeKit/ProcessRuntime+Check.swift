@@ -7,6 +7,10 @@ import NIOCore
 import NIOPosix
 
 extension ProcessRuntime {
+    package func processes(of key: RunKey) async -> RunProcesses? {
+        try? await DispatchQueue.global().result { try self.directory(key).guardPID.map(RunProcesses.below) }
+    }
+
     package func check(_ key: RunKey, command: [String], timeout: Duration) async throws -> String? {
         let program = configuration.guardExecutable
         let (pid, socket) = try await DispatchQueue.global().result {

@@ -40,6 +40,9 @@ package protocol Runtime: Sendable {
     /// - Throws: if the node cannot run it now. A healthy run then stays healthy.
     func check(_ key: RunKey, command: [String], timeout: Duration) async throws -> String?
 
+    /// Finds a run's processes; nil if this node cannot see them now.
+    func processes(of key: RunKey) async -> RunProcesses?
+
     /// Describes a run that an earlier agent left, without waiting for it.
     func inspect(_ key: RunKey) -> FoundInstance.Run
 

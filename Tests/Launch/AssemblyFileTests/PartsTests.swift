@@ -44,6 +44,15 @@ private func web(_ fields: String) throws -> ComponentSpecification {
     #expect(web.update?.maxUnavailable == 2 && web.update?.healthyWithinMilliseconds == 60_000)
 }
 
+@Test func aJobIsAProcessOrAContainerThatRunsOnceUnlessItIsGivenAttempts() throws {
+    let process = try web("kind: job\ncommand: a\nupdate: {max-unavailable: 2}")
+    #expect(process.isJob == true && process.kind == .process && process.restart.when == .never)
+    #expect(process.update?.healthyWithinMilliseconds == UpdateRule.defaultJobMilliseconds)
+    let container = try web("kind: job\nimage: a\nrestart: {attempts: 2}")
+    #expect(container.isJob == true && container.kind == .container)
+    #expect(container.restart == RestartPolicy(when: .onFailure, attempts: 2))
+}
+
 @Test(arguments: [
     ("ports: [8080]", "write `http: 8080`"), ("ports: {a: '80:80'}", "inside: 80"), ("ports: {a: 0}", "65535"),
     ("ports: {a: 80, b: 80}", "80 is there twice"), ("ports: {a: {inside: 80}}", "network: bridge"),
@@ -55,6 +64,14 @@ private func web(_ fields: String) throws -> ComponentSpecification {
     ("binds: [bd]", "no component \"bd\""), ("binds: [web]", "web → web"), ("binds: {db: reload}", "SIGHUP"),
     ("files: nothing", "nothing does not exist"), ("limits: {cores: 1}", "only a container"),
     ("image: a/../b", "is no image"), ("update: {max-unavailable: 0}\nvolumes: [a]", "stops first"),
+    ("restart: always\nkind: job", "never completes"), ("update: {stable-for: 25h}", "a day"),
+    ("health: {http: /, port: 80, host: 'http://a/'}", "without a scheme"),
+    ("health: {command: a, host: b}", "belongs to `http`"), ("health: {tcp: 80, headers: {A: b}}", "belongs to `http`"),
+    ("health: {http: /, port: 80, headers: {A: \"hunter2\\r\\nB: c\"}}", "one line"),
+    ("health: {http: /, port: 80, headers: {'A: b': c}}", "needs a name"),
+    ("health: {http: /, port: 80, headers: {a: b, A: c}}", "twice"),
+    ("health: {http: /, port: 80, headers: {Content-Length: 5}}", "the agent decides"),
+    ("health: {http: /, port: 80, host: a, headers: {host: b}}", "also set by `host`"),
 ])
 func aMistakeInAPartNamesItsLineAndWhatToDo(fields: String, advice: String) throws {
     let error = try #require(throws: AssemblyFileError.self) { try web("command: a\n" + fields) }

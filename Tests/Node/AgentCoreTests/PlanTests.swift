@@ -65,10 +65,7 @@ private typealias H = PlanHarness
         _ = harness.started(H.run(3))
         _ = harness.send(.ended(H.run(3), harness.end(.exited(code: 3))))
         #expect(harness.report?.state == .failed)
-        #expect(
-            harness.report?.reason == "ended 3 times in a row, last: ended with exit code 3; "
-                + "see \"megam logs hello\"; \"megam start hello\" tries again; \"megam update FILE\" applies a changed file"
-        )
+        #expect(harness.report?.reason == "ended 3 times in a row, last: ended with exit code 3")
         #expect(harness.report?.restarts == 2)
         #expect(harness.report?.lastEnd?.code == 3)
         #expect(harness.pass(.seconds(10_000)).isEmpty)
@@ -115,7 +112,7 @@ private typealias H = PlanHarness
         _ = harness.register([web: H.wish { $0.restart.when = .onFailure }])
         _ = harness.send(.ended(H.run(1), harness.end(.notStarted(errno: ENOENT, message: "there is no command x"))))
         #expect(harness.report?.state == .failed)
-        #expect(harness.report?.reason?.hasPrefix("could not be started: there is no command x; ") ?? false)
+        #expect(harness.report?.reason == "could not be started: there is no command x")
         #expect(harness.report?.restarts == 0)
     }
 

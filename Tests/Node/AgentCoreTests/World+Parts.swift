@@ -38,8 +38,8 @@ extension World {
             check(living(order.key.instance).isEmpty && !isPreparing(order.key.instance), "\(order.key) is too early")
             slow.append(effect)
         case .cancelPreparation: seen.insert("cancelled")
-        case .check(let key, _, let port):
-            check(port != nil, "\(key) is checked without a port")
+        case .check(let key, _, let target):
+            check(target != nil, "\(key) is checked without a port")
             checked.insert(key)
         case .endChecks(let key): checked.remove(key)
         case .rebind(let key, let rebinding):

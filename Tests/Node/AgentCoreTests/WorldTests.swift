@@ -54,6 +54,8 @@ struct World {
 
     var usedKeys: Set<RunKey> = []
     var startCount = 0
+    /// The runs that have ended by themselves.
+    var ownEnds: [(key: RunKey, revision: Int, outcome: RunOutcome)] = []
     /// The rare things that have happened.
     var seen: Set<String> = []
     var complaints: [String] = []
@@ -84,6 +86,7 @@ struct World {
         guard runs[key]?.outcome == nil else { return }
         let outcome = RunOutcome(ending: ending, cause: cause, endedAt: now.wall.milliseconds)
         runs[key]?.outcome = outcome
+        if cause == .byItself, let run = runs[key] { ownEnds.append((key, run.assignment.revision ?? 1, outcome)) }
         if runs[key]?.isWatched ?? false { inbox.append(.ended(key, outcome)) }
     }
 
@@ -100,6 +103,8 @@ struct World {
             if runs[key]?.isWatched ?? false {
                 inbox.append(.started(key, pid: 42, at: now.wall.milliseconds))
             }
+        } else if mayFreeze, runs[key]?.assignment.component.isJob == true, chance(50) {
+            end(key, .exited(code: 0), .byItself)
         } else if mayFreeze, chance(30) {
             end(key, chance(50) ? .exited(code: 1) : .lost, .byItself)
         }
@@ -134,6 +139,7 @@ struct World {
                     $0.restart = RestartPolicy(attempts: 1_000_000, backoffMilliseconds: 1)
                     $0.onDisconnect = instance.index % 2 == 0 ? .keep : .stop
                     if instance.index >= 2 { Self.addParts(&$0) }
+                    if instance.index == 0, token.isMultiple(of: 2) { Self.makeJob(&$0) }
                 }))
         if case .assigned(token, var assignment) = assigned[instance] {
             (assignment.generation, assignment.run) = (Int(revision), run)
@@ -250,6 +256,7 @@ struct World {
             #expect(all == effects && thorough.nextWake(after: now.boot) == plan.nextWake(after: now.boot))
         }
         checkStanding(inbox, effects)
+        checkEnds(in: plan.reports)
         inbox = []
         enqueue(effects)
     }
@@ -384,6 +391,9 @@ struct World {
         for instance in Self.instances {
             let living = runs.filter { $0.key.instance == instance && $0.value.outcome == nil }.keys
             switch assigned[instance] {
+            case .assigned(_, let assignment) where plan?.reports[instance]?.state == .completed:
+                check(assignment.component.isJob == true && living.isEmpty, "\(instance) has completed: \(living) live")
+                check(plan?.reports[instance]?.revision ?? 1 == assignment.revision ?? 1, "\(instance) is outdated")
             case .assigned(let token, let assignment) where assignment.run:
                 check(living.count == 1 && living.first?.token == token, "\(instance) of \(token): \(living) live")
                 check(plan?.reports[instance]?.state == .running, "\(instance) is not reported as running")
@@ -418,7 +428,7 @@ struct World {
                 return
             }
         }
-        #expect(seen == ["cancelled", "missing", "removed", "signalled"])
+        #expect(seen == ["cancelled", "completed", "crash loop", "missing", "removed", "signalled"])
         #expect(starts > 10 * seeds, "only \(starts) runs were begun: the world is too quiet to show anything")
     }
 }

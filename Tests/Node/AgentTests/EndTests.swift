@@ -13,7 +13,7 @@ extension WithProcesses {
                 let agent = try WorkingAgent(try scene.configuration())
                 try await scene.assign(Scene.shell("exit 3") { $0.restart.attempts = 3 })
                 let report = try await scene.reported(.failed)
-                #expect(report.reason?.hasPrefix("ended 4 times in a row, last: ended with exit code 3; ") ?? false)
+                #expect(report.reason == "ended 4 times in a row, last: ended with exit code 3")
                 #expect(report.lastEnd?.code == 3)
                 #expect(report.restarts == 3)
                 let key = try #require(try await scene.client.get(.key(Keys.report(Scene.node, Scene.instance))).first)

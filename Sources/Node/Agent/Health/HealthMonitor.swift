@@ -20,9 +20,13 @@ final class HealthMonitor: Sendable {
         self.emit = emit
     }
 
-    func begin(_ key: RunKey, _ judge: HealthJudge, port: Int?, _ runtime: any Runtime) {
+    func begin(_ key: RunKey, _ judge: HealthJudge, _ target: ProbeTarget?, _ runtime: any Runtime) {
         let redaction = Redaction(of: key.instance, in: context.data)
-        let network = NetworkProbe(judge.check, address: context.configuration.advertiseHost, port: port ?? 0)
+        let network = target.map { target in
+            NetworkProbe(
+                judge.check, address: context.configuration.advertiseHost, port: target.port,
+                listeners: ListenerCheck(target) { await runtime.processes(of: key) })
+        }
         let task = Task { [emit, logger = context.logger] in
             var judge = judge
             // The random parts keep the probes of many runs apart, also after a restart of the agent.
@@ -44,12 +48,14 @@ final class HealthMonitor: Sendable {
     func close() { for key in tasks.withLock({ Array($0.keys) }) { end(key) } }
 
     /// Returns nil if the check passes, and otherwise the failure in words.
-    private static func probe(_ key: RunKey, _ judge: HealthJudge, _ network: NetworkProbe, _ runtime: any Runtime)
-        async
-        -> String?
-    {
+    private static func probe(
+        _ key: RunKey, _ judge: HealthJudge, _ network: NetworkProbe?, _ runtime: any Runtime
+    ) async -> String? {
         let check = judge.check
-        guard check.kind == .command else { return await network.failure() }
+        guard check.kind == .command else {
+            guard let network else { return "the number of its port is not known" }
+            return await network.failure()
+        }
         let timeout = Duration.milliseconds(check.timeoutMilliseconds)
         let failure = await withTaskGroup(of: String?.self) { group in
             group.addTask {

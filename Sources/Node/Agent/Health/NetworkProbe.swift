@@ -9,35 +9,61 @@ import Synchronization
 final class NetworkProbe: Sendable {
     private let check: HealthCheck
     private let port: Int
+    private let listeners: ListenerCheck
     /// The component may listen on the node's address or on loopback. The host that last accepted comes first.
     private let hosts: Mutex<[String]>
 
-    init(_ check: HealthCheck, address: String, port: Int) {
+    init(_ check: HealthCheck, address: String, port: Int, listeners: ListenerCheck) {
         self.check = check
         self.port = port
-        hosts = Mutex([address] + ["127.0.0.1", "::1"].filter { $0 != address })
+        self.listeners = listeners
+        var candidates: [String] = []
+        for case let host? in [check.host.flatMap(Self.ownAddress), address, "127.0.0.1", "::1"] {
+            if !candidates.contains(host) { candidates.append(host) }
+        }
+        hosts = Mutex(candidates)
+    }
+
+    /// Returns a check's host if it is an IP address of this machine. A file must not make the agent probe other ones.
+    private static func ownAddress(_ host: String) -> String? {
+        guard let address = try? SocketAddress(ipAddress: host.filter { !"[]".contains($0) }, port: 0) else {
+            return nil
+        }
+        let isLoopback = address.ipAddress?.hasPrefix("127.") == true
+        let isOwn = isLoopback || (try? System.enumerateDevices())?.contains { $0.address == address } == true
+        return isOwn ? address.ipAddress : nil
     }
 
     /// Returns nil if the check passes, and otherwise the failure in words.
     func failure() async -> String? {
         let timeout = TimeAmount.milliseconds(check.timeoutMilliseconds)
         // Each host gets the whole timeout: behind NAT, the node's own address may swallow packets.
+        // Nothing is read before the request is sent, or a server that speaks first would go unheard.
         let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(timeout)
+            .channelOption(.autoRead, value: false)
         let candidates = hosts.withLock { $0 }
         var refusal: String?
+        var stranger: String?
         for host in candidates {
             let authority = "\(host.contains(":") ? "[\(host)]" : host):\(port)"
             do {
                 let address = try? SocketAddress(ipAddress: host, port: port)
                 let connected = address.map { bootstrap.connect(to: $0) } ?? bootstrap.connect(host: host, port: port)
-                let failure = try await connected.flatMap { self.ask($0, authority, timeout) }.get()
+                let channel = try await connected.get()
+                // The headers may hold a password, so another program gets no request.
+                if let peer = address ?? channel.remoteAddress, let objection = await listeners.objection(to: peer) {
+                    channel.close(promise: nil)
+                    stranger = objection
+                    continue
+                }
+                let failure = try await channel.eventLoop.flatSubmit { self.ask(channel, authority, timeout) }.get()
                 if host != candidates.first { hosts.withLock { $0 = [host] + candidates.filter { $0 != host } } }
                 return failure
             } catch {
                 refusal = refusal ?? "cannot connect to \(authority): \(words(for: error))"
             }
         }
-        return refusal
+        return stranger ?? refusal
     }
 
     /// Runs on the channel's event loop, and closes the channel.
@@ -56,12 +82,17 @@ final class NetworkProbe: Sendable {
         do {
             try channel.pipeline.syncOperations.addHTTPClientHandlers()
             try channel.pipeline.syncOperations.addHandler(reader)
-            let headers: HTTPHeaders = [
-                "Host": authority, "User-Agent": "gulp-health", "Accept": "*/*", "Connection": "close",
+            var headers: HTTPHeaders = [
+                "Host": check.host ?? authority, "User-Agent": "gulp-health", "Accept": "*/*", "Connection": "close",
             ]
+            for (name, value) in (check.headers ?? [:]).sorted(by: { $0.key < $1.key }) {
+                headers.replaceOrAdd(name: name, value: value)
+            }
             let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: path, headers: headers)
             channel.write(HTTPClientRequestPart.head(head), promise: nil)
             channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)
+            try channel.syncOptions?.setOption(.autoRead, value: true)
+            if !channel.isActive { reader.finish() }
         } catch { reader.finish("failed: \(words(for: error))") }
         return result.futureResult.map { failure in
             timer.cancel()

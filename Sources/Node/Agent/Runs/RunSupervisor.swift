@@ -142,7 +142,7 @@ final class RunSupervisor: Sendable {
                 preparer.begin(order)
             } catch { emit(.preparationFailed(order.key.instance, error.description)) }
         case .cancelPreparation(let instance): preparer.cancel(instance)
-        case .check(let key, let judge, let port): health.begin(key, judge, port: port, runtimes.of(key))
+        case .check(let key, let judge, let target): health.begin(key, judge, target, runtimes.of(key))
         case .endChecks(let key): health.end(key)
         case .rebind(let key, let rebinding): rebind(key, rebinding)
         case .start(let key, let assignment, let deadline):

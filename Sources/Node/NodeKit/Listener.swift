@@ -1,0 +1,73 @@
+import Glibc
+
+/// A TCP socket that listens, as /proc/net/tcp and tcp6 list it.
+package struct Listener: Hashable, Sendable {
+    /// 4 bytes for IPv4, and 16 for IPv6. All are zero if the socket listens on every address.
+    package let address: [UInt8]
+    package let port: Int
+    package let inode: UInt64
+
+    private static let listeningState = "0A"
+    private static let mappedPrefix: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF]
+
+    /// Parses a line of the kernel's table; nil if it is not about a listening socket.
+    package init?(line: String) {
+        let fields = line.split(whereSeparator: \.isWhitespace)
+        guard fields.count > 9, fields[3] == Self.listeningState, let inode = UInt64(fields[9]) else { return nil }
+        let local = fields[1].split(separator: ":")
+        guard local.count == 2, let port = UInt16(local[1], radix: 16), [8, 32].contains(local[0].count) else {
+            return nil
+        }
+        var bytes: [UInt8] = []
+        var digits = local[0]
+        while !digits.isEmpty {
+            // The kernel prints each four bytes as a number in the machine's byte order.
+            guard let word = UInt32(digits.prefix(8), radix: 16) else { return nil }
+            withUnsafeBytes(of: word) { bytes += $0 }
+            digits = digits.dropFirst(8)
+        }
+        address = Self.unmapped(bytes)
+        self.port = Int(port)
+        self.inode = inode
+    }
+
+    /// Lists the listeners on a port. It blocks for a moment.
+    ///
+    /// - Parameter pid: a process whose network namespace is meant; nil for the caller's.
+    /// - Returns: nil if the kernel's tables cannot be read.
+    package static func all(on port: Int, seenBy pid: pid_t? = nil) -> [Listener]? {
+        let folder = "/proc/\(pid.map { String($0) } ?? "self")/net"
+        guard let four = read("\(folder)/tcp") else { return nil }
+        return (four + (read("\(folder)/tcp6") ?? [])).filter { $0.port == port }
+    }
+
+    /// Returns the listeners of one port among which the kernel chooses for a connection to an address.
+    package static func accepting(_ address: [UInt8], among listeners: [Listener]) -> [Listener] {
+        let address = unmapped(address)
+        // The exact address wins over a wildcard. The wildcard of IPv6 takes IPv4 too, unless IPv4 has its own.
+        for bound in [address, address.map { _ in 0 }, [UInt8](repeating: 0, count: 16)] {
+            let found = listeners.filter { $0.address == bound }
+            if !found.isEmpty { return found }
+        }
+        return []
+    }
+
+    private static func unmapped(_ address: [UInt8]) -> [UInt8] {
+        address.starts(with: mappedPrefix) ? Array(address.dropFirst(mappedPrefix.count)) : address
+    }
+
+    private static func read(_ path: String) -> [Listener]? {
+        guard let file = fopen(path, "re") else { return nil }
+        defer { fclose(file) }
+        var buffer = [UInt8](repeating: 0, count: 512)
+        func nextLine() -> String? {
+            guard fgets(&buffer, CInt(buffer.count), file) != nil else { return nil }
+            return String(decoding: buffer.prefix { $0 != 0 }, as: UTF8.self)
+        }
+        _ = nextLine()
+        var listeners: [Listener] = []
+        // After the heading come the listeners, and then the connections, of which there may be very many.
+        while let listener = nextLine().flatMap(Listener.init(line:)) { listeners.append(listener) }
+        return listeners
+    }
+}
