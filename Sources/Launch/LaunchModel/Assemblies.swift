@@ -46,6 +46,8 @@ public struct AssemblyRecord: Record {
     public var state: AssemblyState
     /// In an error state, says why and what to do.
     public var reason: String?
+    /// The cause of ``reason``. Read it through ``Cause/of(_:stored:)``, as the other causes of this record.
+    public var cause: Cause?
     /// When the state began.
     public var since: Timestamp
     /// The revision that created the specification: which launch of this name it is about.
@@ -63,10 +65,14 @@ public struct AssemblyRecord: Record {
     public var settledRevision: Int?
     /// Says how far an update has come and what it waits for; nil if none is under way.
     public var rollout: String?
+    /// The cause of ``rollout``.
+    public var rolloutCause: Cause?
     /// The update has failed and cannot go back, or is held up by an error, so policies no longer wait for it.
     public var isRolloutStuck: Bool?
     /// Why instances are not placed, started or moved as wanted, by the instance's name; at most a few dozen.
     public var hindrances: [String: String]?
+    /// The causes of ``hindrances``.
+    public var blockers: [String: Cause]?
     /// The sequence number of the last ``Steering/Decision`` that was copied to the events.
     public var lastDecision: Int?
     public var notes: Notes?
@@ -96,6 +102,33 @@ public struct AssemblyEvent: Record {
     /// The instance and node it is about, if it is about one.
     public var instance: InstanceID?
     public var node: String?
+    /// The event as a value; nil if release 0.1 or 0.2 wrote it. See ``typed``.
+    public var cause: Cause?
+    /// The person who asked for it: `user@host`, or the email of a login.
+    public var by: String?
+    /// A gateway has checked the login of ``by``.
+    public var verified: Bool?
+
+    /// Makes an event, with the sentence for its cause.
+    public init(
+        time: Timestamp, state: AssemblyState, _ cause: Cause, instance: InstanceID? = nil, node: String? = nil,
+        by: String? = nil, verified: Bool? = nil
+    ) {
+        self.init(time: time, state: state, text: cause.sentence, instance: instance, node: node)
+        self.cause = cause
+        guard let person = by?.shortened else { return }
+        self.by = person
+        self.verified = verified == true
+        text += " (asked by \(person)\(verified == true ? "" : ", unverified"))"
+    }
+
+    /// The event with a cause whose ``Cause/fact`` is right, whichever release wrote it.
+    public var typed: AssemblyEvent {
+        guard let cause else { return ReleasedSentences.read(self) }
+        var event = self
+        if cause.chain.contains(where: { $0.kind == .other && $0.text == nil }) { event.cause?.text = text }
+        return event
+    }
 
     public init(time: Timestamp, state: AssemblyState, text: String, instance: InstanceID? = nil, node: String? = nil) {
         self.time = time
@@ -117,6 +150,8 @@ public struct EngineStatus: Record {
         public var since: Timestamp
         public var reason: String
         public var nodes: [String]
+        /// The cause of ``reason``.
+        public var cause: Cause?
 
         public init(since: Timestamp, reason: String, nodes: [String]) {
             self.since = since
@@ -132,6 +167,6 @@ public struct EngineStatus: Record {
         self.leader = leader
         self.since = since
         self.brake = brake
-        features = [Feature.revisions.rawValue]
+        features = [Feature.revisions.rawValue] + Capability.names(of: .engine)
     }
 }

@@ -13,6 +13,8 @@
 /// Each key has one writer: users write `spec` and `wanted`, the leading engine writes `state`, `events` and the
 /// assignments, and an agent writes its node's record, its presence and its reports.
 ///
+/// Events and reasons are values (``Cause``), and `Causes/` has their wording.
+///
 /// The module decides nothing and does no I/O. It defines what the three programs agree on, and rejects an invalid
 /// value with a sentence that names the field (``Record/init(json:)``).
 enum LaunchModel {}

@@ -42,6 +42,8 @@ public struct Request: Record {
     public var endedAt: Timestamp?
     /// Why it waits, or how it ended.
     public var reason: String?
+    /// The cause of ``reason``. Read it through ``Cause/of(_:stored:)``.
+    public var cause: Cause?
 
     public init(_ action: Action, subject: String, time: Timestamp, by: String? = nil) {
         self.action = action

@@ -10,6 +10,8 @@ public struct Steering: Record {
         public var policy: String
         public var text: String
         public var instance: InstanceID?
+        /// The decision as a value; nil if release 0.2 wrote it.
+        public var cause: Cause?
 
         public init(sequence: Int, time: Timestamp, policy: String, text: String, instance: InstanceID? = nil) {
             self.sequence = sequence

@@ -3,40 +3,55 @@ import LaunchModel
 extension Placement {
     /// Why no node takes an instance.
     public struct Refusal: Error, Sendable, Hashable, CustomStringConvertible {
-        /// One sentence that counts the nodes by their obstacles and says what to do.
-        public var description: String
-        /// Each node's obstacle, such as `is lost`, by the node's name.
-        public var nodes: [String: String] = [:]
+        /// Counts the nodes by their obstacles.
+        public let cause: Cause
+        private let found: [String: Obstacle]
+
+        /// Each node's obstacle, by the node's name.
+        public var obstacles: [String: Cause] { found.mapValues(\.cause) }
+
+        public var description: String { cause.sentence }
+
+        /// The most kinds of obstacles that a cause lists.
+        private static let listed = 16
 
         /// - Parameter isPinned: only one node was considered, so another node would not help.
-        init(_ instance: InstanceID, _ obstacles: [(node: String, obstacle: Obstacle)], isPinned: Bool) {
-            var advice = isPinned ? [] : ["add a node"]
-            for (node, obstacle) in obstacles {
-                let wording = obstacle.wording
-                nodes[node] = wording.one
-                if let text = wording.advice, !advice.contains(text) { advice.append(text) }
-            }
-            let steps = [advice.dropLast().joined(separator: ", "), advice.last ?? ""].filter { !$0.isEmpty }
-            let next = steps.isEmpty ? "" : "; " + steps.joined(separator: " or ")
-            if isPinned, let (node, obstacle) = obstacles.first {
-                description = "\(instance) must be on \(node), which \(obstacle.wording.one)\(next)"
-            } else if obstacles.isEmpty {
-                description = "no node can take \(instance): there is no node yet; start gulpd with --agent on one"
+        init(_ instance: InstanceID, _ found: [(node: String, obstacle: Obstacle)], isPinned: Bool) {
+            self.found = Dictionary(found) { first, _ in first }
+            if isPinned, let (node, obstacle) = found.first {
+                cause = Cause(.pinnedNodeUnfit, instance: instance, node: node, because: [obstacle.cause])
             } else {
-                let all = obstacles.count == 1 ? "of 1 node" : "of \(obstacles.count) nodes"
-                description = "no node can take \(instance): \(all) \(Self.count(obstacles.map(\.obstacle)))\(next)"
+                let groups = found.isEmpty ? [Cause(.noNodes)] : Self.grouped(found.map(\.obstacle))
+                cause = Cause(.noNodeFits, instance: instance, total: found.count, because: groups)
             }
         }
 
-        /// Returns a phrase for each kind of obstacle, with the number of nodes that it concerns. Nodes that lack room
-        /// are described by the one with the most.
-        private static func count(_ obstacles: [Obstacle]) -> String {
-            let groups = Dictionary(grouping: obstacles) { $0.room == nil ? $0.wording.many : "\($0.wording.order)" }
-            let counted: [(wording: Obstacle.Wording, count: Int)] = groups.values.compactMap { group in
-                group.max { ($0.room ?? (0, 0)) < ($1.room ?? (0, 0)) }.map { ($0.wording, group.count) }
+        /// Returns one cause for equal obstacles, with the number of nodes. Nodes that lack capacity are described by
+        /// the one with the most.
+        private static func grouped(_ obstacles: [Obstacle]) -> [Cause] {
+            var counts: [Obstacle: Int] = [:]
+            for obstacle in obstacles { counts[obstacle, default: 0] += 1 }
+            let groups = Dictionary(grouping: counts) { obstacle, _ in
+                var shared = obstacle.cause
+                (shared.free, shared.capacity, shared.holder) = (nil, nil, nil)
+                return shared
             }
-            return counted.sorted { ($0.wording.order, $0.wording.many) < ($1.wording.order, $1.wording.many) }
-                .map { "\($0.count) \($0.count == 1 ? $0.wording.one : $0.wording.many)" }.joined(separator: ", ")
+            let counted: [Cause] = groups.values.compactMap { group in
+                var largest = group.map(\.key.cause).max {
+                    ($0.free ?? 0, $0.capacity ?? 0) < ($1.free ?? 0, $1.capacity ?? 0)
+                }
+                let count = group.reduce(0) { $0 + $1.value }
+                largest?.count = count
+                if count > 1 { largest?.holder = nil }
+                return largest
+            }
+            return Array(counted.sorted { order(of: $0) < order(of: $1) }.prefix(listed))
+        }
+
+        private static let positions = Dictionary(uniqueKeysWithValues: zip(Cause.Kind.allCases, 0...))
+
+        private static func order(of obstacle: Cause) -> (Int, String, String, Int) {
+            (positions[obstacle.kind] ?? 0, obstacle.policy ?? "", obstacle.detail ?? "", obstacle.port ?? 0)
         }
     }
 }

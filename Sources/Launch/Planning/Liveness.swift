@@ -15,7 +15,7 @@ struct Liveness: Sendable {
     init(_ configuration: Planner.Configuration) { self.configuration = configuration }
 
     mutating func judge(
-        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Moment, _ plan: inout Planner.Plan
+        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Time, _ plan: inout Planner.Plan
     ) -> NodesNow {
         let alive = Set(view.alive.keys)
         let known = Set(view.nodes.keys).union(occupied).union(alive)
@@ -63,7 +63,7 @@ struct Liveness: Sendable {
     }
 
     func forgetNodes(
-        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Moment
+        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Time
     ) -> [Step] {
         absentSince.inOrder.compactMap { node, since in
             guard let stored = view.nodes[node], since + configuration.forgetNodesAfter <= now.uptime,

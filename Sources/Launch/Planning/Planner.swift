@@ -23,12 +23,14 @@ public struct Planner: Sendable {
         public var forgetNodesAfter: Int64 = 86_400_000
         /// The minimum time between two writes about one assembly that change only the reason.
         public var reasonInterval: Int64 = 5_000
+        /// The instances that are replaced at once even if `max-unavailable` allows fewer. Only a dry run sets it.
+        var smallestBatch = 0
 
         public init() {}
     }
 
     /// A moment, on both clocks.
-    public struct Moment: Sendable {
+    public struct Time: Sendable {
         /// The time that people read in records and events.
         public var wall: Timestamp
         /// For intervals: milliseconds on a clock that never jumps.
@@ -44,7 +46,7 @@ public struct Planner: Sendable {
     public struct Plan: Sendable {
         /// The steps, at most one for each subject. They may be committed concurrently.
         public var steps: [Step] = []
-        /// When to plan again, on the clock of ``Moment/uptime``.
+        /// When to plan again, on the clock of ``Time/uptime``.
         public var wakeAt: Int64?
         /// The old revisions to read and to supply to the view.
         public var reads: [RevisionRead] = []
@@ -64,7 +66,7 @@ public struct Planner: Sendable {
     /// The assemblies whose reservations the ledger includes.
     private var reserving: Set<String> = []
     private var clocks: [String: [Clocks.Condition: Int64]] = [:]
-    private var hindrances: [String: [InstanceID: String]] = [:]
+    private var blockers: [String: [InstanceID: Cause]] = [:]
     private var reasonWrittenAt: [String: Int64] = [:]
 
     /// - Parameters:
@@ -87,7 +89,7 @@ public struct Planner: Sendable {
     ///   - limit: the most steps to return. The rest is left for the next call.
     public mutating func plan(
         _ view: inout ClusterView, busy: Set<Step.Subject> = [],
-        reservations: [Step.Subject: [Step.Reservation]] = [:], limit: Int = .max, at now: Moment
+        reservations: [Step.Subject: [Step.Reservation]] = [:], limit: Int = .max, at now: Time
     ) -> Plan {
         var plan = Plan()
         let changes = view.collectChanges()
@@ -118,7 +120,7 @@ public struct Planner: Sendable {
     /// Brings the ledger and the agenda up to date.
     private mutating func catchUp(
         with changes: ClusterView.Changes, _ view: ClusterView, _ reservations: [Step.Subject: [Step.Reservation]],
-        _ now: Moment
+        _ now: Time
     ) {
         var changed = changes.assemblies
         if changes.concernAll {
@@ -145,11 +147,11 @@ public struct Planner: Sendable {
     }
 
     private mutating func planAssembly(
-        _ name: String, _ view: AssemblyView?, _ nodes: NodesNow, reserved: [Step.Reservation], _ now: Moment,
+        _ name: String, _ view: AssemblyView?, _ nodes: NodesNow, reserved: [Step.Reservation], _ now: Time,
         _ plan: inout Plan
     ) {
         guard let view else {
-            (clocks[name], hindrances[name], reasonWrittenAt[name]) = (nil, nil, nil)
+            (clocks[name], blockers[name], reasonWrittenAt[name]) = (nil, nil, nil)
             return agenda.wait(name, until: nil, forRoom: false)
         }
         // The assembly may use the room that its own earlier step has reserved.
@@ -158,9 +160,10 @@ public struct Planner: Sendable {
             name: name, view: view, engine: leader, now: now.wall,
             clocks: Clocks(continuing: clocks[name] ?? [:], at: now.uptime))
         let round = Round(
-            draft, nodes: nodes, placement: ledger.placement, queue: RequestQueue(claim: claim, now: now.wall))
+            draft, nodes: nodes, placement: ledger.placement, queue: RequestQueue(claim: claim, now: now.wall),
+            configuration: configuration)
         plan.rounds += 1
-        (clocks[name], hindrances[name]) = (round.draft.clocks.starts, round.outcome?.hindrances)
+        (clocks[name], blockers[name]) = (round.draft.clocks.starts, round.outcome?.blockers)
         if let read = round.outcome?.read { plan.reads.append(read) }
 
         var wakeAt = round.draft.clocks.wakeAt
@@ -178,12 +181,12 @@ public struct Planner: Sendable {
         reserving.insert(name)
     }
 
-    private func answerDrains(_ view: ClusterView, _ now: Moment, _ plan: inout Plan) -> [Step] {
+    private func answerDrains(_ view: ClusterView, _ now: Time, _ plan: inout Plan) -> [Step] {
         view.drainRequests.inOrder.compactMap { node, requests in
             let tenants = ledger.tenants[node] ?? []
-            // The hindrances of an assembly that is due may be out of date.
+            // The blockers of an assembly that is due may be out of date.
             guard !tenants.contains(where: agenda.isDue) else { return nil }
-            let verdict = DrainJudge(node: node, view: view).verdict(tenants: tenants, hindrances: hindrances)
+            let verdict = DrainJudge(node: node, view: view).verdict(tenants: tenants, blockers: blockers)
             var clocks = Clocks(at: now.uptime)
             let answers = RequestQueue(claim: claim, now: now.wall).edits(for: requests, &clocks) { _, _ in verdict }
             plan.wake(at: clocks.wakeAt)
@@ -193,17 +196,14 @@ public struct Planner: Sendable {
         }
     }
 
-    private func status(_ view: ClusterView, _ nodes: NodesNow, _ now: Moment) -> Step? {
+    private func status(_ view: ClusterView, _ nodes: NodesNow, _ now: Time) -> Step? {
         var wanted = EngineStatus(leader: leader, since: since)
         if nodes.isBraked {
             let all = nodes.seeminglyDead.count + nodes.alive.count
+            let cause = Cause(.brake, count: nodes.seeminglyDead.count, total: all)
             wanted.brake = EngineStatus.Brake(
-                since: view.status?.value?.brake?.since ?? now.wall,
-                reason:
-                    "\(nodes.seeminglyDead.count) of \(all) nodes seem dead, which is more likely the network than all of "
-                    + "them; nothing is moved until half of them are there, or those that are gone for good are "
-                    + "forgotten (`megam nodes forget NAME`)",
-                nodes: nodes.seeminglyDead)
+                since: view.status?.value?.brake?.since ?? now.wall, reason: cause.sentence, nodes: nodes.seeminglyDead)
+            wanted.brake?.cause = cause
         }
         guard view.status?.value != wanted else { return nil }
         var step = Step(.status)

@@ -1,7 +1,7 @@
 import LaunchModel
 
 /// The kinds of reasons for not acting. ``Steering/told`` stores their names.
-enum Hindrance: String {
+enum Blocker: String {
     case maximum, update, feedback, brake
     case upCooldown = "up-cooldown"
     case downCooldown = "down-cooldown"
@@ -11,9 +11,9 @@ enum Hindrance: String {
 /// A policy's view of its components after a round.
 enum Verdict {
     case content
-    /// It has acted, or must watch for longer. A stored hindrance stays, so that a new leader does not tell it again.
+    /// It has acted, or must watch for longer. A stored blocker stays, so that a new leader does not tell it again.
     case undecided
-    case hindered(Hindrance, String)
+    case blocked(Blocker, String)
 }
 
 /// The next steering, while the policies add to it.
@@ -30,23 +30,30 @@ struct Draft {
 
     var hasRoom: Bool { steering.decisions.count { $0.sequence > lastCopied } < Pilot.mostUncopied }
 
-    mutating func tell(_ policy: String, _ text: String, about instance: InstanceID? = nil) {
+    /// Records a decision. The cause's `detail` is its text.
+    mutating func decide(_ cause: Cause) {
         let last = min(max(steering.decisions.last?.sequence ?? 0, lastCopied), .max - 1)
-        steering.decisions.append(.init(sequence: last + 1, time: now, policy: policy, text: text, instance: instance))
+        var decision = Steering.Decision(
+            sequence: last + 1, time: now, policy: cause.policy ?? "", text: cause.detail ?? "",
+            instance: cause.instance)
+        decision.cause = cause
+        steering.decisions.append(decision)
     }
 
-    /// Records why a policy does not act. The text keeps its first figures, so a lasting hindrance costs one write.
+    /// Records why a policy does not act. The text keeps its first figures, so a lasting blocker costs one write.
     ///
     /// - Parameter isTold: another decision has said it already.
-    mutating func hinder(_ policy: String, _ kind: Hindrance, _ text: String, isTold: Bool = false) {
+    mutating func block(_ policy: String, _ kind: Blocker, _ text: String, isTold: Bool = false) {
         let told = steering.told?[policy] ?? []
         guard told.last != kind.rawValue || isTold else { return }
-        if !isTold, !told.contains(kind.rawValue) { tell(policy, text) }
+        if !isTold, !told.contains(kind.rawValue) {
+            decide(Cause(.policyWaits, policy: policy, name: kind.rawValue, detail: text))
+        }
         steering.hindrances[policy] = text
         steering.told[creating: policy] = told.filter { $0 != kind.rawValue } + [kind.rawValue]
     }
 
-    mutating func clearHindrance(of policy: String) {
+    mutating func clearBlocker(of policy: String) {
         steering.hindrances[policy] = nil
         steering.told?[policy] = nil
     }

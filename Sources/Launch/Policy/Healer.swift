@@ -44,20 +44,20 @@ struct Healer: Sendable {
         let count = instances.count { $0.value.report?.state != .completed }
         if let first = due.first {
             let held = "does not heal \(Figures.list(failing)) after \(Figures.duration(rule.afterMilliseconds))"
-            if situation.isUpdating { return .hindered(.update, "\(held): an update is under way") }
+            if situation.isUpdating { return .blocked(.update, "\(held): an update is under way") }
             if failing.count > 1, failing.count * 100 > count * rule.brakePercent {
-                return .hindered(
+                return .blocked(
                     .brake,
                     "\(held): \(failing.count) of \(count) instances fail at once, more than the brake of \(rule.brakePercent)%, "
                         + "so look for a common cause; \(first.placed.assignment.instance.shortName): \(first.symptom)")
             }
-            draft.clearHindrance(of: policy)
+            draft.clearBlocker(of: policy)
         }
         for (placed, symptom) in due where draft.hasRoom { treat(placed, symptom, situation, &draft) }
         guard failing.isEmpty else { return .undecided }
         guard !abandoned.isEmpty else { return .content }
-        if draft.steering.told?[policy]?.last != Hindrance.givenUp.rawValue {
-            draft.hinder(
+        if draft.steering.told?[policy]?.last != Blocker.givenUp.rawValue {
+            draft.block(
                 policy, .givenUp, "has given up on \(Figures.list(abandoned)); the events say why", isTold: true)
         }
         return .undecided
@@ -72,13 +72,13 @@ struct Healer: Sendable {
             guard let since = patient.wellSince, patient.failingSince == nil else { return }
             if let remedy = draft.steering.remedies[name], remedy.token == placed.token, remedy.replace == true {
                 draft.steering.remedies[name] = nil
-                draft.tell(policy, "leaves \(instance.shortName) on \(placed.node): it has recovered", about: instance)
+                let text = "leaves \(instance.shortName) on \(placed.node): it has recovered"
+                draft.decide(Cause(.policyHealed, instance: instance, node: placed.node, policy: policy, detail: text))
             }
             guard draft.now.milliseconds - since >= longMilliseconds else { return }
-            draft.tell(
-                policy,
-                "counts \(instance.shortName) as healed: it has been healthy for \(Figures.duration(longMilliseconds))",
-                about: instance)
+            let text =
+                "counts \(instance.shortName) as healed: it has been healthy for \(Figures.duration(longMilliseconds))"
+            draft.decide(Cause(.policyHealed, instance: instance, node: placed.node, policy: policy, detail: text))
         }
         draft.steering.healings?[name] = nil
         draft.steering.remedies[name] = nil
@@ -96,24 +96,27 @@ struct Healer: Sendable {
         let remedy = draft.steering.remedies[name]
         let isStuck = remedy?.token == placed.token && remedy?.replace == true
         let text: String
+        let kind: Cause.Kind
         if steps.restarts < rule.restarts, placed.canRestart, assignment.component.restart.when != .never {
+            kind = .policyRestarts
             steps.restarts += 1
             draft.steering.remedies[name] = .init(
                 token: placed.token, restart: min(assignment.restart ?? 0, .max - 1) + 1)
             text = "restarts \(subject) (\(steps.restarts) of \(rule.restarts)): \(reason)"
         } else if let obstacle = obstacleToReplacing(assignment.component, steps, isStuck: isStuck, situation) {
+            kind = .policyGivesUp
             steps.hasGivenUp = true
             if isStuck { draft.steering.remedies[name] = nil }
-            text =
-                "gives up on \(subject): \(reason); \(obstacle); see \"megam logs \(instance)\", then update or start it"
-            draft.hinder(policy, .givenUp, text, isTold: true)
+            text = "gives up on \(subject): \(reason); \(obstacle)"
+            draft.block(policy, .givenUp, text, isTold: true)
         } else {
+            kind = .policyReplaces
             steps.replacements += 1
             draft.steering.remedies[name] = .init(token: placed.token, replace: true)
             text = "replaces \(subject) (\(steps.replacements) of \(rule.replacements)): \(reason)"
         }
         draft.steering.healings[creating: name] = steps
-        draft.tell(policy, text, about: instance)
+        draft.decide(Cause(kind, instance: instance, node: placed.node, policy: policy, detail: text))
     }
 
     private func obstacleToReplacing(

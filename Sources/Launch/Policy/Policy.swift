@@ -54,7 +54,7 @@ public struct Pilot: Sendable {
             }
         } else {
             self = Pilot(specification)
-            for policy in draft.steering.hindrances.keys { draft.clearHindrance(of: policy) }
+            for policy in draft.steering.hindrances.keys { draft.clearBlocker(of: policy) }
         }
         guard draft.steering != situation.steering else { return nil }
         let copied = draft.steering.decisions.prefix { $0.sequence <= situation.lastCopied }.count
@@ -62,16 +62,16 @@ public struct Pilot: Sendable {
         return draft.steering
     }
 
-    /// A hindrance ends only after a calm time, so that a load that hovers at a threshold is told once.
+    /// A blocker ends only after a calm time, so that a load that hovers at a threshold is told once.
     private mutating func record(_ verdict: Verdict, of policy: String, calm: Int64, _ draft: inout Draft) {
         let since = contentSince.removeValue(forKey: policy) ?? draft.now.milliseconds
         switch verdict {
         case .undecided: break
-        case .hindered(let kind, let text): draft.hinder(policy, kind, text)
+        case .blocked(let kind, let text): draft.block(policy, kind, text)
         case .content:
             guard draft.steering.hindrances[policy] != nil else { break }
             contentSince[policy] = since
-            if draft.now.milliseconds - since >= max(calm, 5_000) { draft.clearHindrance(of: policy) }
+            if draft.now.milliseconds - since >= max(calm, 5_000) { draft.clearBlocker(of: policy) }
         }
     }
 

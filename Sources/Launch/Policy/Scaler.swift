@@ -113,7 +113,7 @@ struct Scaler: Sendable {
         }
         guard needed > wanted else { return change(round, to: wanted, words(load), &draft) }
         let reason = "\(words(load)), but \(ceiling)"
-        defer { draft.hinder(policy, .maximum, "keeps \(component.name) at \(wanted): \(reason)", isTold: true) }
+        defer { draft.block(policy, .maximum, "keeps \(component.name) at \(wanted): \(reason)", isTold: true) }
         return change(round, to: wanted, reason, &draft)
     }
 
@@ -138,11 +138,11 @@ struct Scaler: Sendable {
         let patience = rule.graceMilliseconds + rule.windowMilliseconds + Self.patienceMilliseconds
         let late = doubtfulSince.filter { now.milliseconds - $0.value >= patience }.keys.sorted()
         guard !late.isEmpty else { return .undecided }
-        return .hindered(
+        return .blocked(
             .feedback,
             "keeps \(component.name) at \(round.count): there is no feedback of \(rule.metric ?? "") over "
                 + "\(Figures.duration(rule.windowMilliseconds)) of good health from \(Figures.list(late.map(\.shortName))) "
-                + "to compare with the target of \(Figures.target(of: rule, for: component)); see \"megam top \(assembly)\""
+                + "to compare with the target of \(Figures.target(of: rule, for: component))"
         )
     }
 
@@ -155,8 +155,11 @@ struct Scaler: Sendable {
         let name = component.name
         let action =
             count == round.count ? "keeps \(name) at \(count)" : "scales \(name) from \(round.count) to \(count)"
-        draft.tell(policy, "\(action): \(reason)")
-        draft.clearHindrance(of: policy)
+        draft.decide(
+            Cause(
+                .policyScales, component: name, policy: policy, count: count, total: round.count,
+                detail: "\(action): \(reason)"))
+        draft.clearBlocker(of: policy)
         return .undecided
     }
 
@@ -168,12 +171,12 @@ struct Scaler: Sendable {
 
     // MARK: Words
 
-    private func hold(_ round: Round, _ kind: Hindrance, _ reason: String, _ obstacle: String) -> Verdict {
-        .hindered(kind, "keeps \(component.name) at \(round.count): \(reason), but \(obstacle)")
+    private func hold(_ round: Round, _ kind: Blocker, _ reason: String, _ obstacle: String) -> Verdict {
+        .blocked(kind, "keeps \(component.name) at \(round.count): \(reason), but \(obstacle)")
     }
 
     /// Describes a cooldown; nil if it is over.
-    private func cooldown(_ kind: Hindrance, _ milliseconds: Int64, since: Timestamp?, now: Timestamp) -> String? {
+    private func cooldown(_ kind: Blocker, _ milliseconds: Int64, since: Timestamp?, now: Timestamp) -> String? {
         guard let since, Self.isWithin(milliseconds, of: since, now: now) else { return nil }
         let end = Timestamp(milliseconds: since.milliseconds + milliseconds)
         return "the \(kind.rawValue) of \(Figures.duration(milliseconds)) lasts until \(end)"

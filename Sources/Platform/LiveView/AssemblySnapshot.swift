@@ -27,9 +27,7 @@ public struct AssemblySnapshot: Sendable {
     public func events(last count: Int = .max) -> [(sequence: Int, event: AssemblyEvent)] {
         let redaction = redaction
         return (snapshot.inventory.events[assembly.name] ?? [:]).sorted { $0.key < $1.key }.suffix(count).map {
-            var event = $0.value
-            event.text = redaction.hide(event.text)
-            return ($0.key, event)
+            ($0.key, redaction.hide($0.value))
         }
     }
 
@@ -68,8 +66,8 @@ public struct AssemblySnapshot: Sendable {
             return "it is taken off \(node), and is ending"
         }
         var reasons: [String] = []
-        let arrival = events.last { $0.node == node && TimelineEntry.isArrival($0.text) }?.text
-        if let arrival, !arrival.hasSuffix(" is placed on \(node)") { reasons.append(arrival) }
+        let arrival = events.lazy.filter { $0.node == node }.compactMap(\.typed.cause).last(where: \.isArrival)
+        if let arrival, arrival.kind != .assigned { reasons.append(arrival.fact) }
         if component.hasVolumes { reasons.append("its volumes are on \(node)") }
         let labels = component.requirements.labels.sorted { $0.key < $1.key }.map { "label \($0.key)=\($0.value)" }
         let needs = [component.requirements.zone.map { "zone \($0)" }].compactMap(\.self) + labels

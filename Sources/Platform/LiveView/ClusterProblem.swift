@@ -16,19 +16,23 @@ public struct ClusterProblem: Codable, Hashable, Sendable {
     public var lastLines: [String]?
     /// The number of the assembly's further findings.
     public var more: Int?
+    /// The cause of ``text``, and the steps that ``next`` describes.
+    public var cause: Cause?
+    public var steps: [NextStep]?
 }
 
 extension ClusterProblem {
     private init(_ severity: Severity, _ finding: Explanation.Finding) {
         self.init(
             severity: severity, topic: finding.topic.rawValue, instance: finding.instance, node: finding.node,
-            text: finding.text, next: finding.next, lastLines: finding.lastLines)
+            text: finding.text, next: finding.next, lastLines: finding.lastLines, cause: finding.cause,
+            steps: finding.steps)
     }
 
     init(unreadable name: String) {
-        self.init(
-            severity: .bad, topic: "state", assembly: name, text: "the specification of \(name) cannot be read",
-            next: "megam destroy \(name) removes the assembly")
+        let cause = Cause(.unreadableSpecification)
+        self.init(.bad, Explanation.Finding(.state, cause, steps: [NextStep(.destroy, assembly: name)]))
+        assembly = name
     }
 
     /// Returns an assembly's first cause for concern. Starting, stopping and a healthy update are none.
@@ -38,7 +42,9 @@ extension ClusterProblem {
         let concerns = findings.filter { finding in
             switch finding.topic {
             case .engine, .brake: false
-            case .notPlaced, .notHealthy, .failing, .notReachable, .policy: true
+            // Nothing would take the card away again, because no record changes when a crash becomes old.
+            case .failing: finding.cause?.kind != .recentCrashes
+            case .notPlaced, .notHealthy, .notReachable, .policy: true
             case .state, .waiting: isError
             case .rollout: assembly.specification.revision?.cause == .failure || assembly.record?.isRolloutStuck == true
             }
@@ -49,25 +55,18 @@ extension ClusterProblem {
         more = concerns.count > 1 ? concerns.count - 1 : nil
     }
 
-    /// Returns the troubles of the engine and the nodes.
+    /// Returns the problems of the engine and the nodes.
     static func ofCluster(_ inventory: Inventory, _ list: NodeList, withRefusals: Bool) -> [ClusterProblem] {
-        var troubles = inventory.engineFindings.map { ClusterProblem(.bad, $0) }
-        func add(_ node: String?, _ text: String, next: String) {
-            troubles.append(ClusterProblem(severity: .warn, topic: "node", node: node, text: text, next: next))
-        }
-        if list.nodes.isEmpty { add(nil, "there is no node yet", next: "start gulpd with --agent on a machine") }
-        for node in list.nodes where !node.up {
-            let name = node.record.name
-            let load = node.instances == 1 ? "1 instance is" : "\(node.instances) instances are"
-            add(
-                name, "\(name) is lost, and \(node.instances == 0 ? "nothing is" : "\(load) still") assigned to it",
-                next: "bring it back, or megam nodes forget \(name) if it is gone for good")
-        }
+        var causes = list.nodes.isEmpty ? [Cause(.noNodes)] : []
+        causes += list.nodes.filter { !$0.up }.map { Cause(.nodeDown, node: $0.record.name, count: $0.instances) }
         for (name, refusal) in list.refusals.sorted(by: { $0.key < $1.key }) where withRefusals {
-            add(
-                name, "\(name) at \(refusal.address) does not work for this cluster: \(refusal.reason)",
-                next: "stop its agent, point it at its own store, or megam nodes adopt \(name)")
+            causes.append(Cause(.foreignNode, node: name, name: refusal.address, detail: refusal.reason))
         }
-        return troubles
+        let ofNodes = causes.map { cause in
+            var problem = ClusterProblem(.warn, Explanation.Finding(.state, cause))
+            problem.topic = "node"
+            return problem
+        }
+        return inventory.engineFindings.map { ClusterProblem(.bad, $0) } + ofNodes
     }
 }

@@ -25,69 +25,55 @@ public struct TimelineEntry: Codable, Hashable, Sendable {
     public var instance: InstanceID?
     public var node: String?
     public var lastLines: [String]?
+    /// The cause of ``text``.
+    public var cause: Cause?
 
-    fileprivate init(of assembly: String, at time: Timestamp, tag: String, _ text: String) {
+    fileprivate init(of assembly: String, at time: Timestamp, tag: String, _ cause: Cause) {
         id = "\(time.milliseconds)-\(assembly)-\(tag)"
         self.assembly = assembly
         self.time = time
-        self.text = text
+        self.cause = cause
+        text = cause.fact
+        lastLines = cause.kind == .ended ? cause.lastLines : nil
     }
 
-    /// Takes an engine's sentence apart. Stored events have no kind; an unknown sentence stays whole, as a `state`.
-    init(_ event: AssemblyEvent, of assembly: String, sequence: Int) {
-        self.init(of: assembly, at: event.time, tag: String(Keys.event(assembly, sequence).suffix(10)), event.text)
-        (instance, node) = (event.instance, event.node)
-        let subject = "\(instance?.description ?? "") on \(node ?? "")"
-        // These two quote a component, which must not be able to name a person.
-        if text.hasPrefix("\(subject) has ended (") {
-            (kind, tone) = (.end, .bad)
-            lastLines = cutText(at: text.range(of: "; its last lines: "))?.components(separatedBy: " | ")
-        } else if text.hasPrefix("\(subject) is unhealthy") || text.hasPrefix("changes of health") {
-            (kind, tone) = (.health, .bad)
-        } else {
-            classify(in: event.state)
+    init(_ stored: AssemblyEvent, of assembly: String, sequence: Int) {
+        let event = stored.typed
+        let cause = event.cause ?? Cause(text: event.text)
+        self.init(of: assembly, at: event.time, tag: String(Keys.event(assembly, sequence).suffix(10)), cause)
+        instance = event.instance
+        node = event.node
+        by = event.by
+        verified = event.verified
+        (kind, tone) = Self.classify(cause, in: event)
+        if kind == .revision { revision = cause.revision ?? 1 }
+        guard by != nil, kind != .revision else { return }
+        // The engine announces a start only by naming the places again.
+        if cause.kind == .placed { text = "it is started, and \(text)" }
+        (kind, tone) = (.request, .act)
+    }
+
+    private static func classify(_ cause: Cause, in event: AssemblyEvent) -> (Kind, Tone) {
+        switch cause.kind {
+        case .ended: (.end, .bad)
+        case .unhealthy, .healthSummary: (.health, .bad)
+        case .launched, .updated, .scaled, .policiesChanged, .rolledBack, .updateCancelled: (.revision, .act)
+        case .updateFailed: (.revision, .bad)
+        case .policyDecision, .policyScales, .policyRestarts, .policyReplaces, .policyGivesUp, .policyHealed,
+            .policyWaits:
+            (.decision, .act)
+        case .requested: (.request, .act)
+        case .placed, .unassigned: (.placement, .plain)
+        case _ where cause.isArrival: (.placement, .plain)
+        case _ where event.state == .preerror || event.state == .posterror: (.state, .bad)
+        default: (.state, event.state == .running && event.instance == nil ? .good : .plain)
         }
     }
+}
 
-    private mutating func classify(in state: AssemblyState) {
-        let isError = state == .preerror || state == .posterror
-        revision = text.hasPrefix("revision ") ? Int(text.dropFirst(9).prefix { $0 != ":" }) : nil
-        if text.hasPrefix("it was launched") { revision = 1 }
-        if let revision {
-            (kind, tone) = (.revision, text.hasPrefix("revision \(revision): the update has failed") ? .bad : .act)
-        } else if text.hasPrefix("policy ") {
-            (kind, tone) = (.decision, .act)
-        } else if text.hasPrefix("request to ") {
-            (kind, tone) = (.request, .act)
-        } else if text.hasPrefix("placed: ") || text.contains(" is taken off ") || (node != nil && Self.isArrival(text))
-        {
-            kind = .placement
-        } else {
-            tone = isError ? .bad : state == .running && instance == nil ? .good : .plain
-        }
-        guard tone != .bad, kind != .decision, text.hasSuffix(")"),
-            let person = cutText(at: text.range(of: " (asked by ", options: .backwards))?.dropLast()
-        else { return }
-        let doubt = ", unverified"
-        (by, verified) =
-            person.hasSuffix(doubt) ? (String(person.dropLast(doubt.count)), false) : (String(person), true)
-        // The engine tells of a start only by naming the places again.
-        if kind == .placement { text = "it is started, and \(text)" }
-        if kind != .revision { (kind, tone) = (.request, .act) }
-    }
-
-    /// Ends the text before a separator, and returns the part after it.
-    private mutating func cutText(at separator: Range<String.Index>?) -> String? {
-        guard let separator else { return nil }
-        defer { text = String(text[..<separator.lowerBound]) }
-        return String(text[separator.upperBound...])
-    }
-
-    /// Whether an event's sentence says that its instance has come to its node.
-    static func isArrival(_ text: String) -> Bool {
-        [" is placed on ", " is moved from ", " is moved to ", " is started on ", " beside its run on "]
-            .contains { text.contains($0) }
-    }
+extension Cause {
+    /// Whether this event says that its instance has come to its node.
+    var isArrival: Bool { [.assigned, .moved, .startedBeside, .rescued, .rescuedBeside].contains(kind) }
 }
 
 extension AssemblySnapshot {
@@ -110,8 +96,8 @@ extension AssemblySnapshot {
             guard let note = revision.note else { continue }
             let index = moments.firstIndex { $0.revision == revision.revision } ?? moments.count
             if index == moments.count {
-                let text = "revision \(note.number): \(note.cause)" + (note.reason.map { ": \($0)" } ?? "")
-                var moment = TimelineEntry(of: assembly.name, at: note.time, tag: "r\(revision.revision)", text)
+                let cause = note.cause == .launch ? Cause(.launched) : note.announcement
+                var moment = TimelineEntry(of: assembly.name, at: note.time, tag: "r\(revision.revision)", cause)
                 (moment.kind, moment.tone) = (.revision, note.cause == .failure ? .bad : .act)
                 moments.append(moment)
             }
@@ -137,8 +123,8 @@ extension AssemblySnapshot {
                 moments[index].lastLines = end.lastLines
                 continue
             }
-            let text = "\(place.instance) on \(node) has ended (\(end.text))"
-            var moment = TimelineEntry(of: assembly.name, at: end.time, tag: "\(place.instance)@\(node)", text)
+            let cause = Cause(.ended, instance: place.instance, node: node, detail: end.text)
+            var moment = TimelineEntry(of: assembly.name, at: end.time, tag: "\(place.instance)@\(node)", cause)
             (moment.kind, moment.tone) = (.end, report.state == .completed ? .good : .bad)
             (moment.instance, moment.node, moment.lastLines) = (place.instance, node, end.lastLines)
             moments.append(moment)

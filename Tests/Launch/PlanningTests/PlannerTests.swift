@@ -119,7 +119,10 @@ import Testing
         world.report(.running)
         world.report(.failed, of: "hello.web.1", reason: "there is no program run; install it")
         #expect(world.state("hello") == .posterror)
-        #expect(world.reason("hello") == "hello.web.1 on n2 failed: there is no program run; install it")
+        let cause = world.record("hello")?.cause
+        #expect(cause?.kind == .failed && cause?.detail == "there is no program run; install it")
+        // The program never ran, so there is no log to point to.
+        #expect(cause?.nextSteps.map(\.action) == [.update, .start] && world.reason("hello") == cause?.sentence)
         let last = world.events("hello").last
         #expect(last?.node == "n2" && last?.instance == InstanceID("hello.web.1"))
         world.want("hello", .running, generation: 2)
@@ -254,10 +257,21 @@ import Testing
         #expect(world.state("first") == .initialized && world.state("a") == .preerror)
     }
 
+    @Test func aStartOfAHealthyAssemblyClaimsNoRestart() {
+        var world = World()
+        world.launch("hello", component())
+        world.report(.running)
+        let events = world.events("hello")
+        world.want("hello", .running, generation: 2)
+        #expect(world.state("hello") == .running && world.events("hello") == events)
+    }
+
     @Test func theOldestEventsGo() {
         var world = World()
         world.launch("hello", component())
-        for generation in 2...110 {
+        for generation in 2...50 {
+            world.want("hello", .stopped, generation: generation - 1)
+            world.report(.stopped)
             world.want("hello", .running, generation: generation)
             world.report(.running)
         }

@@ -1,3 +1,6 @@
+/// Names ``Cause`` inside ``RevisionNote``, whose own type of that name hides it.
+public typealias FailureCause = Cause
+
 /// Says which revision of its assembly a specification is, and how it came about.
 public struct RevisionNote: Record {
     public enum Cause: String, Codable, Sendable, CaseIterable {
@@ -19,8 +22,14 @@ public struct RevisionNote: Record {
     public var restores: Int?
     /// Why the engine went back.
     public var reason: String?
+    /// The cause of ``reason``. Read it through ``failureCause``.
+    public var failure: FailureCause?
     /// The revision before this one never had all its instances running, so a rollback passes over it.
     public var followsUnsettled: Bool?
+    /// This update read the same file as the revision before it, so the store has no second copy.
+    public var keepsFile: Bool?
+    /// This update kept counts or policies that commands had set in place of those of the file.
+    public var keepsChanges: Bool?
 
     public init(
         number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil
@@ -31,6 +40,25 @@ public struct RevisionNote: Record {
         self.by = by
         self.restores = restores
         self.reason = reason
+    }
+}
+
+extension RevisionNote {
+    /// Why the engine went back, whichever release wrote the note.
+    public var failureCause: FailureCause? { FailureCause.of(reason, stored: failure) }
+
+    /// The cause of the event that announces this revision.
+    package var announcement: FailureCause {
+        let kind: FailureCause.Kind =
+            switch cause {
+            case .launch, .update: .updated
+            case .scale: .scaled
+            case .policy: .policiesChanged
+            case .rollback: .rolledBack
+            case .cancel: .updateCancelled
+            case .failure: .updateFailed
+            }
+        return FailureCause(kind, revision: number, earlierRevision: restores, because: [failureCause])
     }
 }
 
@@ -53,6 +81,7 @@ extension ComponentSpecification {
         var other = other
         other.count = count
         other.update = update
+        other.isJob = isJob
         other.dependsOn = dependsOn
         return other == self
     }

@@ -5,23 +5,23 @@ import LaunchModel
 extension Inventory {
     static let engineRanges: [KeyRange] = [.prefix(Keys.engineElection + "/"), .key(Keys.engineStatus)]
 
-    /// A sentence about the leading engine, if it is of the first release.
-    var oldEngineComplaint: String? {
+    /// Names the leading engine, if it is of the first release.
+    var oldEngine: Cause? {
         // The status outlasts its writer, so it counts only if the present leader wrote it.
         guard let leader = engineLeader, let status = engineStatus, status.modRevision > leader.createRevision,
             leader.value.elementsEqual(status.value.leader.utf8),
             status.value.features?.contains(Feature.revisions.rawValue) != true
         else { return nil }
-        return
-            "the leading megamd, \(status.value.leader), is an older one that only launches, starts, stops and destroys"
+        return Cause(.oldEngine, name: status.value.leader)
     }
 
-    static let oldEngineAdvice = "stop every older megamd, then start new ones"
+    var oldEngineComplaint: String? { oldEngine?.fact }
+    static let oldEngineAdvice = NextStep(.upgradeEngine).text
 
     /// A warning for a person who has changed something, if no engine leads or an old one.
     public var engineWarning: String? {
         if engineLeader == nil { return "no megamd leads; this is stored, and done as soon as one does" }
-        return oldEngineComplaint.map { "\($0); \(Self.oldEngineAdvice)" }
+        return oldEngine?.sentence
     }
 }
 
@@ -48,7 +48,7 @@ extension LaunchStore {
             return
                 "\(subject) needs a newer gulpd on \(old.joined(separator: ", ")); upgrade gulpd there, and megamd after it"
         }
-        return cluster.oldEngineComplaint.map { "\(subject) needs a newer megamd: \($0); \(Inventory.oldEngineAdvice)" }
+        return cluster.oldEngine.map { "\(subject) needs a newer megamd: \($0.sentence)" }
     }
 
     func requireUpgrade(for subject: String) async throws {

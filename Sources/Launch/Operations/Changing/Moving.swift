@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Planning
 
 /// A move that was ordered.
 public struct Moving: Codable, Sendable {
@@ -18,14 +19,15 @@ extension LaunchStore {
     public func move(_ instance: InstanceID, to node: String? = nil, withoutData: Bool = false) async throws -> Moving {
         let name = instance.assembly
         while true {
-            let (assembly, inventory) = try await read(name, with: Layout.ranges)
+            let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
             var wanted = assembly.wanted ?? Wanted(.running)
             try wanted.refuseDestroyed(name)
-            let layout = Layout(inventory)
-            let route = try Route(of: instance, in: assembly, to: node, withoutData: withoutData, layout)
+            let dryRun = inventory.dryRun
+            let route = try Route(of: instance, in: assembly, to: node, withoutData: withoutData, inventory, dryRun)
             // Orders whose instances have moved mean nothing, and would pile up.
             var moves = (wanted.moves ?? [:]).filter { instance, order in
-                InstanceID(instance).flatMap { layout.holdings[$0] }?.contains { $0.token == order.token } ?? true
+                let held = InstanceID(instance).map(dryRun.holdings) ?? []
+                return held.isEmpty || held.contains { $0.token == order.token }
             }
             moves["\(instance)"] = route.order
             wanted.moves = moves
@@ -49,16 +51,21 @@ private struct Route {
     var order: MoveOrder
     var warnings: [String] = []
 
-    init(of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, _ layout: Layout)
+    init(
+        of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, _ inventory: Inventory,
+        _ dryRun: DryRun
+    )
         throws(OperationError)
     {
         let component = try assembly.steered.requireComponent(instance.component)
         guard instance.index < component.count else {
             throw OperationError(.notFound, "there is no \(instance); megam show \(assembly.name) lists the instances")
         }
-        let held = layout.holdings[instance] ?? []
-        let data = layout.nodesWithData(of: instance, component)
-        guard let origin = held.first.map({ (node: $0.node, token: $0.token) }) ?? data.first else {
+        let held = dryRun.holdings(of: instance)
+        let data = (dryRun.view.assemblies[instance.assembly]?.volumes(of: instance, component) ?? []).sorted {
+            $0 > $1
+        }
+        guard let origin = held.first.map({ (token: $0.token, node: $0.node) }) ?? data.first else {
             throw OperationError(.refused, "\(instance) is on no node; megam why \(assembly.name) says why")
         }
         if held.count > 1 { throw OperationError(.refused, "\(instance) is being replaced; move it when that is done") }
@@ -67,9 +74,9 @@ private struct Route {
         }
         from = origin.node
         if let node {
-            try layout.inventory.requireNode(node)
+            try inventory.requireNode(node)
             if node == from { throw OperationError(.refused, "\(instance) is on \(node) already") }
-            if layout.inventory.drains[node] != nil {
+            if inventory.drains[node] != nil {
                 throw OperationError(.refused, "\(node) is drained; megam drain \(node) --cancel ends that")
             }
         }
@@ -78,7 +85,7 @@ private struct Route {
                 .refused,
                 "the volumes of \(instance) are on \(from) and do not travel; --without-data starts it empty elsewhere")
         }
-        switch layout.placement.place(instance, component, in: assembly.steered, only: node, excluding: [from]) {
+        switch dryRun.placement.place(instance, component, in: assembly.steered, only: node, excluding: [from]) {
         case .success(let node): to = node
         case .failure(let refusal): throw OperationError(.refused, refusal.description)
         }

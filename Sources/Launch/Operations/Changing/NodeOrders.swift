@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Planning
 
 /// A drain that was ordered, with its likely effect.
 public struct Draining: Codable, Sendable {
@@ -7,6 +8,8 @@ public struct Draining: Codable, Sendable {
     public struct Stay: Codable, Sendable {
         public var instance: InstanceID
         public var reason: String
+        /// The cause of ``reason``.
+        public var cause: Cause?
     }
 
     public var node: String
@@ -19,7 +22,7 @@ extension LaunchStore {
     /// Orders a node to be drained. If a drain is under way, it returns that one's request.
     public func drain(_ node: String) async throws -> Draining {
         while true {
-            var inventory = try await inventory(Layout.ranges + [.prefix(Keys.requests)])
+            let inventory = try await inventory(Inventory.clusterRanges + [.prefix(Keys.requests)])
             try inventory.requireNode(node)
             let isDrained = inventory.drains[node] != nil
             var request = inventory.queue.last {
@@ -27,8 +30,7 @@ extension LaunchStore {
             }
             var drain = inventory.drains[node] ?? Drain(since: .now, by: caller)
             if !isDrained { drain.verified = verified }
-            inventory.drains[node] = drain
-            let (moving, staying) = try await foresee(drainOf: node, Layout(inventory))
+            let (moving, staying) = try await foresee(drainOf: node, inventory)
             if request == nil {
                 let order = Transaction.if(.exists(Keys.node(node))).then(.put(Keys.drain(node), drain.json))
                 request = try await submit(newRequest(.drain, node), with: order)
@@ -37,32 +39,21 @@ extension LaunchStore {
         }
     }
 
-    func foresee(drainOf node: String, _ layout: Layout) async throws -> ([InstanceID], [Draining.Stay]) {
-        var layout = layout
-        var (moving, staying): ([InstanceID], [Draining.Stay]) = ([], [])
-        var assembly: Assembly?
-        for (instance, held) in layout.holdings.sorted(by: { $0.key < $1.key }) {
-            guard let holding = held.first(where: { $0.node == node }), !holding.hasEnded else {
-                continue
-            }
-            if assembly?.name != instance.assembly {
-                assembly = Assembly(instance.assembly, in: try await inventory(Assembly.ranges(instance.assembly)))
-            }
-            let component = holding.assignment.component
-            if component.hasVolumes {
-                let reason = "its volumes are here; megam move \(instance) --without-data starts it empty elsewhere"
-                staying.append(.init(instance: instance, reason: reason))
-            } else if component.restart.when == .never, holding.assignment.run {
-                staying.append(.init(instance: instance, reason: "it runs only once, and is left to finish"))
-            } else if held.count == 1,
-                case .failure(let refusal) = layout.place(instance, component, in: assembly?.steered)
-            {
-                staying.append(.init(instance: instance, reason: refusal.description))
-            } else {
-                moving.append(instance)
-            }
+    func foresee(drainOf node: String, _ cluster: Inventory) async throws -> ([InstanceID], [Draining.Stay]) {
+        var all = cluster
+        for name in Set(cluster.assignments.keys.filter { $0.node == node }.map(\.instance.assembly)) {
+            let own = try await inventory(Assembly.ranges(name))
+            all.specifications[name] = own.specifications[name]
+            all.wanted[name] = own.wanted[name]
+            all.states[name] = own.states[name]
+            all.steerings[name] = own.steerings[name]
+            all.revision = max(all.revision, own.revision)
         }
-        return (moving, staying)
+        let fates = all.dryRun.forecast(drainOf: node)
+        let staying = fates.filter { $0.action == .blocked }.map {
+            Draining.Stay(instance: $0.instance, reason: $0.cause?.sentence ?? "", cause: $0.cause)
+        }
+        return (fates.filter { $0.action == .move }.map(\.instance), staying)
     }
 
     /// Lets a node take instances again. It is no error if the node is not drained.

@@ -1,6 +1,7 @@
 import EtcdClient
 import Foundation
 import LaunchModel
+import Planning
 import Voters
 
 /// Decides the next step of a retirement from what the store says. It does no I/O and remembers nothing, so an
@@ -33,9 +34,12 @@ struct RetirementPlanner {
 
     /// The instances that are assigned to the node and have not ended, or that its agent is still stopping.
     var instances: [InstanceID] {
-        let held = Layout(inventory).holdings.filter { $0.value.contains { $0.node == node && !$0.hasEnded } }
+        let dryRun = inventory.dryRun
+        let held = inventory.assignments.keys.filter { slot in
+            slot.node == node && dryRun.holdings(of: slot.instance).contains { $0.node == node && !$0.hasEnded }
+        }
         let stopping = inventory.reports.keys.filter { isUp && $0.node == node && inventory.assignments[$0] == nil }
-        return Set(held.keys).union(stopping.map(\.instance)).sorted()
+        return Set((held + stopping).map(\.instance)).sorted()
     }
 
     private var isUp: Bool { inventory.presences[node] != nil }

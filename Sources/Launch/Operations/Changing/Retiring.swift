@@ -35,7 +35,7 @@ extension LaunchStore {
         // A member that has not started has the empty name.
         guard !node.isEmpty else { throw OperationError(.invalid, "the node's name is empty; megam nodes lists them") }
         while true {
-            let inventory = try await inventory(Layout.ranges)
+            let inventory = try await inventory(Inventory.clusterRanges)
             // The list is read last, so it has every member that the records name and that was not removed.
             let records = try await RepairRecords(client).read()
             let planner = RetirementPlanner(
@@ -94,7 +94,7 @@ extension LaunchStore {
 
     private func report(_ stage: Retiring.Stage, _ planner: RetirementPlanner) async throws -> Retiring {
         var staying: [Draining.Stay] = []
-        if stage == .draining { staying = try await foresee(drainOf: planner.node, Layout(planner.inventory)).1 }
+        if stage == .draining { staying = try await foresee(drainOf: planner.node, planner.inventory).1 }
         if stage == .retired { try await RepairRecords(client).revokeOffers(of: planner.node) }
         return Retiring(
             node: planner.node, stage: stage, instances: planner.instances, staying: staying,

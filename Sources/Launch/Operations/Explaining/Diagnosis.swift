@@ -1,8 +1,9 @@
 import EtcdClient
 import LaunchModel
 import Placement
+import Planning
 
-/// Finds the reasons of an ``Explanation`` in the store's records. It needs no engine.
+/// Finds the reasons of an ``Explanation`` in the store's records. It needs no engine, and reports only what they show.
 struct Diagnosis {
     typealias Finding = Explanation.Finding
 
@@ -15,190 +16,178 @@ struct Diagnosis {
 
         func finding(_ failure: String) -> Finding {
             let address = Endpoints.Instance(instance: slot.instance, host: host, port: number).address
-            return Finding(
-                topic: .notReachable, instance: slot.instance, node: slot.node,
-                text: "\(slot.instance) on \(slot.node) runs, but its port \(name) at \(address) \(failure)",
-                next: "make it listen on $MEGAM_PORT_\(Names.variable(name)) at \(host) or 0.0.0.0, and check firewalls"
-            )
+            let cause = Cause(
+                .portUnreachable, instance: slot.instance, node: slot.node, name: name, port: number,
+                detail: "\(address) \(failure)")
+            return Finding(.notReachable, cause)
         }
     }
 
+    /// Crashes are reported for this long, although the instance runs again.
+    private static let recentMilliseconds: Int64 = 600_000
+
     private let assembly: Assembly
-    private var layout: Layout
+    private let inventory: Inventory
+    private let dryRun: DryRun
     private(set) var findings: [Finding] = []
     private(set) var ports: [Port] = []
 
     private var name: String { assembly.name }
-    private var inventory: Inventory { layout.inventory }
 
-    init(_ assembly: Assembly, _ layout: Layout) {
+    init(_ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun) {
         self.assembly = assembly
-        self.layout = layout
+        self.inventory = inventory
+        self.dryRun = dryRun
         if assembly.wanted?.state ?? .running == .running, assembly.specification.complaint(named: name) == nil {
-            examineUnassigned()
-            let own = layout.holdings.filter { $0.key.assembly == assembly.name }.sorted { $0.key < $1.key }
-            for holding in own.flatMap(\.value) where !holding.isCompleted { examine(holding) }
+            examinePlacement()
+            let instances = dryRun.view.assemblies[name]?.assignments.keys.sorted() ?? []
+            for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
         }
         examineRecord()
         findings += inventory.engineFindings
     }
 
-    private mutating func add(_ topic: Explanation.Topic, _ text: String, next: String) {
-        findings.append(Finding(topic: topic, text: text, next: next))
-    }
-
-    /// Adds a finding whose text follows the instance's name and node.
-    private mutating func add(
-        _ topic: Explanation.Topic, _ holding: Layout.Holding, _ text: String, next: String, lastLines: [String]? = nil
-    ) {
-        let instance = holding.assignment.instance
-        findings.append(
-            Finding(
-                topic: topic, instance: instance, node: holding.node, text: "\(instance) on \(holding.node) \(text)",
-                lastLines: lastLines, next: next))
-    }
-
-    /// The engine and placement put their advice behind a semicolon.
-    private static func splitAdvice(_ sentence: String) -> (fact: String, advice: String?) {
-        guard let gap = sentence.firstRange(of: "; ") else { return (sentence, nil) }
-        return (String(sentence[..<gap.lowerBound]), String(sentence[gap.upperBound...]))
+    private mutating func add(_ topic: Explanation.Topic, _ cause: Cause, steps: [NextStep]? = nil) {
+        findings.append(Finding(topic, cause, steps: steps))
     }
 
     // MARK: The assembly
 
     private mutating func examineRecord() {
-        let follow = "megam events \(name) -w follows it"
+        let follow = [NextStep(.followEvents, assembly: name)]
         guard let record = assembly.record else {
-            return add(.waiting, "no engine has looked at \(name) yet", next: follow)
+            return add(.waiting, Cause(.notSeenByEngine, name: name), steps: follow)
         }
         let explained = Set(findings.compactMap(\.instance))
         for (key, text) in (record.hindrances ?? [:]).sorted(by: { $0.key < $1.key }) {
-            guard let instance = InstanceID(key), !explained.contains(instance) else { continue }
-            let (fact, advice) = Self.splitAdvice(text.contains(key) ? text : "\(key): \(text)")
-            findings.append(Finding(topic: .waiting, instance: instance, text: fact, next: advice ?? follow))
+            guard let instance = InstanceID(key), !explained.contains(instance),
+                let blocker = Cause.of(text, stored: record.blockers?[key])
+            else { continue }
+            let isNamed = blocker.chain.contains { $0.instance == instance }
+            let cause = isNamed ? blocker : Cause(.blocked, instance: instance, because: [blocker])
+            let steps = cause.nextSteps
+            findings.append(Finding(.waiting, cause, instance: instance, steps: steps.isEmpty ? follow : steps))
         }
         if findings.isEmpty, record.state != .running {
-            let reason = record.reason.map { ": \($0)" } ?? ""
-            add(
-                .state, "\(name) is \(record.state) since \(record.since)\(reason)",
-                next: assembly.isStopped ? "megam start \(name)" : follow)
+            let cause = Cause(
+                .inState, name: record.state.rawValue, names: [name], time: record.since,
+                because: [Cause.of(record.reason, stored: record.cause)])
+            let steps = assembly.isStopped ? [NextStep(.resume, assembly: name)] : cause.nextSteps + follow
+            add(.state, cause, steps: steps)
         }
-        let note = assembly.specification.revision
-        if let note, note.cause == .failure {
-            add(
-                .rollout,
-                "the last update failed, and the engine went back to revision \(note.restores ?? 1): \(note.reason ?? "")",
-                next: "read megam events \(name), correct the file, and megam update FILE")
+        if let note = assembly.specification.revision, note.cause == .failure {
+            let cause = Cause(.lastUpdateFailed, earlierRevision: note.restores ?? 1, because: [note.failureCause])
+            add(.rollout, cause, steps: [NextStep(.correctFile, assembly: name)])
         }
-        if let rollout = record.rollout {
-            let cancel = assembly.canCancelUpdate ? "; megam update --cancel \(name) calls it off" : ""
-            add(.rollout, rollout, next: follow + cancel)
+        if let rollout = Cause.of(record.rollout, stored: record.rolloutCause) {
+            let cancel = assembly.canCancelUpdate ? [NextStep(.cancelUpdate, assembly: name)] : []
+            add(.rollout, rollout, steps: follow + cancel)
         }
         for (policy, text) in (assembly.steering?.hindrances ?? [:]).sorted(by: { $0.key < $1.key }) {
-            add(
-                .policy, "\(policy): \(text)",
-                next: "megam top \(name) shows the figures; megam policy set changes the policy")
+            let cause = Cause(
+                .policyBlocked, policy: policy, name: assembly.steering?.told?[policy]?.last, detail: text)
+            add(.policy, cause, steps: [NextStep(.inspectPolicy, assembly: name, name: policy)])
         }
     }
 
     // MARK: Its instances
 
-    private mutating func examineUnassigned() {
-        var told: Set<String> = []
-        for (instance, component) in layout.unassigned(of: assembly.steered) {
-            let pin = layout.nodesWithData(of: instance, component).first?.node
-            guard let refusal = layout.place(instance, component, in: assembly.steered, only: pin).refusal else {
-                continue
-            }
-            // The further instances of a component meet the same obstacles.
-            guard pin != nil || told.insert(component.name).inserted else { continue }
-            add(refusal, of: instance, component, pin: pin)
+    /// Asks the planner about the instances that have no live node.
+    private mutating func examinePlacement() {
+        let homeless = assembly.steered.instances.filter { instance in
+            dryRun.holdings(of: instance).allSatisfy { !isAlive($0.node) && !$0.hasEnded }
+        }
+        guard !homeless.isEmpty else { return }
+        let planned = dryRun.findings(of: name)
+        for instance in homeless {
+            guard let refusal = planned.placementRefusals[instance] else { continue }
+            var cause = Cause(.notPlaced, instance: instance, because: [refusal.cause])
+            let needs = assembly.steered.component(instance.component)?.requirements.resources
+            cause.needs = needs == Resources() ? nil : needs
+            var finding = Finding(.notPlaced, cause, steps: planned.refusals[instance]?.nextSteps)
+            finding.nodes = refusal.obstacles.mapValues(\.fact)
+            finding.obstacles = refusal.obstacles
+            findings.append(finding)
         }
     }
 
-    private mutating func add(
-        _ refusal: Placement.Refusal, of instance: InstanceID, _ component: ComponentSpecification, pin: String? = nil
-    ) {
-        let needs = component.requirements.resources
-        let figures =
-            needs == Resources() ? "" : " (it needs \(needs.millicores) millicores and \(needs.memoryBytes >> 20) MiB)"
-        let escape = "its volumes are there, and megam move \(instance) --without-data starts it empty elsewhere"
-        let (fact, advice) = Self.splitAdvice(refusal.description)
-        let next = [advice, pin == nil ? nil : escape].compactMap(\.self).joined(separator: "; ")
-        findings.append(
-            Finding(topic: .notPlaced, instance: instance, text: fact + figures, nodes: refusal.nodes, next: next))
-    }
+    private func isAlive(_ node: String) -> Bool { inventory.presences[node] != nil }
 
-    private mutating func examine(_ holding: Layout.Holding) {
-        let (instance, component) = (holding.assignment.instance, holding.assignment.component)
-        guard layout.isAlive(holding.node) || holding.report?.isFinal == true else { return examineLost(holding) }
+    private mutating func examine(_ holding: Holding) {
+        let component = holding.component
+        guard isAlive(holding.node) || holding.latest?.isFinal == true else {
+            return add(.notReachable, holding.cause(component.hasVolumes ? .waitsForVolumes : .cutOff))
+        }
         guard holding.assignment.run else {
             let missing = component.prerequisites.filter { !isUp($0) }
-            guard let first = missing.first else { return }
-            return add(
-                .waiting, holding, "waits for \(missing.joined(separator: ", "))", next: "megam logs \(name).\(first)")
+            guard !missing.isEmpty else { return }
+            var cause = holding.cause(.waitsForComponent)
+            cause.names = missing
+            return add(.waiting, cause, steps: [NextStep(.followEvents, assembly: name)])
         }
-        guard let report = holding.report else {
-            return add(
-                .waiting, holding, "is not reported by its agent yet", next: "read gulpd's log there if this lasts")
-        }
-        let logs = "read megam logs \(instance)"
+        guard let report = holding.latest else { return add(.waiting, holding.cause(.notReported)) }
         if report.state == .running {
+            examineCrashes(holding, report)
             examineAddress(holding, report)
         } else if let answer = report.unhealthy {
-            let times =
-                component.health.map { " (threshold \($0.threshold), every \($0.intervalMilliseconds) ms)" } ?? ""
-            add(
-                .notHealthy, holding, "fails its check\(times): \(answer)",
-                next: "\(logs); megam update FILE changes it or its check")
+            var cause = holding.cause(.failsCheck, count: component.health?.threshold, detail: answer)
+            cause.milliseconds = component.health?.intervalMilliseconds
+            add(.notHealthy, cause)
         } else if report.state == .failed || report.state == .waiting || report.failures ?? 0 > 0 {
-            let fate = report.state == .failed ? "has failed" : "does not stay up"
-            let cause = report.reason ?? report.lastEnd?.text ?? "its agent gives no reason"
-            add(
-                .failing, holding, "\(fate) (restarts: \(report.restarts)): \(cause)",
-                next: "\(logs); megam update FILE changes it, and megam start \(name) tries again",
-                lastLines: report.lastEnd?.lastLines)
+            let detail = report.reason ?? report.lastEnd?.text
+            let kind: Cause.Kind = report.state == .failed ? .hasFailed : .failing
+            addEnd(holding.cause(kind, count: report.restarts, detail: detail), report)
         } else {
             let usual =
                 component.health == nil
-                ? "it must be up for \(component.readyAfterMilliseconds) ms" : "its check has not passed yet"
-            add(
-                .waiting, holding, "is starting since \(report.since): \(report.reason ?? usual)",
-                next: "wait, or \(logs)")
+                ? Cause(.notUpLongEnough, milliseconds: component.readyAfterMilliseconds) : Cause(.checkPending)
+            var cause = holding.cause(.starting, detail: report.reason, because: report.reason == nil ? usual : nil)
+            cause.time = report.since
+            let logs = report.pid == nil ? [] : [NextStep(.readLogs, instance: holding.instance)]
+            add(.waiting, cause, steps: [NextStep(.wait)] + logs)
         }
+    }
+
+    /// A run that dies soon after each start looks healthy between two crashes.
+    private mutating func examineCrashes(_ holding: Holding, _ report: Report) {
+        let horizon = Timestamp(milliseconds: Timestamp.now.milliseconds - Self.recentMilliseconds)
+        var times = report.crashes?.since(horizon).map(\.time) ?? []
+        var count = times.count
+        // An agent of release 0.2 reports only the last end, and a full list may have dropped some.
+        if let end = report.lastEnd, end.time >= horizon, report.failures ?? 0 > 0 {
+            if report.crashes == nil { times = [end.time] }
+            if report.crashes == nil || count == Report.Crashes.mostKept { count = max(count, report.failures ?? 0) }
+        }
+        guard let last = times.last else { return }
+        var cause = holding.cause(.recentCrashes, count: count, detail: report.lastEnd?.text)
+        cause.time = last
+        addEnd(cause, report)
+    }
+
+    /// Adds a finding about a run that has ended, with the end of its log.
+    private mutating func addEnd(_ cause: Cause, _ report: Report) {
+        var cause = cause
+        if !report.hasLog { cause.lastLines = [] }
+        var finding = Finding(.failing, cause)
+        finding.lastLines = report.lastEnd?.lastLines
+        findings.append(finding)
     }
 
     private func isUp(_ component: String) -> Bool {
         (0..<(assembly.steered.component(component)?.count ?? 0)).allSatisfy { index in
-            layout.holdings[InstanceID(assembly: name, component: component, index: index)]?
-                .contains { $0.isCompleted || $0.report?.state == .running } ?? false
+            dryRun.holdings(of: InstanceID(assembly: name, component: component, index: index)).contains(where: \.isUp)
         }
     }
 
-    private mutating func examineLost(_ holding: Layout.Holding) {
-        let (instance, component) = (holding.assignment.instance, holding.assignment.component)
-        let back = "bring \(holding.node) back"
-        guard !component.hasVolumes else {
-            return add(
-                .notReachable, holding, "waits for its lost node, which has its volumes",
-                next: "\(back), or megam move \(instance) --without-data starts it empty elsewhere")
-        }
-        add(.notReachable, holding, "is cut off, because its node is lost", next: "\(back), or wait for a replacement")
-        guard layout.holdings[instance]?.count == 1,
-            let refusal = layout.place(instance, component, in: assembly.steered).refusal
-        else { return }
-        add(refusal, of: instance, component)
-    }
-
-    private mutating func examineAddress(_ holding: Layout.Holding, _ report: Report) {
+    private mutating func examineAddress(_ holding: Holding, _ report: Report) {
         guard let host = inventory.nodes[holding.node]?.value.address else { return }
         func isLoopback(_ host: String) -> Bool { EtcdEndpoint(host: host, port: 0).isLoopback }
         if isLoopback(host), let other = inventory.nodes.filter({ !isLoopback($0.value.value.address) }).keys.min() {
-            return add(
-                .notReachable, holding, "is announced at \(host), which other hosts such as \(other) cannot reach",
-                next: "start gulpd on \(holding.node) with --agent-advertise-address and an address that they reach")
+            let cause = Cause(
+                .loopbackAddress, instance: holding.instance, node: holding.node, name: host, names: [other])
+            return add(.notReachable, cause)
         }
-        let slot = Slot(instance: holding.assignment.instance, node: holding.node)
+        let slot = Slot(instance: holding.instance, node: holding.node)
         for (name, number) in (report.ports ?? [:]).sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number)
         {
             ports.append(Port(slot: slot, name: name, host: host, number: number))
@@ -209,20 +198,12 @@ struct Diagnosis {
 extension Inventory {
     /// The findings about the engine and its brake, which hold for all assemblies.
     public var engineFindings: [Explanation.Finding] {
-        guard engineLeader != nil else {
-            return [
-                .init(
-                    topic: .engine, text: "no megamd leads, so nothing is placed, moved or updated",
-                    next: "start megamd")
-            ]
-        }
-        let old = oldEngineComplaint.map { Explanation.Finding(topic: .engine, text: $0, next: Self.oldEngineAdvice) }
-        let brake = engineStatus?.value.brake.map {
-            Explanation.Finding(
-                topic: .brake, text: "nothing is moved since \($0.since): \($0.reason)",
-                next:
-                    "bring \($0.nodes.joined(separator: ", ")) back, or megam nodes forget NODE if one is gone for good"
-            )
+        guard engineLeader != nil else { return [.init(.engine, Cause(.noEngine))] }
+        let old = oldEngine.map { Explanation.Finding(.engine, $0) }
+        let brake = engineStatus?.value.brake.map { brake in
+            let reason = Cause.of(brake.reason, stored: brake.cause)
+            let steps = brake.nodes.prefix(10).map { NextStep(.restoreNode, node: $0) } + [NextStep(.forgetNode)]
+            return Explanation.Finding(.brake, Cause(.brakeHolds, time: brake.since, because: [reason]), steps: steps)
         }
         return [old, brake].compactMap(\.self)
     }

@@ -20,9 +20,27 @@ public struct Explanation: Codable, Sendable {
         public var text: String
         /// The obstacle of each node, for an instance that is not placed.
         public var nodes: [String: String]?
+        /// The causes of ``nodes``.
+        public var obstacles: [String: Cause]?
         /// The end of the log of a run that failed.
         public var lastLines: [String]?
         public var next: String
+        /// The cause of ``text``; nil in the answer of a gateway of release 0.2.
+        public var cause: Cause?
+        /// The steps that ``next`` describes.
+        public var steps: [NextStep]?
+
+        /// - Parameter steps: nil for those of the cause.
+        public init(_ topic: Topic, _ cause: Cause, instance: InstanceID? = nil, steps: [NextStep]? = nil) {
+            let steps = steps ?? cause.nextSteps
+            self.topic = topic
+            self.instance = instance ?? cause.instance
+            node = cause.node
+            text = cause.fact
+            next = NextStep.describe(steps)
+            self.cause = cause
+            self.steps = steps
+        }
     }
 
     public var name: String
@@ -38,8 +56,8 @@ extension LaunchStore {
 
     /// Explains an assembly, and probes up to 256 declared ports of its running instances.
     public func why(_ name: String, probe: @escaping Probe) async throws -> Explanation {
-        let (assembly, inventory) = try await read(name, with: Layout.ranges + Inventory.engineRanges)
-        let diagnosis = Diagnosis(assembly, Layout(inventory))
+        let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges + Inventory.engineRanges)
+        let diagnosis = Diagnosis(assembly, inventory, inventory.dryRun)
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in
             for port in diagnosis.ports.prefix(256) {
                 group.addTask { await probe(port.host, port.number).map(port.finding) }

@@ -1,6 +1,9 @@
 import LaunchModel
+import Planning
 
-/// The likely effect of a file on the cluster. The engine decides anew when it acts, so nodes may differ.
+/// The effect of a file on the cluster, as the engine's planner finds it if every new run becomes healthy.
+///
+/// The engine decides anew when it acts, so nodes may differ if the cluster has changed meanwhile.
 public struct Plan: Codable, Sendable {
     public enum Action: String, Codable, Sendable, CaseIterable {
         case keep, add
@@ -26,6 +29,8 @@ public struct Plan: Codable, Sendable {
         public var fields: [String] = []
         /// Why it goes this way.
         public var reason: String?
+        /// The cause of ``reason``.
+        public var cause: Cause?
     }
 
     public var name: String
@@ -42,13 +47,13 @@ extension LaunchStore {
     /// Foresees a launch or an update. It writes nothing.
     public func plan(_ file: AssemblySpecification) async throws -> Plan {
         try file.requireSound()
-        let inventory = try await inventory(Assembly.ranges(file.name) + Layout.ranges)
+        let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges)
         var plan = Plan(name: file.name)
-        var (goal, novelty) = (file.steered(by: nil), file.firstNewerField)
+        var (goal, novelty) = (file, file.firstNewerField)
         if let assembly = Assembly(file.name, in: inventory) {
             try assembly.wanted?.refuseDestroyed(file.name)
             let draft = try await draft(file, replacing: assembly)
-            goal = draft.specification.steered(by: assembly.steering)
+            goal = draft.specification
             plan.revision = assembly.specification.revisionNumber
             plan.changed = !draft.specification.hasContent(of: assembly.specification)
             plan.changes = FieldChange.between(assembly.specification, draft.specification)
@@ -57,7 +62,34 @@ extension LaunchStore {
             novelty = plan.changed ? "a new revision of \(file.name)" : nil
         }
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
-        plan.instances = Forecast.steps(to: goal, from: Layout(inventory))
+        let dryRun = inventory.dryRun
+        let forecast = dryRun.forecast(goal, isChange: plan.changed)
+        plan.instances = forecast.fates.map { Plan.Step($0, as: goal.component($0.instance.component), dryRun) }
+        if forecast.isApproximate {
+            plan.warnings.append("the plan replaces several instances at once, so the engine may choose other nodes")
+        }
         return plan
+    }
+}
+
+extension Plan.Step {
+    fileprivate init(_ fate: DryRun.Fate, as component: ComponentSpecification?, _ dryRun: DryRun) {
+        let action: Plan.Action =
+            switch fate.action {
+            case .keep: .keep
+            case .add: .add
+            case .replaceBeside: .replaceBeside
+            case .replaceInPlace: .replaceInPlace
+            case .move: .move
+            case .remove: .remove
+            case .blocked: .blocked
+            }
+        self.init(instance: fate.instance, action: action, from: fate.from, to: fate.to, cause: fate.cause)
+        reason = action == .blocked ? fate.cause?.sentence : fate.cause?.fact
+        guard let component, action != .remove,
+            let old = dryRun.holdings(of: fate.instance).first(where: { $0.node == fate.from })?.component,
+            !old.runsLike(component)
+        else { return }
+        fields = FieldChange.reasons(toReplace: old, by: component)
     }
 }

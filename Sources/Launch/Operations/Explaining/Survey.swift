@@ -1,12 +1,15 @@
 import LaunchModel
+import Planning
 
 /// Sums up and explains many assemblies of one whole inventory. It does the work that they share only once.
 public struct Survey: Sendable {
-    private let layout: Layout
+    private let inventory: Inventory
+    private let dryRun: DryRun
     private let census: AssemblySummary.Census
 
     public init(_ inventory: Inventory) {
-        layout = Layout(inventory)
+        self.inventory = inventory
+        dryRun = inventory.dryRun
         census = AssemblySummary.Census(inventory)
     }
 
@@ -15,6 +18,6 @@ public struct Survey: Sendable {
 
     /// Returns the findings of `megam why`, without trying any port.
     public func explanation(of assembly: Assembly) -> Explanation {
-        Explanation(assembly, Diagnosis(assembly, layout).findings)
+        Explanation(assembly, Diagnosis(assembly, inventory, dryRun).findings)
     }
 }

@@ -62,7 +62,8 @@ extension AssemblyDetail.Instance {
         let assignment = inventory.assignments[slot]
         instance = slot.instance
         node = slot.node
-        report = inventory.reports[slot]
+        let report = inventory.reports[slot]
+        self.report = report
         token = assignment?.createRevision ?? report?.token
         revision = (report == nil ? assignment?.value.revision : report?.revision) ?? 1
         state = report?.state.rawValue ?? (inventory.presences[slot.node] != nil ? "assigned" : "lost")

@@ -21,8 +21,8 @@ extension AssemblyPlanning {
                 if restarts { ($0.notes.restartingVersion, $0.notes.isWithdrawn) = ($0.assignment.boundVersion, nil) }
             }
             if restarts, holding.isServing, draft.admitUnrest() {
-                let changed = restarting.filter { bound?[$0] != old?[$0] }.joined(separator: ", ")
-                roster.tell(of: holding, "\(holding) restarts, because the binding to \(changed) has changed")
+                let changed = restarting.filter { bound?[$0] != old?[$0] }
+                roster.emit(of: holding, Cause(.rebound, instance: instance, node: holding.node, names: changed))
             }
         }
     }
@@ -38,7 +38,7 @@ extension AssemblyPlanning {
             if goal.isOutdated(holding), turn.awaited == nil { return false }
             if case .success(let node) = findNode(for: instance, holding.component) {
                 relocate(
-                    holding, to: node, as: holding.component, &turn, isUpdate: false, because: "a binding has changed")
+                    holding, to: node, as: holding.component, &turn, isUpdate: false, because: Cause(.bindingChanged))
                 return false
             }
         }

@@ -12,12 +12,12 @@ extension AssemblyPlanning {
 
         var order: MoveOrder? { if case .ordered(let order) = self { order } else { nil } }
 
-        func reason(leaving node: String) -> String {
+        func reason(leaving node: String) -> Cause {
             switch self {
-            case .ordered(let order): "it was ordered to move" + (order.withoutData ? " without its data" : "")
-            case .remedy: "a policy replaces it"
-            case .drain: "\(node) is drained"
-            case .misplaced: "a policy rules \(node) out"
+            case .ordered(let order): Cause(order.withoutData ? .moveOrderedWithoutData : .moveOrdered)
+            case .remedy: Cause(.replacedByPolicy)
+            case .drain: Cause(.nodeDrained, node: node)
+            case .misplaced: Cause(.ruledOut, node: node)
             }
         }
     }
@@ -47,21 +47,21 @@ extension AssemblyPlanning {
         let component = goal.wanted.state == .stopped ? old.component : turn.component
         let only = departure.order?.node ?? pin(of: old, component).flatMap { $0 == old.node ? nil : $0 }
         if let tie = tie(of: old, component, against: departure) {
-            progress.hindrances[instance] = "\(reason), but \(tie)"
+            progress.blockers[instance] = Cause(.cannotMove, because: [reason, tie])
             return false
         }
         if old.assignment.run, let other = goal.isOutdated(old) ? turn.awaited : old.isServing ? turn.missing : nil {
-            progress.waits[instance] = "\(old) waits for \(other) before it moves"
+            progress.waits[instance] = Cause(.waitsToMove, instance: instance, node: old.node, component: other)
             return false
         }
         // Two instances that break one rule would both move, and might break it again.
         if case .misplaced = departure, !old.wasWithdrawn, isAnotherOnItsWay(than: instance) {
-            progress.waits[instance] = "\(old) waits for another instance to move first"
+            progress.waits[instance] = old.cause(.waitsForOtherMove)
             return false
         }
         switch findNode(for: instance, component, only: only) {
         case .failure(let refusal):
-            progress.hindrances[instance] = "\(reason), but \(refusal)"
+            progress.blockers[instance] = Cause(.cannotMove, because: [reason, refusal.cause])
             return false
         case .success(let node):
             relocate(old, to: node, as: component, &turn, isUpdate: false, because: reason)
@@ -69,13 +69,13 @@ extension AssemblyPlanning {
         }
     }
 
-    private func tie(of old: Holding, _ component: ComponentSpecification, against departure: Departure) -> String? {
+    private func tie(of old: Holding, _ component: ComponentSpecification, against departure: Departure) -> Cause? {
         if let pin = pin(of: old, component), departure.order?.withoutData != true,
             pin == old.node || pin != departure.order?.node ?? pin
         {
             return volumesStay(of: old.instance, on: pin)
         }
-        if let node = departure.order?.node, nodes.draining.contains(node) { return "\(node) is drained" }
+        if let node = departure.order?.node, nodes.draining.contains(node) { return Cause(.nodeDrained, node: node) }
         switch departure {
         case .drain, .misplaced: return old.runsOnlyOnce
         case .ordered, .remedy: return nil
@@ -99,16 +99,15 @@ extension AssemblyPlanning {
         let component = turn.awaited == nil ? turn.component : old.component
         let pin = pin(of: old, component)
         guard pin != old.node else {
-            progress.refusals[instance] =
-                "its node \(old.node) is lost, and it waits for the node: \(volumesStay(of: instance, on: old.node))"
+            progress.refusals[instance] = old.cause(.lostWithVolumes, because: volumesStay(of: instance, on: old.node))
             return
         }
         let isAlone = old.component.onDisconnect == .stop || component.onDisconnect == .stop
         if isAlone, formerRun(of: instance, component) != nil { return }
         switch findNode(for: instance, component, only: pin) {
         case .failure(let refusal):
-            progress.refusals[instance] = "its node \(old.node) is lost, and \(refusal)"
-            if goal.isOutdated(old) { countAsUnplaced(instance, refusal.description, turn) }
+            progress.refusals[instance] = old.cause(.lostAndUnplaced, because: refusal.cause)
+            if goal.isOutdated(old) { countAsUnplaced(instance, refusal.cause, turn) }
         case .success(let node):
             let new = create(instance, component, on: node, after: old)
             roster.change(new) { $0.assignment.run = old.assignment.run }
@@ -117,24 +116,19 @@ extension AssemblyPlanning {
             // other loses it at once: the node's lease has expired, so the instance does not run there.
             let staysBehind = !isAlone && !component.hasVolumes && old.assignment.run
             for holding in held.dropFirst(staysBehind ? 1 : 0) { remove(holding, because: nil) }
-            let fate =
-                staysBehind && held.count == 1
-                ? "started on \(node), and may run on there until it is back" : "moved to \(node)"
-            roster.tell(of: new, "\(old.node) is lost: \(instance) is \(fate)")
+            let kind: Cause.Kind = staysBehind && held.count == 1 ? .rescuedBeside : .rescued
+            roster.emit(of: new, Cause(kind, instance: instance, node: node, from: old.node))
         }
     }
 }
 
-func volumesStay(of instance: InstanceID, on node: String) -> String {
-    "\(instance) has its volumes on \(node); \"megam move \(instance) --without-data\" starts it empty elsewhere"
+func volumesStay(of instance: InstanceID, on node: String) -> Cause {
+    Cause(.tiedToVolumes, instance: instance, node: node)
 }
 
 extension Holding {
     /// Says why a job is left to finish where it is; nil for any other run.
-    var runsOnlyOnce: String? {
-        guard assignment.run, component.restart.when == .never else { return nil }
-        return "\(instance) runs only once and is left to finish; \"megam move \(instance)\" starts it anew elsewhere"
-    }
+    var runsOnlyOnce: Cause? { assignment.run && component.restart.when == .never ? cause(.runsOnlyOnce) : nil }
 }
 
 extension Wanted {

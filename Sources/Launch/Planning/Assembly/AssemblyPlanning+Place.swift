@@ -9,25 +9,27 @@ extension AssemblyPlanning {
     mutating func placeAll() -> Outcome? {
         guard roster.strays.isEmpty else {
             draft.edits += roster.edits
-            return waitToPlace("what is left of a former launch is cleared away first")
+            return waitToPlace(Cause(.clearingFormerLaunch))
         }
         for (instance, component) in unassigned where component.onDisconnect == .stop {
             if let reason = formerRun(of: instance, component) { return waitToPlace(reason) }
         }
         let before = roster
-        for (instance, component) in unassigned where !placeAnew(instance, component) {
-            roster = before
-            let reason = progress.refusals[instance] ?? ""
-            var outcome = Outcome(.preerror, reason: reason)
-            if draft.old != .preerror { outcome.tell(.preerror, reason, instance) }
-            return outcome
+        var refused: [InstanceID] = []
+        // It goes on after a refusal, so that a person learns of every component that does not fit.
+        for (instance, component) in unassigned where !progress.refusedComponents.contains(component.name) {
+            if !placeAnew(instance, component) { refused.append(instance) }
         }
-        return nil
+        guard let instance = refused.first, let reason = progress.refusals[instance] else { return nil }
+        roster = before
+        var outcome = Outcome(.preerror, reason: reason)
+        if draft.old != .preerror { outcome.emit(.preerror, reason, instance) }
+        return outcome
     }
 
-    private func waitToPlace(_ reason: String) -> Outcome {
+    private func waitToPlace(_ reason: Cause) -> Outcome {
         var outcome = Outcome(.initializing, reason: reason)
-        if draft.old != nil, draft.old != .initializing { outcome.tell(.initializing, reason) }
+        if draft.old != nil, draft.old != .initializing { outcome.emit(.initializing, reason) }
         return outcome
     }
 
@@ -36,7 +38,7 @@ extension AssemblyPlanning {
         for (instance, component) in unassigned {
             // A first placement that takes several steps needs no event for each instance.
             guard placeAnew(instance, component), draft.old != nil, draft.old != .initializing else { continue }
-            for new in roster[instance] { roster.tell(of: new, "\(instance) is placed on \(new.node)") }
+            for new in roster[instance] { roster.emit(of: new, new.cause(.assigned)) }
         }
     }
 
@@ -56,8 +58,7 @@ extension AssemblyPlanning {
         let left = order != nil && order?.node == nil ? volume?.node : nil
         switch findNode(for: instance, component, only: pin ?? order?.node, leaving: left) {
         case .failure(let refusal):
-            progress.refusals[instance] =
-                refusal.description + (pin.map { "; " + volumesStay(of: instance, on: $0) } ?? "")
+            progress.refusals[instance] = pin.map { refusal.pinned(instance, to: $0) } ?? refusal.cause
             return false
         case .success(let node):
             let new = create(instance, component, on: node, after: nil)
@@ -81,7 +82,12 @@ extension AssemblyPlanning {
         var taken = Set(view.assignments[instance]?.map(\.key) ?? [])
         if let leaving { taken.insert(leaving) }
         let found = placement.place(instance, component, in: goal.specification, only: only, excluding: taken)
-        if case .failure = found { progress.waitsForRoom = true }
+        guard case .failure(let refusal) = found else { return found }
+        progress.waitsForRoom = true
+        // The further instances of a component meet the same obstacles.
+        if only != nil || progress.refusedComponents.insert(component.name).inserted {
+            progress.placementRefusals[instance] = refusal
+        }
         return found
     }
 
@@ -119,9 +125,9 @@ extension AssemblyPlanning {
     ///
     /// - Parameter retiring: an update or a scale-down leaves the directory, so it goes after the agent's time to keep
     ///   it. A directory on an absent node stays until a person decides.
-    mutating func remove(_ holding: Holding, retiring: Bool = false, because reason: String?) {
+    mutating func remove(_ holding: Holding, retiring: Bool = false, because reason: Cause?) {
         roster.remove(holding)
-        if let reason { roster.tell(of: holding, "\(holding.instance) is taken off \(holding.node): \(reason)") }
+        if let reason { roster.emit(of: holding, holding.cause(.unassigned, because: reason)) }
         guard retiring, nodes.alive.contains(holding.node), nodes.knowsRevisions(holding.node) else { return }
         let key = Keys.deletion(holding.node, .retired(.init(holding.instance, token: holding.token)))
         let order = Deletion(since: draft.now, by: goal.isUpdating ? goal.notes.last?.by?.shortened : nil)
@@ -137,14 +143,21 @@ extension AssemblyPlanning {
     }
 
     /// Returns why the instance must wait for an earlier run, if it must. Another instance's run may hold its port.
-    func formerRun(of instance: InstanceID, _ component: ComponentSpecification, on own: String? = nil) -> String? {
+    func formerRun(of instance: InstanceID, _ component: ComponentSpecification, on own: String? = nil) -> Cause? {
         if let node = nodesWithFormerRun(of: instance).min() {
-            return "\(instance) waits for its former run on \(node) to end"
+            return Cause(.waitsForFormerRun, instance: instance, node: node)
         }
         guard let own, !component.fixedPorts.isEmpty else { return nil }
         let holder = view.reports.keys.filter { other in
             !goal.wants(other) && nodesWithFormerRun(of: other).contains { nodes.address($0) == nodes.address(own) }
         }
-        return holder.min().map { "\(instance) waits for \($0) to end" }
+        return holder.min().map { Cause(.waitsForPort, instance: instance, holder: $0) }
+    }
+}
+
+extension Placement.Refusal {
+    /// Adds to a refusal that only the node with the instance's volumes was considered.
+    func pinned(_ instance: InstanceID, to node: String) -> Cause {
+        Cause(.pinnedByVolumes, because: [cause, volumesStay(of: instance, on: node)])
     }
 }

@@ -20,20 +20,29 @@ extension AssemblyPlanning {
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.
     mutating func admit(_ holding: Holding, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
         if !holding.isServing || turn.admit(holding.instance, ignoringStuck: ignoringStuck) { return true }
-        progress.waits[holding.instance] =
-            "\(holding) waits for other instances of \(turn.component.name) (max-unavailable: \(turn.rule.maxUnavailable))"
+        progress.waits[holding.instance] = Cause(
+            .waitsForTurn, instance: holding.instance, node: holding.node, component: turn.component.name,
+            count: turn.rule.maxUnavailable)
         return false
     }
 
     /// Whether a run of `component` may start while the old run serves. A job never runs twice at once by our choice.
     func mayOverlap(_ old: Holding, _ component: ComponentSpecification) -> Bool {
-        old.isServing && !old.component.stopsFirst && !component.stopsFirst && old.component.restart.when != .never
+        reasonAgainstOverlap(old, component) == nil
+    }
+
+    /// Returns why the old run must end before a run of `component` starts, if it must.
+    func reasonAgainstOverlap(_ old: Holding, _ component: ComponentSpecification) -> Cause.Kind? {
+        guard old.isServing else { return old.isCompleted ? .completedBefore : .notRunning }
+        if old.component.restart.when == .never { return .jobRunsAlone }
+        guard let first = [component, old.component].first(where: \.stopsFirst) else { return nil }
+        return first.hasVolumes ? .hasVolume : first.fixedPorts.isEmpty ? .stopsOnDisconnect : .hasFixedPort
     }
 
     /// Gives an instance a run on another node: beside the old one if that is allowed, and otherwise after its end.
     mutating func relocate(
         _ old: Holding, to node: String, as component: ComponentSpecification, _ turn: inout Turn, isUpdate: Bool,
-        because reason: String
+        because reason: Cause
     ) {
         let overlaps = mayOverlap(old, component)
         // A new version must prove itself before more instances get it. Any other overlap costs nothing.
@@ -45,10 +54,11 @@ extension AssemblyPlanning {
                 $0.assignment.run = true
                 $0.notes.replaces = isUpdate ? old.token : nil
             }
-            roster.tell(of: new, "\(old.instance) starts on \(node) beside its run on \(old.node): \(reason)")
+            roster.emit(
+                of: new, Cause(.startedBeside, instance: old.instance, node: node, from: old.node, because: [reason]))
         } else {
             remove(old, retiring: isUpdate, because: nil)
-            roster.tell(of: new, "\(old.instance) is moved from \(old.node) to \(node): \(reason)")
+            roster.emit(of: new, Cause(.moved, instance: old.instance, node: node, from: old.node, because: [reason]))
         }
     }
 
@@ -58,24 +68,24 @@ extension AssemblyPlanning {
         if let reason = objection(to: new, beside: old, turn), old.isUp || !new.isUp {
             if letGo(new) { remove(new, retiring: isUpdate, because: reason) }
         } else if new.isUp {
-            if letGo(old) { remove(old, retiring: isUpdate, because: "it runs on \(new.node)") }
+            if letGo(old) { remove(old, retiring: isUpdate, because: Cause(.runsElsewhere, node: new.node)) }
         } else if new.component.onDisconnect == .stop || roster[old.instance].count > 2 {
             // The engine never assigns an instance like this, so somebody else has written to the store.
-            remove(old, because: "it is assigned to \(new.node) too, and only one may run")
+            remove(old, because: Cause(.assignedTwice, node: new.node))
         }
     }
 
     /// Returns why a successor is no longer wanted, if it is not.
-    private mutating func objection(to new: Holding, beside old: Holding, _ turn: Turn) -> String? {
+    private mutating func objection(to new: Holding, beside old: Holding, _ turn: Turn) -> Cause? {
         let isOldThere = nodes.alive.contains(old.node)
-        if nodes.lost.contains(new.node), isOldThere { return "the node is lost, and \(old.node) is there" }
+        if nodes.lost.contains(new.node), isOldThere { return Cause(.successorLost, node: old.node) }
         if goal.isOutdated(new), turn.awaited == nil || !new.component.runsLike(old.component) {
-            return "revision \(goal.number) does not want this run"
+            return Cause(.replacedByRevision, revision: goal.number)
         }
-        if nodes.draining.contains(new.node) { return "\(new.node) is drained" }
-        if !isOldThere, !new.isUp, remedy(for: new)?.replace == true { return "a policy replaces it" }
+        if nodes.draining.contains(new.node) { return Cause(.nodeDrained, node: new.node) }
+        if !isOldThere, !new.isUp, remedy(for: new)?.replace == true { return Cause(.replacedByPolicy) }
         guard old.isUp, !new.isUp, new.component.runsLike(old.component), departure(of: old) == nil else { return nil }
         let isRebinding = turn.rule.maxUnavailable == 0 && directory.needsRestart(old)
-        return isRebinding ? nil : "it runs on \(old.node)"
+        return isRebinding ? nil : Cause(.runsElsewhere, node: old.node)
     }
 }

@@ -8,7 +8,7 @@ extension AssemblyPlanning {
         case reading(RevisionRead)
         case ready(Edit)
         /// The update has failed and stays as it is, for this reason.
-        case closed(String)
+        case closed(Cause)
 
         var isOpen: Bool {
             switch self {
@@ -20,17 +20,18 @@ extension AssemblyPlanning {
 
     func wayBack() -> WayBack {
         guard let failure = progress.failure else { return .notNeeded }
-        guard let settled = goal.settled else { return .closed("\(failure); no earlier revision has run") }
-        guard !goal.isWayBack else { return .closed("\(failure); this is the way back already") }
+        guard let settled = goal.settled else { return .closed(Cause(.noEarlierRevision, because: [failure])) }
+        guard !goal.isWayBack else { return .closed(Cause(.alreadyGoingBack, because: [failure])) }
         guard let stored = view.supplied[settled] else {
             return .reading(.init(assembly: name, number: settled, specification: view.specification?.modRevision ?? 0))
         }
         guard var restored = stored.value, restored.complaint(named: name) == nil, goal.number < .max else {
-            return .closed("\(failure); it cannot go back, because revision \(settled) is missing or unreadable")
+            return .closed(Cause(.revisionMissing, earlierRevision: settled, because: [failure]))
         }
         restored.revision = RevisionNote(
             number: goal.number + 1, cause: .failure, time: draft.now, by: draft.engine, restores: settled,
-            reason: failure.shortened)
+            reason: failure.sentence.shortened)
+        restored.revision?.failure = failure
         let value = stored.rewritten(restored)
         var edit = Edit(nil)
         edit.puts = [Keys.revision(name, goal.number + 1), Keys.specification(name)].map {
@@ -53,24 +54,24 @@ extension AssemblyPlanning {
         if case .closed(let reason) = wayBack { (outcome.failure, awaited) = (reason, reason) }
         guard let awaited else {
             outcome.settles = goal.number
-            outcome.conclusion = "revision \(goal.number) runs"
+            outcome.conclusion = Cause(.revisionRuns, revision: goal.number)
             return
         }
-        outcome.rollout =
-            "revision \(goal.number): \(all.count - pending.count) of \(counted(instances: all.count)) up to date; \(awaited)"
+        outcome.rollout = Cause(
+            .rollout, revision: goal.number, count: all.count - pending.count, total: all.count, because: [awaited])
     }
 
     /// Returns what the update waits for; nil if it is complete.
-    private func awaited(among pending: [InstanceID]) -> String? {
+    private func awaited(among pending: [InstanceID]) -> Cause? {
         guard let instance = pending.first(where: { progress.waits[$0] == nil }) ?? pending.first else {
             let ending = surplus.first ?? view.reports.keys.filter { !nodesWithFormerRun(of: $0).isEmpty }.min()
-            return ending.map { "the old run of \($0) is ending" }
+            return ending.map { Cause(.oldRunEnding, instance: $0) }
         }
         if let reason = progress.refusals[instance] ?? progress.waits[instance] { return reason }
-        guard let newest = roster[instance].last else { return "\(instance) has no place yet" }
+        guard let newest = roster[instance].last else { return Cause(.unplaced, instance: instance) }
         if let leaving = roster[instance].first(where: { $0.notes.isWithdrawn == true }) {
-            return "\(leaving) lingers while its clients follow"
+            return leaving.cause(.lingering)
         }
-        return "\(newest) \(newest.fault ?? (nodes.alive.contains(newest.node) ? "is starting" : "waits for its node"))"
+        return newest.fault ?? newest.cause(nodes.alive.contains(newest.node) ? .starting : .waitsForNode)
     }
 }

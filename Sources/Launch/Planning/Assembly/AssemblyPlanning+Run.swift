@@ -39,7 +39,7 @@ extension AssemblyPlanning {
         for holding in roster[instance] {
             if holding.isCompleted, holding.assignment.generation < goal.wanted.again?[instance.component] ?? .min {
                 // The next step places it again, because a completed instance has no room reserved.
-                remove(holding, because: "it is to run once more")
+                remove(holding, because: Cause(.runAgain))
                 continue
             }
             if holding.assignment.generation < generation {
@@ -51,7 +51,7 @@ extension AssemblyPlanning {
             if nodes.knowsRevisions(holding.node) {
                 roster.change(holding) { $0.assignment.restart = restart }
             } else {
-                progress.hindrances[instance] = "a policy cannot restart \(holding); upgrade gulpd there"
+                progress.blockers[instance] = holding.cause(.agentCannotRestart)
             }
         }
     }
@@ -64,7 +64,8 @@ extension AssemblyPlanning {
     /// Finds the busy instances and checks their deadlines. It also takes all withdrawals back: the round renews those
     /// that still have a reason.
     mutating func beginTurn(of component: ComponentSpecification, _ instances: [InstanceID]) -> Turn {
-        var turn = Turn(component: component, rule: goal.rule(for: component))
+        var turn = Turn(
+            component: component, rule: goal.rule(for: component), smallestBatch: configuration.smallestBatch)
         turn.missing = component.prerequisites.first { !progress.running.contains($0) }
         turn.awaited = turn.missing ?? component.prerequisites.first { !progress.updated.contains($0) }
         for instance in instances {
@@ -105,11 +106,12 @@ extension AssemblyPlanning {
         let detail = holding.report.flatMap {
             $0.unhealthy ?? $0.reason ?? ($0.failures ?? 0 > 0 ? $0.lastEnd?.text : nil)
         }
-        let late = "is not healthy after \(spoken(milliseconds: limit))" + (detail.map { ": \($0.shortened)" } ?? "")
-        let text = "\(holding) \(hasFailed ? holding.fault ?? late : late)"
+        var late = holding.cause(.notHealthyInTime, detail: detail)
+        late.milliseconds = limit
+        let cause = hasFailed ? holding.fault ?? late : late
         progress.hasOverdue = true
-        if roster[holding.instance].count > 1 { progress.hindrances[holding.instance] = text }
-        if decidesUpdate, progress.failure == nil { progress.failure = text }
+        if roster[holding.instance].count > 1 { progress.blockers[holding.instance] = cause }
+        if decidesUpdate, progress.failure == nil { progress.failure = cause }
         return true
     }
 
@@ -136,7 +138,9 @@ extension AssemblyPlanning {
         for holding in roster[instance] where !holding.assignment.run && !holding.isExcused && !goal.isOutdated(holding)
         {
             if let other = goal.isOnTrial(holding) ? turn.awaited : turn.missing {
-                if !holding.isCompleted { progress.waits[instance] = "\(instance) waits for \(other)" }
+                if !holding.isCompleted {
+                    progress.waits[instance] = Cause(.waitsForComponent, instance: instance, component: other)
+                }
             } else if let reason = formerRun(of: instance, holding.component, on: holding.node) {
                 progress.waits[instance] = reason
             } else {
@@ -176,8 +180,8 @@ extension AssemblyPlanning {
     mutating func dismiss(_ instance: InstanceID) {
         let held = roster[instance]
         let reason =
-            goal.components[instance.component].map { "\($0.name) has \(counted(instances: $0.count)) now" }
-            ?? "revision \(goal.number) has no component \(instance.component)"
+            goal.components[instance.component].map { Cause(.scaledDown, component: $0.name, count: $0.count) }
+            ?? Cause(.componentRemoved, component: instance.component, revision: goal.number)
         for holding in held {
             roster.change(holding) { $0.notes.dismissedBy = goal.number }
             guard letGo(holding) else { continue }
@@ -187,8 +191,4 @@ extension AssemblyPlanning {
             }
         }
     }
-}
-
-func spoken(milliseconds: Int64) -> String {
-    milliseconds.isMultiple(of: 1_000) ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms"
 }

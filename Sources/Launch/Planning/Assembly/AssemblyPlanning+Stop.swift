@@ -19,10 +19,10 @@ extension AssemblyPlanning {
         var outcome = Outcome(isStopping ? .stopping : .stopped)
         outcome.isStateFirst = true
         if draft.old != .stopping, isStopping || (wasPlaced && draft.old != .stopped) {
-            outcome.tell(.stopping, "it is being stopped: \(countedEnds(instances: roster.holdings.count))")
+            outcome.emit(.stopping, Cause(.stopping, count: roster.holdings.count))
         }
         if !isStopping, draft.old != .stopped {
-            outcome.tell(.stopped, wasPlaced ? "nothing of it runs; it keeps its places" : "it has not been placed")
+            outcome.emit(.stopped, Cause(wasPlaced ? .stopped : .neverPlaced))
         }
         return outcome
     }
@@ -39,7 +39,9 @@ extension AssemblyPlanning {
                     ?? held.last
             else { continue }
             for holding in held where holding.node != kept.node {
-                remove(holding, retiring: kept.notes.replaces == holding.token, because: "it is on \(kept.node) too")
+                remove(
+                    holding, retiring: kept.notes.replaces == holding.token,
+                    because: Cause(.alsoElsewhere, node: kept.node))
             }
             var turn = Turn(component: component, rule: goal.rule(for: component))
             if held.count == 1 { _ = depart(kept, &turn) }

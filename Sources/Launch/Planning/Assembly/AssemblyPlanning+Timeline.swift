@@ -2,51 +2,39 @@ import LaunchModel
 
 /// Copies revisions, decisions, health and ends to the events, each once.
 extension AssemblyPlanning {
-    mutating func tellRevisions() {
+    mutating func emitRevisions() {
         for note in goal.notes where note.number > draft.record.revision ?? 1 {
-            let restored = note.restores.map { "revision \($0)" } ?? "an earlier revision"
-            let cause =
-                switch note.cause {
-                case .launch, .update: "an update"
-                case .scale: "counts are changed"
-                case .policy: "policies are changed"
-                case .rollback: "a rollback to \(restored)"
-                case .cancel: "the update is cancelled, and it goes back to \(restored)"
-                case .failure: "the update has failed, and it goes back to \(restored): \(note.reason?.shortened ?? "")"
-                }
             var edit = Edit(nil)
-            let person = note.cause == .failure ? "" : asked(by: note.by, verified: note.verified)
-            edit.tell("revision \(note.number): \(cause)\(person)", nil)
+            edit.events = [Edit.Event(cause: note.announcement, note: note.cause == .failure ? nil : note)]
             edit.amendments = [.revision(note.number)]
             draft.edits.append(edit)
         }
     }
 
-    mutating func tellDecisions() {
+    mutating func emitDecisions() {
         let decisions = (view.currentSteering?.decisions ?? []).filter { $0.sequence > draft.record.lastDecision ?? 0 }
         for decision in decisions.sorted(by: { $0.sequence < $1.sequence }) {
             var edit = Edit(decision.instance)
-            let prefix = "policy \(decision.policy)"
-            edit.tell((decision.text.hasPrefix(prefix) ? decision.text : "\(prefix): \(decision.text)").shortened, nil)
+            edit.emit(decision.cause ?? Cause(.policyDecision, policy: decision.policy, detail: decision.text), nil)
             edit.amendments = [.lastDecision(decision.sequence)]
             draft.edits.append(edit)
         }
     }
 
-    /// Tells of failed checks and of ends, and thins the events out while the assembly flaps.
-    mutating func tellHealth(_ outcome: inout Outcome) {
+    /// Emits events for failed checks and for ends, and thins the events out while the assembly flaps.
+    mutating func emitHealth(_ outcome: inout Outcome) {
         draft.sumUpUnrest(outcome)
         var told: [String: Timestamp] = [:]
         for holding in roster.holdings.inOrder.flatMap(\.value) {
-            for kind in Trouble.allCases {
+            for kind in Incident.allCases {
                 let key = "\(holding.instance)@\(holding.token) \(kind.rawValue)"
                 told[key] = draft.notes.told?[key]
-                guard let (time, text) = holding.latest.flatMap(kind.find) else { continue }
+                guard let (time, cause) = kind.find(in: holding) else { continue }
                 // The state's own event has the answer of the first unhealthy instance.
-                if outcome.reason?.hasPrefix("\(holding) \(text)") == true { told[key] = time }
+                if outcome.reason?.first(cause.kind) == cause { told[key] = time }
                 guard told[key] != time, draft.admitUnrest(isCounted: false) else { continue }
                 var edit = Edit(holding.instance)
-                edit.tell("\(holding) \(text)", holding.node)
+                edit.emit(cause, holding.node)
                 edit.amendments = [.told(key, time)]
                 draft.edits.append(edit)
             }
@@ -54,36 +42,35 @@ extension AssemblyPlanning {
         draft.notes.told = told.isEmpty ? nil : told
 
         let states: Set<AssemblyState?> = [draft.old, outcome.state]
-        guard !outcome.tellings.isEmpty, states.isSubset(of: [.bootstrapped, .running, .posterror]) else {
+        guard !outcome.events.isEmpty, states.isSubset(of: [.bootstrapped, .running, .posterror]) else {
             return
         }
         if states.contains(.posterror) || (goal.settled != nil && !goal.isUpdating) {
-            if !draft.admitUnrest() { outcome.tellings = [] }
+            if !draft.admitUnrest() { outcome.events = [] }
         } else if goal.isUpdating {
             // The update's own events say why an instance does not run.
-            outcome.tellings = []
+            outcome.events = []
         }
     }
-
 }
 
-private enum Trouble: String, CaseIterable {
+/// The raw values are part of the keys of ``AssemblyRecord/Notes/told``.
+private enum Incident: String, CaseIterable {
     case check, end
 
-    func find(in report: Report) -> (time: Timestamp, text: String)? {
-        guard self == .end else { return report.unhealthy.map { (report.since, "is unhealthy: \($0.shortened)") } }
+    func find(in holding: Holding) -> (time: Timestamp, cause: Cause)? {
+        guard let report = holding.latest else { return nil }
+        guard self == .end else {
+            return report.unhealthy.map { (report.since, holding.cause(.unhealthy, detail: $0)) }
+        }
         // After the first few ends in a row, the state says that the instance does not stay up.
         guard let end = report.lastEnd, !report.isTroubling || report.state == .failed,
             end.lastLines != nil || report.state == .waiting
         else { return nil }
-        let log = end.lastLines.map { "; its last lines: " + $0.suffix(5).map(\.shortened).joined(separator: " | ") }
-        return (end.time, "has ended (\(end.text.shortened))\(log ?? "")")
+        let cause = Cause(
+            .ended, instance: holding.instance, node: holding.node, detail: end.text, lastLines: end.lastLines)
+        return (end.time, cause)
     }
-}
-
-/// Names the person behind a change, for the end of a sentence.
-func asked(by person: String?, verified: Bool?) -> String {
-    person.map { " (asked by \($0.shortened)\(verified == true ? "" : ", unverified"))" } ?? ""
 }
 
 extension StepDraft {
@@ -116,8 +103,10 @@ extension StepDraft {
         notes.unrest = .init(since: now)
         notes.unrest?.told = Self.unrestLimit
         var edit = Edit(nil)
-        let present = outcome.reason ?? "it is \(outcome.state)"
-        edit.tell("changes of health since \(unrest.since) that got no event: \(unrest.untold); now \(present)", nil)
+        let summary = Cause(
+            .healthSummary, name: outcome.state.rawValue, count: unrest.untold, time: unrest.since,
+            because: [outcome.reason])
+        edit.emit(summary, nil)
         edits.insert(edit, at: 0)
     }
 }

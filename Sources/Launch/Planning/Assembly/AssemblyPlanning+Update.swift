@@ -14,7 +14,7 @@ extension AssemblyPlanning {
                 $0.assignment.component = component
                 if !holding.isCompleted { ($0.assignment.run, $0.notes.isExcused) = (false, true) }
             }
-            roster.tell(of: holding, "\(holding.instance) has completed before, and does not run again")
+            roster.emit(of: holding, holding.cause(.jobKept))
         }
     }
 
@@ -22,7 +22,7 @@ extension AssemblyPlanning {
         let (instance, component) = (old.instance, turn.component)
         guard !old.isUnreported, nodes.alive.contains(old.node) || old.hasEnded else { return }
         if let other = turn.awaited, old.assignment.run || old.isCompleted {
-            progress.waits[instance] = "\(instance) waits for \(other)"
+            progress.waits[instance] = Cause(.waitsForComponent, instance: instance, component: other)
             return
         }
         let overlaps = mayOverlap(old, component)
@@ -32,21 +32,26 @@ extension AssemblyPlanning {
         let pin = pin(of: old, component)
         let obstacle = obstacleInPlace(old, component)
         let mayStay = obstacle == nil && pin ?? old.node == old.node
-        if mayStay, !overlaps { return updateInPlace(old, &turn) }
-        if pin == old.node, let obstacle { return refuseUpdate(of: old, "\(obstacle); its volumes are there", turn) }
+        if mayStay, let reason = reasonAgainstOverlap(old, component) {
+            return updateInPlace(old, &turn, because: reason)
+        }
+        if pin == old.node, let obstacle { return refuseUpdate(of: old, obstacle.pinned(instance, to: old.node), turn) }
+        let unfit = obstacle?.obstacles[old.node].map { Cause(.unfitNode, node: old.node, because: [$0]) }
         let mayPause = mayStay && turn.rule.maxUnavailable > 0
         switch findNode(for: instance, component, only: pin) {
         case .success(let node)
         where mayPause && placement.harmsSpread(moving: instance, from: old.node, to: node, in: goal.specification):
-            updateInPlace(old, &turn)
+            updateInPlace(old, &turn, because: .harmsSpread)
         case .success(let node):
-            relocate(old, to: node, as: component, &turn, isUpdate: true, because: "revision \(goal.number) changes it")
-        case .failure where mayPause: updateInPlace(old, &turn)
+            let need = mayStay ? nil : unfit ?? Cause(.findsVolumes)
+            let reason = Cause(.changedByRevision, revision: goal.number, because: [need])
+            relocate(old, to: node, as: component, &turn, isUpdate: true, because: reason)
+        case .failure where mayPause: updateInPlace(old, &turn, because: .noSecondNode)
         case .failure(let refusal) where mayStay:
-            refuseUpdate(of: old, "max-unavailable 0 needs a second node for the new run, and \(refusal)", turn)
+            refuseUpdate(of: old, Cause(.needsSecondNode, because: [refusal.cause]), turn)
         case .failure(let refusal):
-            let own = obstacle?.nodes[old.node].map { "its node \(old.node) \($0), and " } ?? ""
-            refuseUpdate(of: old, own + refusal.description, turn)
+            refuseUpdate(
+                of: old, unfit.map { Cause(.ownNodeUnfit, because: [$0, refusal.cause]) } ?? refusal.cause, turn)
         }
     }
 
@@ -68,7 +73,7 @@ extension AssemblyPlanning {
         return refusal
     }
 
-    private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn) {
+    private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn, because reason: Cause.Kind) {
         guard admit(old, &turn, ignoringStuck: false), letGo(old) else { return }
         var new = old
         if nodes.knowsRevisions(old.node) {
@@ -81,7 +86,9 @@ extension AssemblyPlanning {
         new.notes.introduced = goal.number
         new.notes.completion = directory.completion(of: old)
         roster.change(old) { $0 = new }
-        roster.tell(of: new, "\(old) is replaced in place by revision \(goal.number)")
+        var event = old.cause(.replacedInPlace, because: Cause(reason))
+        event.revision = goal.number
+        roster.emit(of: new, event)
         if !old.isCompleted { placement.release(old.claim) }
         placement.occupy(old.isCompleted ? new.claim : new.claim.covering(old.claim))
     }
@@ -92,7 +99,7 @@ extension AssemblyPlanning {
     /// - Returns: whether the agent has no run, and will start one when it is told to.
     private mutating func haltOnEarlierRelease(_ old: Holding) -> Bool {
         if old.isCompleted {
-            remove(old, because: "revision \(goal.number) runs it again")
+            remove(old, because: Cause(.revisionRunsAgain, revision: goal.number))
             roster.attach(to: old.instance) { $0.amendments.append(.removedJob(old.instance, isRemoved: true)) }
             return false
         }
@@ -102,18 +109,18 @@ extension AssemblyPlanning {
             && draft.clocks.hasHeld(.halted(old.instance), for: 1_000)
     }
 
-    private mutating func refuseUpdate(of old: Holding, _ reason: String, _ turn: Turn) {
+    private mutating func refuseUpdate(of old: Holding, _ reason: Cause, _ turn: Turn) {
         progress.refusals[old.instance] = reason
         countAsUnplaced(old.instance, reason, turn)
     }
 
     /// Runs the deadline of an instance for which the update finds no node.
-    mutating func countAsUnplaced(_ instance: InstanceID, _ reason: String, _ turn: Turn) {
+    mutating func countAsUnplaced(_ instance: InstanceID, _ reason: Cause, _ turn: Turn) {
         guard goal.isUpdating, turn.awaited == nil else { return }
         progress.isTimed = true
         let limit = turn.rule.healthyWithinMilliseconds
         if draft.clocks.hasHeld(.unplaced(instance, revision: goal.number), for: limit), progress.failure == nil {
-            progress.failure = "\(instance) has no place after \(spoken(milliseconds: limit)): \(reason)"
+            progress.failure = Cause(.noPlaceInTime, instance: instance, milliseconds: limit, because: [reason])
         }
         let leaving = progress.needsRoomOfSurplus ? [] : surplus.flatMap { roster[$0] }
         guard !leaving.isEmpty else { return }

@@ -9,6 +9,7 @@ struct AssemblyPlanning {
     let view: AssemblyView
     let goal: Goal
     let nodes: NodesNow
+    let configuration: Planner.Configuration
     var placement: Placement
     var draft: StepDraft
     var roster: Roster
@@ -18,17 +19,20 @@ struct AssemblyPlanning {
     /// The findings of one pass over the components.
     struct Progress {
         /// Why an instance that needs a node has none.
-        var refusals: [InstanceID: String] = [:]
+        var refusals: [InstanceID: Cause] = [:]
+        /// Placement's whole answer, for the first refused instance of each component and for those tied to a node.
+        var placementRefusals: [InstanceID: Placement.Refusal] = [:]
+        var refusedComponents: Set<String> = []
         /// Why an instance is not replaced or moved.
-        var hindrances: [InstanceID: String] = [:]
+        var blockers: [InstanceID: Cause] = [:]
         /// The instances that wait for their turn, with the reason.
-        var waits: [InstanceID: String] = [:]
+        var waits: [InstanceID: Cause] = [:]
         /// The components whose instances all run or have completed.
         var running: Set<String> = []
         /// The components that have reached the revision, as have all their prerequisites.
         var updated: Set<String> = []
         /// Why the update has failed.
-        var failure: String?
+        var failure: Cause?
         /// A deadline is running that will decide the update.
         var isTimed = false
         /// Some run is unready beyond its time.
@@ -40,11 +44,12 @@ struct AssemblyPlanning {
 
     var name: String { draft.name }
 
-    init(_ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement) {
+    init(_ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement, configuration: Planner.Configuration) {
         view = draft.view
         self.draft = draft
         self.goal = goal
         self.nodes = nodes
+        self.configuration = configuration
         self.placement = placement
         self.placement.follow(goal.specification)
         roster = Roster(view, alive: nodes.alive)
@@ -53,20 +58,20 @@ struct AssemblyPlanning {
 
     /// Adds the edits to the draft, and returns the state that follows.
     mutating func plan() -> Outcome {
-        tellRevisions()
-        tellDecisions()
+        emitRevisions()
+        emitDecisions()
         var outcome = goal.wanted.state == .stopped ? stop() : run()
         outcome.waitsForRoom = progress.waitsForRoom
         let isHeldUp = outcome.state == .posterror || progress.hasOverdue
-        for found in [isHeldUp ? progress.waits : [:], progress.hindrances, progress.refusals] {
-            outcome.hindrances.merge(found) { _, later in later }
+        for found in [isHeldUp ? progress.waits : [:], progress.blockers, progress.refusals] {
+            outcome.blockers.merge(found) { _, later in later }
         }
         return outcome
     }
 
     private mutating func run() -> Outcome {
         if roster.holdings.isEmpty, goal.settled == nil, var outcome = placeAll() {
-            tellHealth(&outcome)
+            emitHealth(&outcome)
             return outcome
         }
         let before = (roster, directory)
@@ -76,7 +81,7 @@ struct AssemblyPlanning {
         if wayBack.isOpen { (roster, directory) = before }
         var outcome = runOutcome()
         describeRollout(&outcome, wayBack)
-        tellHealth(&outcome)
+        emitHealth(&outcome)
         // Endpoints come first. If the edits need several steps, an address is then withdrawn early, never late.
         publishEndpoints()
         let edits = roster.edits
@@ -87,8 +92,3 @@ struct AssemblyPlanning {
         return outcome
     }
 }
-
-func counted(instances count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
-
-/// `1 instance ends`, `2 instances end`
-func countedEnds(instances count: Int) -> String { "\(counted(instances: count)) end\(count == 1 ? "s" : "")" }

@@ -1,19 +1,19 @@
 import LaunchModel
 
 /// An assignment of an instance, with what its agent says of it.
-struct Holding {
-    let node: String
-    var assignment: Assignment
+package struct Holding: Sendable {
+    package let node: String
+    package var assignment: Assignment
     /// Both revisions are 0 if this step creates the assignment.
-    var token: Int64 = 0
+    package var token: Int64 = 0
     var modRevision: Int64 = 0
     /// The agent's report on this assignment. It may be about a run that the assignment no longer wants.
-    var latest: Report?
+    package var latest: Report?
     /// The store shows the address as withdrawn.
     var wasWithdrawn = false
 
-    var instance: InstanceID { assignment.instance }
-    var component: ComponentSpecification { assignment.component }
+    package var instance: InstanceID { assignment.instance }
+    package var component: ComponentSpecification { assignment.component }
 
     var notes: Assignment.Notes {
         get { assignment.notes ?? .init() }
@@ -34,14 +34,14 @@ struct Holding {
     }
 
     var isExcused: Bool { notes.isExcused == true }
-    var isCompleted: Bool { isExcused || runReport?.state == .completed }
+    package var isCompleted: Bool { isExcused || runReport?.state == .completed }
 
     /// Whether the instance has ended and only a person can run it again.
-    var hasEnded: Bool { isExcused || report?.isFinal == true }
+    package var hasEnded: Bool { isExcused || report?.isFinal == true }
 
     /// Whether the run is healthy. A new generation does not interrupt it.
     var isServing: Bool { assignment.run && runReport?.state == .running }
-    var isUp: Bool { isServing || isCompleted }
+    package var isUp: Bool { isServing || isCompleted }
 
     /// Whether the instance runs in this generation, or has completed.
     var isSatisfied: Bool { isCompleted || (assignment.run && report?.state == .running) }
@@ -52,26 +52,28 @@ struct Holding {
     /// Whether the agent still has the run of an earlier revision.
     var awaitsOldRun: Bool { latest?.state.isLive == true && latest?.revision ?? 1 != assignment.revision ?? 1 }
 
-    /// Describes a fault of the run that waiting will not solve.
-    var fault: String? {
+    /// A fault of the run that waiting will not solve.
+    var fault: Cause? {
         guard let report, !isSatisfied else { return nil }
-        if report.state == .failed { return "failed: \(report.reason?.shortened ?? "its agent gives no reason")" }
-        guard report.state.isLive else { return nil }
-        if let answer = report.unhealthy { return "is unhealthy: \(answer.shortened)" }
-        guard report.isTroubling else { return nil }
-        let ends =
-            "it ended \(report.failures ?? 0) times in a row" + (report.lastEnd.map { ", last: \($0.text)" } ?? "")
-        return "\(Self.crashLoop) \((report.reason ?? ends).shortened); it is started again and again, see "
-            + "\"megam logs \(instance.assembly)\"; to change the file, use \"megam update FILE\""
+        var fault: Cause
+        if report.state == .failed {
+            fault = cause(.failed, detail: report.reason)
+        } else if report.state.isLive, let answer = report.unhealthy {
+            return cause(.unhealthy, detail: answer)
+        } else if report.state.isLive, report.isTroubling {
+            fault = cause(.crashLoop, count: report.failures, detail: report.reason ?? report.lastEnd?.text)
+        } else {
+            return nil
+        }
+        if !report.hasLog { fault.lastLines = [] }
+        return fault
     }
 
-    private static let crashLoop = "does not stay up:"
-
-    /// Whether two reasons say of the same instance and node that it does not stay up. The rest of such a sentence
-    /// changes twice with each restart.
-    static func isSameCrashLoop(_ one: String, _ other: String) -> Bool {
-        let head = one.prefix { $0 != ":" } + ":"
-        return head.hasSuffix(crashLoop) && other.hasPrefix(head)
+    /// Returns a cause about this instance on this node.
+    package func cause(_ kind: Cause.Kind, count: Int? = nil, detail: String? = nil, because reason: Cause? = nil)
+        -> Cause
+    {
+        Cause(kind, instance: instance, node: node, count: count, detail: detail, because: [reason])
     }
 
     var claim: Step.Reservation {
@@ -79,11 +81,17 @@ struct Holding {
     }
 }
 
-extension Holding: CustomStringConvertible {
-    var description: String { "\(instance) on \(node)" }
+extension Report {
+    /// Whether the instance's log may explain its state. A run that never started, or printed nothing, left none.
+    package var hasLog: Bool { lastEnd == nil ? startedAt != nil : lastEnd?.lastLines?.isEmpty == false }
 }
 
 extension AssemblyView {
+    /// Returns an instance's assignments, the oldest first.
+    package func holdings(of instance: InstanceID) -> [Holding] {
+        (assignments[instance] ?? [:]).keys.compactMap { holding(of: instance, on: $0) }.sorted { $0.token < $1.token }
+    }
+
     /// Returns nil if there is no such assignment, or it cannot be read or names another instance.
     func holding(of instance: InstanceID, on node: String) -> Holding? {
         guard let stored = assignments[instance]?[node], let assignment = stored.value, assignment.instance == instance
@@ -92,11 +100,6 @@ extension AssemblyView {
             node: node, assignment: assignment, token: stored.createRevision, modRevision: stored.modRevision,
             latest: report(of: instance, on: node), wasWithdrawn: assignment.notes?.isWithdrawn == true)
     }
-}
-
-extension String {
-    /// The text cut to 1,000 bytes, so that foreign words cannot make a transaction too large.
-    var shortened: String { utf8.count <= 1_000 ? self : String(decoding: utf8.prefix(1_000), as: UTF8.self) + "…" }
 }
 
 extension Int {

@@ -102,21 +102,13 @@ struct Removal {
         var outcome = Outcome(.destroying)
         outcome.isStateFirst = true
         if !hasBegun {
-            let count = view.assignments.count
-            outcome.tell(
-                .destroying,
-                count == 0 ? "it is being destroyed" : "it is being destroyed: \(countedEnds(instances: count))")
+            outcome.emit(.destroying, Cause(.destroying, count: view.assignments.count))
             let lost = draft.formerNodes.subtracting(nodes.alive).sorted()
-            if !lost.isEmpty {
-                outcome.tell(
-                    .destroying,
-                    "\(lost.joined(separator: ", ")) \(lost.count == 1 ? "is" : "are") lost: what is left of it there ends, "
-                        + "and is deleted, when the node is back")
-            }
+            if !lost.isEmpty { outcome.emit(.destroying, Cause(.destroyedOnReturn, names: lost)) }
         }
         if hasOrders, view.assignments.isEmpty, view.reports.isEmpty {
             outcome.state = .destroyed
-            outcome.tell(.destroyed, "nothing of it is left on the nodes that are up")
+            outcome.emit(.destroyed, Cause(.destroyed))
         }
         return outcome
     }

@@ -21,12 +21,10 @@ struct Roster {
                 guard var holding = view.holding(of: instance, on: node),
                     holding.assignment.launch == view.specification?.createRevision
                 else {
-                    let reason =
-                        stored.complaint.map { "it cannot be read: \($0)" }
-                        ?? "it belongs to no instance of this launch"
+                    let event = Cause(.strayRemoved, instance: instance, node: node, detail: stored.complaint)
                     strays[instance] = Edit(instance)
                     strays[instance]?.delete(Keys.assignment(node, instance), stored.modRevision)
-                    strays[instance]?.tell("removed the assignment of \(instance) to \(node): \(reason)", node)
+                    strays[instance]?.emit(event, node)
                     continue
                 }
                 if !alive.contains(node), holding.latest?.isFinal != true { holding.latest = nil }
@@ -65,8 +63,8 @@ struct Roster {
         add(&extras[instance, default: Edit(instance)])
     }
 
-    mutating func tell(of holding: Holding, _ text: String) {
-        attach(to: holding.instance) { $0.tell(text, holding.node) }
+    mutating func emit(of holding: Holding, _ cause: Cause) {
+        attach(to: holding.instance) { $0.emit(cause, holding.node) }
     }
 
     var edits: [Edit] { strays.inOrder.map(\.value) + order.compactMap(edit) }

@@ -8,7 +8,10 @@ struct Round {
     /// The next step; nil if there is nothing to do now.
     private(set) var step: Step?
 
-    init(_ empty: StepDraft, nodes: NodesNow, placement: Placement, queue: RequestQueue) {
+    init(
+        _ empty: StepDraft, nodes: NodesNow, placement: Placement, queue: RequestQueue,
+        configuration: Planner.Configuration
+    ) {
         draft = empty
         let view = draft.view
         var removal = Removal(draft: draft, nodes: nodes)
@@ -21,12 +24,13 @@ struct Round {
             draft = removal.draft
         } else if let complaint = unsoundness {
             var refused = Outcome(view.assignments.isEmpty ? .preerror : .posterror, reason: complaint)
-            if draft.old != refused.state { refused.tell(refused.state, complaint) }
-            refused.hindrances = view.assignments.mapValues { _ in complaint }
+            if draft.old != refused.state { refused.emit(refused.state, complaint) }
+            refused.blockers = view.assignments.mapValues { _ in complaint }
             outcome = refused
         } else if let specification = view.specification?.value, let wanted = view.wanted?.value {
             var planning = AssemblyPlanning(
-                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement)
+                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement,
+                configuration: configuration)
             outcome = planning.plan()
             (draft, goal) = (planning.draft, planning.goal)
         }
@@ -44,20 +48,13 @@ struct Round {
         }
     }
 
-    private var unsoundness: String? {
+    private var unsoundness: Cause? {
         let (name, specification) = (draft.name, draft.view.specification)
-        let remedy = "; destroy it and launch one that is sound"
-        if let complaint = specification?.complaint {
-            return "its specification cannot be read: \(complaint.shortened)\(remedy)"
-        }
+        if let complaint = specification?.complaint { return Cause(.unreadableSpecification, detail: complaint) }
         if let complaint = specification?.value?.complaint(named: name) {
-            return "its specification is not sound: \(complaint.description.shortened)\(remedy)"
+            return Cause(.invalidSpecification, detail: complaint.description)
         }
-        guard let wanted = draft.view.wanted else {
-            return "nothing says what is wanted of it (\(Keys.wanted(name)) is missing); start, stop or destroy it"
-        }
-        return wanted.complaint.map {
-            "what is wanted of it cannot be read: \($0.shortened); start, stop or destroy it"
-        }
+        guard let wanted = draft.view.wanted else { return Cause(.missingWanted, name: name) }
+        return wanted.complaint.map { Cause(.unreadableWanted, detail: $0) }
     }
 }

@@ -4,6 +4,8 @@ import LaunchModel
 struct Turn {
     let component: ComponentSpecification
     let rule: UpdateRule
+    /// See ``Planner/Configuration/smallestBatch``.
+    var smallestBatch = 0
     /// A prerequisite that does not run.
     var missing: String?
     /// A prerequisite that does not run or has not reached the revision.
@@ -19,7 +21,7 @@ struct Turn {
     mutating func admit(_ instance: InstanceID, ignoringStuck: Bool) -> Bool {
         var others = busy.count - (busy.contains(instance) ? 1 : 0)
         if ignoringStuck { others -= stuck.count - (stuck.contains(instance) ? 1 : 0) }
-        guard others < max(1, rule.maxUnavailable) else { return false }
+        guard others < max(1, rule.maxUnavailable) || others < smallestBatch else { return false }
         busy.insert(instance)
         return true
     }

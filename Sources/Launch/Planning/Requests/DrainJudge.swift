@@ -7,10 +7,10 @@ struct DrainJudge {
 
     /// - Parameters:
     ///   - tenants: the assemblies that occupy the node.
-    ///   - hindrances: the findings of their last rounds.
-    func verdict(tenants: Set<String>, hindrances: [String: [InstanceID: String]]) -> RequestQueue.Verdict {
-        guard view.drains.contains(node) else { return .ended(.superseded, "the drain was cancelled") }
-        var (tied, hindered): ([String], [String]) = ([], [])
+    ///   - blockers: the findings of their last rounds.
+    func verdict(tenants: Set<String>, blockers: [String: [InstanceID: Cause]]) -> RequestQueue.Verdict {
+        guard view.drains.contains(node) else { return .ended(.superseded, Cause(.drainCancelled)) }
+        var (tied, blocked): ([Cause], [Cause]) = ([], [])
         var isMoving = (view.liveRuns[node] ?? []).contains {
             view.assemblies[$0.assembly]?.assignments[$0]?[node] == nil
         }
@@ -18,23 +18,21 @@ struct DrainJudge {
             guard let assembly = view.assemblies[name] else { continue }
             for instance in assembly.assignments.keys.sorted() {
                 guard let holding = assembly.holding(of: instance, on: node), !holding.hasEnded else { continue }
-                guard let hindrance = hindrances[name]?[instance] else {
+                guard let blocker = blockers[name]?[instance] else {
                     isMoving = true
                     continue
                 }
                 if let tie = holding.component.hasVolumes ? volumesStay(of: instance, on: node) : holding.runsOnlyOnce {
                     tied.append(tie)
                 } else {
-                    hindered.append("\(instance): \(hindrance)")
+                    blocked.append(Cause(.blocked, instance: instance, because: [blocker]))
                 }
             }
         }
-        if isMoving { return .working("instances are leaving \(node)") }
-        let staying = hindered + tied
-        guard !staying.isEmpty else { return .ended(.done, "nothing runs on \(node)") }
-        let list =
-            "\(counted(instances: staying.count)) stay\(staying.count == 1 ? "s" : ""): "
-            + staying.prefix(10).joined(separator: "; ") + (staying.count > 10 ? "; and more" : "")
-        return hindered.isEmpty ? .ended(.done, list) : .hindered(list)
+        if isMoving { return .working(Cause(.draining, node: node)) }
+        let staying = blocked + tied
+        guard !staying.isEmpty else { return .ended(.done, Cause(.drained, node: node)) }
+        let cause = Cause(.staying, count: staying.count, because: Array(staying.prefix(10)))
+        return blocked.isEmpty ? .ended(.done, cause) : .blocked(cause)
     }
 }

@@ -12,13 +12,14 @@ struct RequestJudge {
         guard let outcome, place >= view.specification?.createRevision ?? .max else {
             if request.action == .destroy { return .ended(.done, nil) }
             return view.specification == nil
-                ? .ended(.failed, "there is no such assembly") : .ended(.superseded, "the assembly was destroyed")
+                ? .ended(.failed, Cause(.noSuchAssembly)) : .ended(.superseded, Cause(.assemblyDestroyed))
         }
         if outcome.state == .destroying || outcome.state == .destroyed {
-            return request.action == .destroy ? .working(nil) : .ended(.superseded, "the assembly is being destroyed")
+            return request.action == .destroy ? .working(nil) : .ended(.superseded, Cause(.assemblyDestroying))
         }
         guard let goal else { return .ended(.failed, outcome.reason) }
-        let otherwise = RequestQueue.Verdict.ended(.superseded, "the assembly is wanted \(goal.wanted.state) now")
+        let otherwise = RequestQueue.Verdict.ended(
+            .superseded, Cause(.wantedOtherwise, name: goal.wanted.state.rawValue))
         let isStoppedLater = view.requests.values.contains { $0.createRevision > place && $0.value?.action == .stop }
         switch request.action {
         case .destroy, .drain: return otherwise
@@ -29,18 +30,18 @@ struct RequestJudge {
             guard goal.wanted.state == .running else { return otherwise }
             if outcome.state == .running { return .ended(.done, nil) }
             if request.action == .launch, let verdict = supersession(of: 1, goal) { return verdict }
-            return outcome.error.map { .hindered($0) } ?? .working(outcome.reason)
+            return outcome.error.map { .blocked($0) } ?? .working(outcome.reason)
         case .move:
             return isStoppedLater && goal.wanted.state == .stopped ? otherwise : move(request.instance, goal, outcome)
         case .update, .scale, .policy, .rollback, .cancel:
             let number = request.revision ?? goal.number
             if let verdict = failure(of: number, goal, outcome) ?? supersession(of: number, goal) { return verdict }
             if let settled = outcome.settles ?? goal.settled, settled >= min(number, goal.number) {
-                return .ended(.done, "revision \(settled) runs")
+                return .ended(.done, Cause(.revisionRuns, revision: settled))
             }
-            guard goal.wanted.state == .stopped else { return rollout(outcome, prefix: "") }
+            guard goal.wanted.state == .stopped else { return rollout(outcome) { $0 } }
             return isStoppedLater || request.state == .working
-                ? otherwise : .ended(.done, "the assembly is stopped; revision \(number) runs from its next start")
+                ? otherwise : .ended(.done, Cause(.revisionDeferred, revision: number))
         }
     }
 
@@ -48,7 +49,9 @@ struct RequestJudge {
     private func supersession(of number: Int, _ goal: Goal) -> RequestQueue.Verdict? {
         guard goal.settled != number, let later = goal.notes.first(where: { $0.number > number && $0.changesRuns })
         else { return nil }
-        return .ended(.superseded, "revision \(later.number) (\(later.cause)) has replaced revision \(number)")
+        return .ended(
+            .superseded, Cause(.superseded, name: later.cause.rawValue, revision: later.number, earlierRevision: number)
+        )
     }
 
     /// An update that went back ends when the way back does, so that its sender finds the assembly restored.
@@ -56,33 +59,33 @@ struct RequestJudge {
         guard let back = goal.notes.first(where: { $0.number > number && $0.changesRuns }), back.cause == .failure,
             let restored = back.restores, restored < number
         else { return nil }
-        let reason = back.reason?.shortened ?? "the update has failed"
+        let reason = back.failureCause ?? Cause(text: "the update has failed")
         guard outcome.rollout != nil, goal.number == back.number else {
-            return .ended(.failed, "\(reason); it went back to revision \(restored)")
+            return .ended(.failed, Cause(.wentBack, earlierRevision: restored, because: [reason]))
         }
-        return rollout(outcome, prefix: "\(reason); it goes back to revision \(restored): ")
+        return rollout(outcome) { Cause(.goingBack, earlierRevision: restored, because: [reason, $0]) }
     }
 
-    private func rollout(_ outcome: Outcome, prefix: String) -> RequestQueue.Verdict {
-        if let failure = outcome.failure { return .ended(.failed, prefix + failure) }
-        if let obstacle = outcome.obstacle { return .hindered(prefix + obstacle) }
-        return .working(outcome.rollout.map { prefix + $0 })
+    private func rollout(_ outcome: Outcome, within context: (Cause) -> Cause) -> RequestQueue.Verdict {
+        if let failure = outcome.failure { return .ended(.failed, context(failure)) }
+        if let obstacle = outcome.obstacle { return .blocked(context(obstacle)) }
+        return .working(outcome.rollout.map(context))
     }
 
     private func move(_ instance: InstanceID?, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {
-        guard let instance, goal.wants(instance) else { return .ended(.failed, "the assembly has no such instance") }
+        guard let instance, goal.wants(instance) else { return .ended(.failed, Cause(.noSuchInstance)) }
         let held = (view.assignments[instance] ?? [:]).inOrder.compactMap { view.holding(of: instance, on: $0.key) }
         if held.count == 1, let holding = held.first {
             if goal.wanted.moveOrder(for: holding) != nil {
-                if holding.hasEnded { return .ended(.failed, "\(holding) has ended, so there is nothing to move") }
+                if holding.hasEnded { return .ended(.failed, holding.cause(.nothingToMove)) }
             } else if let node = goal.wanted.moves?["\(instance)"]?.node, node != holding.node {
                 return .ended(
-                    .failed, "\(instance) was placed on \(holding.node) before it could move to \(node); move it again")
+                    .failed, Cause(.placedElsewhere, instance: instance, node: node, from: holding.node))
             } else if holding.isUp || outcome.state == .stopped {
-                return .ended(.done, "\(instance) is on \(holding.node)")
+                return .ended(.done, holding.cause(.arrived))
             }
         }
-        let fault = held.lazy.compactMap { holding in holding.fault.map { "\(holding) \($0)" } }.first
-        return (outcome.hindrances[instance] ?? fault).map { .hindered($0) } ?? .working(nil)
+        let fault = held.lazy.compactMap(\.fault).first
+        return (outcome.blockers[instance] ?? fault).map { .blocked($0) } ?? .working(nil)
     }
 }

@@ -6,10 +6,10 @@ import LaunchModel
 /// transactions that are written anyway, and giving it up undoes nothing.
 struct RequestQueue {
     enum Verdict {
-        case working(String?)
+        case working(Cause?)
         /// The work has met an obstacle.
-        case hindered(String)
-        case ended(Request.State, String?)
+        case blocked(Cause)
+        case ended(Request.State, Cause?)
     }
 
     /// A request is given up when this attempt meets an obstacle too. The pauses double from one second.
@@ -40,7 +40,7 @@ struct RequestQueue {
                 edit.compares = [.init(key: Keys.request(id), modRevision: stored.modRevision)]
                 edit.puts = [.init(key: Keys.request(id), value: stored.rewritten(new))]
                 if old.state == .queued { edit.takesUp = new }
-                old.reason = new.reason
+                (old.reason, old.cause) = (new.reason, new.cause)
                 edit.isMinor = old == new
                 edits.append(edit)
             }
@@ -54,10 +54,12 @@ struct RequestQueue {
         (new.state, new.claim, new.retryAt) = (.working, claim, nil)
         new.attempts = min(max(1, request.attempts), Self.attempts)
         switch verdict {
-        case .working(let reason): new.reason = reason
-        case .ended(let state, let reason): (new.state, new.reason, new.claim, new.endedAt) = (state, reason, nil, now)
-        case .hindered(let reason):
-            new.reason = reason
+        case .working(let cause): (new.reason, new.cause) = (cause?.sentence, cause)
+        case .ended(let state, let cause):
+            (new.state, new.claim, new.endedAt) = (state, nil, now)
+            (new.reason, new.cause) = (cause?.sentence, cause)
+        case .blocked(let cause):
+            (new.reason, new.cause) = (cause.sentence, cause)
             if let retryAt = request.retryAt {
                 // A moment beyond every pause comes from a clock that is wrong.
                 if (1...60_000).contains(retryAt.milliseconds - now.milliseconds) {
@@ -67,7 +69,7 @@ struct RequestQueue {
                 new.attempts += 1
             }
             guard new.attempts < Self.attempts else {
-                return advanced(new, by: .ended(.failed, "given up after \(Self.attempts) attempts: \(reason)"))
+                return advanced(new, by: .ended(.failed, Cause(.givenUp, count: Self.attempts, because: [cause])))
             }
             new.retryAt = Timestamp(milliseconds: now.milliseconds + 500 << Int64(new.attempts))
         }

@@ -23,6 +23,8 @@ public struct AssemblyView: Sendable, Hashable {
     /// The old revisions that were read for the present specification, by number.
     package var supplied: [Int: Stored<AssemblySpecification>] = [:]
 
+    package init() {}
+
     /// The policy manager's decisions; nil unless they are about this launch.
     public var currentSteering: Steering? {
         steering?.value?.launch == specification?.createRevision ? steering?.value : nil
@@ -41,10 +43,14 @@ public struct AssemblyView: Sendable, Hashable {
         return stored
     }
 
-    /// Returns where an instance's newest data is. Volumes that a person has ordered to be deleted do not count.
-    package func newestVolume(of instance: InstanceID, _ component: ComponentSpecification) -> (
-        token: Int64, node: String
-    )? {
+    /// Returns where an instance's newest data is.
+    func newestVolume(of instance: InstanceID, _ component: ComponentSpecification) -> (token: Int64, node: String)? {
+        volumes(of: instance, component).max { $0 < $1 }
+    }
+
+    /// Returns where an instance has data. Volumes that a person has ordered to be deleted do not count.
+    package func volumes(of instance: InstanceID, _ component: ComponentSpecification) -> [(token: Int64, node: String)]
+    {
         var found: [(token: Int64, node: String)] = []
         for volume in component.volumes ?? [] {
             let id = VolumeRecord.ID(instance, name: volume.name)
@@ -54,7 +60,7 @@ public struct AssemblyView: Sendable, Hashable {
                 if orders.allSatisfy({ $0?[node] ?? .min <= token }) { found.append((token, node)) }
             }
         }
-        return found.max { $0 < $1 }
+        return found
     }
 
     var isEmpty: Bool {

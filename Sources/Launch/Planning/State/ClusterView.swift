@@ -41,6 +41,21 @@ public struct ClusterView: Sendable {
     /// An empty store at a revision.
     public init(revision: Int64 = 0) { self.revision = revision }
 
+    /// Makes a view of records that were read already, for a ``DryRun``.
+    package init(
+        revision: Int64, nodes: [String: Stored<NodeRecord>], alive: [String: Stored<NodePresence>],
+        drains: Set<String>, assemblies: [String: AssemblyView]
+    ) {
+        self.revision = revision
+        self.nodes = nodes
+        self.alive = alive
+        self.drains = drains
+        self.assemblies = assemblies
+    }
+
+    /// Makes the next planner look at everything, as it does with a fresh read.
+    mutating func markAllChanged() { changes.concernAll = true }
+
     /// Whether the view contains all of the engine's commits. If not, the watch will deliver the rest.
     public var isWhole: Bool { revision >= forgotten }
 

@@ -65,6 +65,8 @@ public struct Step: Sendable, Hashable {
     /// that are left for the assembly's next steps.
     public var reservations: [Reservation] = []
 
+    /// The events among the puts.
+    public var events: [AssemblyEvent] = []
     /// Sentences that describe the step in the log.
     public var story: [String] = []
 

@@ -4,7 +4,7 @@ import Retry
 /// Tracks steps that are in flight or have failed. It knows which subjects must wait, and which room is claimed
 /// although the store does not show it yet.
 ///
-/// Moments are milliseconds on the clock of ``Planner/Moment/uptime``.
+/// Moments are milliseconds on the clock of ``Planner/Time/uptime``.
 package struct StepBook: Sendable {
     private enum Hold: Sendable {
         /// A transaction is in flight.

@@ -12,12 +12,19 @@ struct Edit {
         case volumeOrder(node: String)
     }
 
+    struct Event {
+        var cause: Cause
+        var node: String?
+        /// The revision whose author the event names.
+        var note: RevisionNote?
+    }
+
     var instance: InstanceID?
     var compares: [Step.Compare] = []
     var puts: [Step.Put] = []
     var deletes: [String] = []
     var reservations: [Step.Reservation] = []
-    var events: [(text: String, node: String?)] = []
+    var events: [Event] = []
     var amendments: [Amendment] = []
     /// A request that the engine takes up with this edit. The step's events name its sender.
     var takesUp: Request?
@@ -31,7 +38,7 @@ struct Edit {
         deletes.append(key)
     }
 
-    mutating func tell(_ text: String, _ node: String?) { events.append((text, node)) }
+    mutating func emit(_ cause: Cause, _ node: String?) { events.append(Event(cause: cause, node: node)) }
 }
 
 extension AssemblyRecord {

@@ -21,8 +21,8 @@ struct StepDraft {
 
     /// How many events are kept.
     static let eventsKept = 200
-    /// How many hindrances the record lists.
-    static let hindrancesKept = 32
+    /// How many blockers the record lists.
+    static let blockersKept = 32
 
     init(name: String, view: AssemblyView, engine: String, now: Timestamp, clocks: Clocks) {
         self.name = name
@@ -76,8 +76,8 @@ struct StepDraft {
         // Reserve room for the remaining edits while this part is in flight. They are planned first afterwards.
         step.reservations += edits.dropFirst(included.count).flatMap(\.reservations)
         // If not all edits fit, the state changes only with the last part.
-        let tellings = included.count == edits.count || outcome.isStateFirst ? enter(outcome) : []
-        record.rollout = outcome.rollout ?? record.rollout
+        let announced = included.count == edits.count || outcome.isStateFirst ? enter(outcome) : []
+        if let rollout = outcome.rollout { (record.rollout, record.rolloutCause) = (rollout.sentence, rollout) }
 
         var before = view.currentRecord
         before?.notes = record.notes
@@ -87,7 +87,7 @@ struct StepDraft {
 
         var record = record
         recordFormerNodes(step, &record)
-        number(events(of: included, tellings, state: outcome.state), &record, &step)
+        number(events(of: included, announced, state: outcome.state), &record, &step)
         // Every step writes the record, so that only one of two competing steps can succeed.
         step.puts.append(.init(key: Keys.state(name), value: view.record?.rewritten(record) ?? record.json))
         step.compares = Set(step.compares).sorted { $0.key < $1.key }
@@ -95,60 +95,79 @@ struct StepDraft {
     }
 
     /// Puts the outcome into the record, and returns the events that announce it.
-    private mutating func enter(_ outcome: Outcome) -> [Outcome.Telling] {
+    private mutating func enter(_ outcome: Outcome) -> [Outcome.Event] {
         var outcome = outcome
         if outcome.state != old {
             record.since = now
-        } else if let reason = outcome.reason, reason != record.reason, outcome.tellings.isEmpty,
-            !Holding.isSameCrashLoop(reason, record.reason ?? ""),
+        } else if let reason = outcome.reason, outcome.events.isEmpty, isNews(reason),
             admitUnrest(isCounted: false, limit: Self.unrestLimit / 2)
         {
-            outcome.tell(outcome.state, reason)
+            outcome.emit(outcome.state, reason)
         }
-        let hindrances = outcome.hindrances.inOrder.prefix(Self.hindrancesKept).map { ("\($0)", $1.shortened) }
-        if outcome.reason == nil, let new = hindrances.first(where: { record.hindrances?[$0.0] == nil }), admitUnrest()
-        {
-            outcome.tell(outcome.state, new.1, InstanceID(new.0))
+        let blockers = outcome.blockers.inOrder.prefix(Self.blockersKept).map { ("\($0)", $1) }
+        if outcome.reason == nil, let new = blockers.first(where: { record.hindrances?[$0.0] == nil }), admitUnrest() {
+            outcome.emit(outcome.state, new.1, InstanceID(new.0))
         }
-        if let conclusion = outcome.conclusion { outcome.tell(outcome.state, conclusion) }
-        (record.state, record.reason, record.rollout) = (outcome.state, outcome.reason, outcome.rollout)
+        if let conclusion = outcome.conclusion { outcome.emit(outcome.state, conclusion) }
+        record.state = outcome.state
+        (record.reason, record.cause) = (outcome.reason?.sentence, outcome.reason)
+        (record.rollout, record.rolloutCause) = (outcome.rollout?.sentence, outcome.rollout)
         record.isRolloutStuck = outcome.isRolloutStuck ? true : nil
         record.settledRevision = outcome.settles ?? record.settledRevision
-        record.hindrances = hindrances.isEmpty ? nil : Dictionary(hindrances) { first, _ in first }
-        return outcome.tellings
+        record.blockers = blockers.isEmpty ? nil : Dictionary(blockers) { first, _ in first }
+        record.hindrances = record.blockers?.mapValues(\.sentence.shortened)
+        return outcome.events
     }
 
-    private func events(of edits: ArraySlice<Edit>, _ tellings: [Outcome.Telling], state: AssemblyState)
+    /// Whether a reason deserves an event although the state stays. The details of a crash loop change twice with each
+    /// restart, so it is news only for another instance or node.
+    private func isNews(_ reason: Cause) -> Bool {
+        guard let known = record.cause else { return reason.sentence != record.reason }
+        guard let loop = reason.first(.crashLoop), let earlier = known.first(.crashLoop) else {
+            return reason.sentence != known.sentence
+        }
+        return loop.instance != earlier.instance || loop.node != earlier.node
+    }
+
+    private func events(of edits: ArraySlice<Edit>, _ announced: [Outcome.Event], state: AssemblyState)
         -> [AssemblyEvent]
     {
         var events: [AssemblyEvent] = []
-        var told = tellings.map {
-            AssemblyEvent(time: now, state: $0.state, text: $0.text, instance: $0.instance, node: $0.node)
-        }
         if old == nil, state != .destroying, state != .destroyed {
             let launch = view.history.notes.first ?? view.specification?.value?.revision
-            let person = asked(by: launch?.by, verified: launch?.verified)
-            events.append(AssemblyEvent(time: now, state: .initializing, text: acceptance + person))
+            events.append(
+                AssemblyEvent(time: now, state: .initializing, acceptance, by: launch?.by, verified: launch?.verified))
         }
         // The notes of revisions name the senders of the other requests.
         let requests = edits.compactMap(\.takesUp).filter {
             $0.by != nil && [.start, .stop, .destroy, .move].contains($0.action)
         }
+        var granted: Request?
         for request in requests {
-            let person = asked(by: request.by, verified: request.verified)
-            if requests.count == 1, request.action != .move, request.state != .superseded, !told.isEmpty {
-                told[0].text += person
+            if requests.count == 1, request.action != .move, request.state != .superseded, !announced.isEmpty {
+                granted = request
             } else {
-                let text = "request to \(request.action) \(request.instance?.description ?? "it")\(person)"
-                events.append(AssemblyEvent(time: now, state: state, text: text, instance: request.instance))
+                let cause = Cause(.requested, instance: request.instance, name: request.action.rawValue)
+                events.append(
+                    AssemblyEvent(
+                        time: now, state: state, cause, instance: request.instance, by: request.by,
+                        verified: request.verified))
             }
         }
         for edit in edits {
             events += edit.events.map {
-                AssemblyEvent(time: now, state: state, text: $0.text, instance: edit.instance, node: $0.node)
+                AssemblyEvent(
+                    time: now, state: state, $0.cause, instance: edit.instance, node: $0.node, by: $0.note?.by,
+                    verified: $0.note?.verified)
             }
         }
-        return events + told
+        return events
+            + announced.enumerated().map { index, event in
+                let request = index == 0 ? granted : nil
+                return AssemblyEvent(
+                    time: now, state: event.state, event.cause, instance: event.instance, node: event.node,
+                    by: request?.by, verified: request?.verified)
+            }
     }
 
     /// Records the nodes that lose an assignment and may keep its directory, until they get a deletion order.
@@ -164,13 +183,11 @@ struct StepDraft {
         record.formerNodes = nodes.isEmpty && !isEnding ? nil : nodes.sorted()
     }
 
-    private var acceptance: String {
+    private var acceptance: Cause {
         guard let specification = view.specification?.value, specification.complaint(named: name) == nil else {
-            return "it was launched"
+            return Cause(.launched)
         }
-        let count = specification.instances.count
-        return "it was launched: \(count) instance\(count == 1 ? "" : "s") of "
-            + specification.components.map(\.name).joined(separator: ", ")
+        return Cause(.launched, names: specification.components.map(\.name), count: specification.instances.count)
     }
 
     /// The number of edits that fit into one step; at least one, if there are any.
@@ -198,6 +215,7 @@ struct StepDraft {
         {
             (first, next) = (old.firstEvent, old.nextEvent)
         }
+        step.events = events
         step.story = events.map(\.text)
         for event in events {
             step.puts.append(.init(key: Keys.event(name, next), value: event.json))
@@ -218,6 +236,7 @@ extension AssemblyRecord {
         var record = self
         (record.reason, record.rollout) = (nil, rollout.map { _ in "" })
         record.hindrances = hindrances?.mapValues { _ in "" }
+        (record.cause, record.rolloutCause, record.blockers) = (nil, nil, nil)
         return record
     }
 }

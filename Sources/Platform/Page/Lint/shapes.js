@@ -43,9 +43,10 @@
  *   rollbackTo?: number, canCancel?: boolean}} Assembly
  * @typedef {Summary & {running: number, instances: number, tone: string, latest?: TimelineEntry}} Row
  * @typedef {{id: string, assembly: string, time: string, kind: string, tone: string, text: string, by?: string, verified?: boolean,
- *   changes?: Change[], lastLines?: string[]}} TimelineEntry
+ *   changes?: Change[], lastLines?: string[], instance?: string, node?: string, revision?: number,
+ *   cause?: {kind: string}}} TimelineEntry
  * @typedef {{severity?: string, topic: string, assembly?: string, instance?: string, node?: string, text: string, next: string,
- *   nodes?: Values, lastLines?: string[], more?: number}} ClusterProblem
+ *   nodes?: Values, lastLines?: string[], more?: number, steps?: {action: string}[]}} ClusterProblem
  * @typedef {{millicores: number, memoryBytes: number}} Room
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string}, up: boolean,
  *   drain?: {since: string, by?: string}, used: Room, instances: number}} Machine

@@ -60,15 +60,13 @@ export const assemblyOf = instance => instance.split(".")[0];
 export const who = ({ by, verified }) => !by ? "somebody" : verified ? by : `${by} (not verified)`;
 
 /**
- * Rewrites a sentence of the engine with local times, short names for the instances of one assembly, and no advice for the shell.
+ * Shows the times in a text as local times, and the instances of one assembly by their short names.
  * @param {string} text
  */
 export function plain(text, assembly = "") {
   return text
-    .replace(/[,;] (see|to change the file, use) "megam [^"]*"/g, "")
-    .replace(/has ended \((ended with exit code \d+)\)/, "$1")
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, time => Number.isNaN(Date.parse(time)) ? time : when(time))
-    .replace(/(?<![\w-]|megam \w+ )[a-z0-9-]+\.[a-z0-9-]+\.\d+/g, id => assemblyOf(id) === assembly ? shortName(id) : id);
+    .replace(/(?<![\w-])[a-z0-9-]+\.[a-z0-9-]+\.\d+/g, id => assemblyOf(id) === assembly ? shortName(id) : id);
 }
 
 /** @type {Values} */

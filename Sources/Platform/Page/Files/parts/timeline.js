@@ -7,11 +7,12 @@ import { empty, link } from "./layout.js";
 import { differences } from "./plan.js";
 
 /**
- * Keeps the newest of failures in a row that begin alike, because a crash loop would bury all else.
+ * Keeps the newest of failures in a row of one kind and instance, because a crash loop would bury all else.
  * @param {TimelineEntry[]} moments
  */
 export function withoutRepeats(moments) {
-  const gist = (/** @type {TimelineEntry} */ { assembly, text }) => `${assembly} ${text.split(": ")[0]}`;
+  const gist = (/** @type {TimelineEntry} */ { assembly, cause, instance, node, revision }) =>
+    [assembly, cause?.kind, instance, node, revision].join();
   return moments.filter((moment, index) => !index || moment.tone !== "bad" || gist(moment) !== gist(moments[index - 1]));
 }
 
@@ -20,13 +21,12 @@ export function timeline(moments, namesAssemblies = false) {
   if (!moments.length) return empty("Nothing has happened yet.");
   return h("ol.sheet.time", {}, moments.map(moment => {
     const { assembly, time, text, by, changes = [], lastLines = [] } = moment;
-    const [fact, ...reason] = plain(text, assembly).split(/(?= because )/);
     return h("li", { key: `${assembly} ${moment.id}`, class: moment.tone },
       h("time.quiet.small", { datetime: time, title: clock(time) }, day(time) !== "today" && `${day(time)} `, clock(time).slice(0, 5)),
       h("span.state", { class: moment.tone }),
       h("div", {},
-        namesAssemblies && [link(assemblyLink(assembly), h("b", {}, assembly)), " · "], fact,
-        h("span.quiet", {}, reason, by && !text.includes(by) && ` · ${who(moment)}`),
+        namesAssemblies && [link(assemblyLink(assembly), h("b", {}, assembly)), " · "], plain(text, assembly),
+        h("span.quiet", {}, by && ` · ${who(moment)}`),
         lastLines.length > 0 && h("pre", {}, lastLines.join("\n")),
         changes.length > 0 && h("details", {}, h("summary", {}, count(changes.length, "difference")), differences(changes))));
   }));

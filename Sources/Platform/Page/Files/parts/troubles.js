@@ -17,18 +17,19 @@ const shownAtFirst = 4;
  * @type {Values}
  */
 const advice = {
-  failing: "Look for the cause in its log, and mend it by an update.",
+  failing: "An update can fix it.",
   "not-healthy": "Look for the cause in its log. An update can also change the check.",
   policy: "The graphs show the figures that the policy sees.",
   rollout: "The timeline has each step.",
 };
 
 /** @param {ClusterProblem} trouble @param {string} [assembly] */
-function nextStep({ topic, instance, node, next }, assembly) {
-  if (instance && next.includes("--without-data") && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
+function nextStep({ topic, instance, node, steps = [] }, assembly) {
+  const offers = (/** @type {string} */ action) => steps.some(step => step.action === action);
+  if (instance && offers("move-without-data") && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
     return button("Move without data…", () => askMove({ instance, node }, true));
   }
-  if (instance && ["failing", "not-healthy"].includes(topic)) return h("a.button", { href: logLink(instance) }, "Show log");
+  if (instance && offers("read-logs")) return h("a.button", { href: logLink(instance) }, "Show log");
   if (assembly && topic === "policy") return h("a.button", { href: assemblyLink(assembly, "policies") }, "Show policies");
   if (node && topic === "not-reachable") return h("a.button", { href: path`#/nodes/${node}` }, "Show node");
   return ["not-placed", "brake", "node"].includes(topic) && h("a.button", { href: "#/nodes" }, "Show nodes");

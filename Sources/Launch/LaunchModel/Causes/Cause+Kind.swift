@@ -1,0 +1,202 @@
+extension Cause {
+    /// The kinds of causes. `Cause+Wording.swift` shows which fields each has.
+    ///
+    /// A raw value is stored and never changes. Later releases add kinds, so a switch over them needs a default.
+    public enum Kind: String, Codable, Sendable, CaseIterable {
+        /// A kind of another release. The sentence that is stored beside the cause says what it is.
+        case other
+
+        // An assembly's states
+        case launched
+        case requested
+        case placed
+        case location
+        case allStarted = "all-started"
+        case allRunning = "all-running"
+        case retrying
+        case notAllRunning = "not-all-running"
+        case severalStuck = "several-stuck"
+        case healthSummary = "health-summary"
+        case stopping
+        case stopped
+        case neverPlaced = "never-placed"
+        case destroying
+        case destroyedOnReturn = "destroyed-on-return"
+        case destroyed
+        case clearingFormerLaunch = "clearing-former-launch"
+        case unreadableSpecification = "unreadable-specification"
+        case invalidSpecification = "invalid-specification"
+        case missingWanted = "missing-wanted"
+        case unreadableWanted = "unreadable-wanted"
+        case braked
+        case inState = "in-state"
+        case notSeenByEngine = "not-seen-by-engine"
+
+        // The engine and the nodes
+        case brake
+        case brakeHolds = "brake-holds"
+        case noEngine = "no-engine"
+        case oldEngine = "old-engine"
+        case noNodes = "no-nodes"
+        case nodeDown = "node-down"
+        case foreignNode = "foreign-node"
+
+        // An instance's state
+        case unplaced
+        case onLostNode = "on-lost-node"
+        case cutOff = "cut-off"
+        case notStarted = "not-started"
+        case notReported = "not-reported"
+        case starting
+        case checkPending = "check-pending"
+        case notUpLongEnough = "not-up-long-enough"
+        case restarting
+        case instanceStopped = "instance-stopped"
+        case ended
+        case failed
+        case unhealthy
+        case failsCheck = "fails-check"
+        case crashLoop = "crash-loop"
+        case failing
+        case hasFailed = "has-failed"
+        case recentCrashes = "recent-crashes"
+        case notHealthyInTime = "not-healthy-in-time"
+        case portUnreachable = "port-unreachable"
+        case loopbackAddress = "loopback-address"
+
+        // Changes of assignments
+        case assigned
+        case unassigned
+        case strayRemoved = "stray-removed"
+        case moved
+        case startedBeside = "started-beside"
+        case rescued
+        case rescuedBeside = "rescued-beside"
+        case replacedInPlace = "replaced-in-place"
+        case jobKept = "job-kept"
+        case rebound
+
+        // The reasons for such a change
+        case runAgain = "run-again"
+        case revisionRunsAgain = "revision-runs-again"
+        case changedByRevision = "changed-by-revision"
+        case replacedByRevision = "replaced-by-revision"
+        case scaledDown = "scaled-down"
+        case componentRemoved = "component-removed"
+        case runsElsewhere = "runs-elsewhere"
+        case assignedTwice = "assigned-twice"
+        case alsoElsewhere = "also-elsewhere"
+        case successorLost = "successor-lost"
+        case nodeDrained = "node-drained"
+        case replacedByPolicy = "replaced-by-policy"
+        case ruledOut = "ruled-out"
+        case moveOrdered = "move-ordered"
+        case moveOrderedWithoutData = "move-ordered-without-data"
+        case bindingChanged = "binding-changed"
+        case mayRebind = "may-rebind"
+        case findsVolumes = "finds-volumes"
+        case unfitNode = "unfit-node"
+
+        // The reasons why an old run stops before the new one starts
+        case completedBefore = "completed-before"
+        case notRunning = "not-running"
+        case jobRunsAlone = "job-runs-alone"
+        case hasVolume = "has-volume"
+        case hasFixedPort = "has-fixed-port"
+        case stopsOnDisconnect = "stops-on-disconnect"
+        case harmsSpread = "harms-spread"
+        case noSecondNode = "no-second-node"
+
+        // Waits
+        case waitsForComponent = "waits-for-component"
+        case waitsToMove = "waits-to-move"
+        case waitsForOtherMove = "waits-for-other-move"
+        case waitsForTurn = "waits-for-turn"
+        case waitsForFormerRun = "waits-for-former-run"
+        case waitsForPort = "waits-for-port"
+        case waitsForNode = "waits-for-node"
+        case waitsForVolumes = "waits-for-volumes"
+        case lingering
+        case oldRunEnding = "old-run-ending"
+
+        // Blockers
+        case noNodeFits = "no-node-fits"
+        case notPlaced = "not-placed"
+        case pinnedNodeUnfit = "pinned-node-unfit"
+        case tiedToVolumes = "tied-to-volumes"
+        case runsOnlyOnce = "runs-only-once"
+        case pinnedByVolumes = "pinned-by-volumes"
+        case cannotMove = "cannot-move"
+        case needsSecondNode = "needs-second-node"
+        case ownNodeUnfit = "own-node-unfit"
+        case lostAndUnplaced = "lost-and-unplaced"
+        case lostWithVolumes = "lost-with-volumes"
+        case agentCannotRestart = "agent-cannot-restart"
+        case noPlaceInTime = "no-place-in-time"
+        case placedWithOthers = "placed-with-others"
+
+        // A node's obstacles. `count` is the number of nodes that have it.
+        case nodeLost = "node-lost"
+        case nodeUnreadable = "node-unreadable"
+        case nodeDraining = "node-draining"
+        case nodeHasInstance = "node-has-instance"
+        case nodeRuledOut = "node-ruled-out"
+        case nodeLacksTopology = "node-lacks-topology"
+        case wrongZone = "wrong-zone"
+        case lacksLabel = "lacks-label"
+        case cannotRunAsUser = "cannot-run-as-user"
+        case oldAgent = "old-agent"
+        case noContainerEngine = "no-container-engine"
+        case notEnoughCpu = "not-enough-cpu"
+        case notEnoughMemory = "not-enough-memory"
+        case portTaken = "port-taken"
+
+        // Revisions
+        case updated
+        case scaled
+        case policiesChanged = "policies-changed"
+        case rolledBack = "rolled-back"
+        case updateCancelled = "update-cancelled"
+        case updateFailed = "update-failed"
+        case lastUpdateFailed = "last-update-failed"
+        case revisionRuns = "revision-runs"
+        case rollout
+        case noEarlierRevision = "no-earlier-revision"
+        case alreadyGoingBack = "already-going-back"
+        case revisionMissing = "revision-missing"
+
+        // Requests
+        case noSuchAssembly = "no-such-assembly"
+        case noSuchInstance = "no-such-instance"
+        case assemblyDestroyed = "assembly-destroyed"
+        case assemblyDestroying = "assembly-destroying"
+        case wantedOtherwise = "wanted-otherwise"
+        case revisionDeferred = "revision-deferred"
+        case superseded
+        case goingBack = "going-back"
+        case wentBack = "went-back"
+        case nothingToMove = "nothing-to-move"
+        case placedElsewhere = "placed-elsewhere"
+        case arrived
+        case drainCancelled = "drain-cancelled"
+        case draining
+        case drained
+        case staying
+        case blocked
+        case givenUp = "given-up"
+
+        // Policies. `detail` has the decision with its measurements. Scaling goes from `total` instances to `count`.
+        case policyBlocked = "policy-blocked"
+        case policyDecision = "policy-decision"
+        case policyScales = "policy-scales"
+        case policyRestarts = "policy-restarts"
+        case policyReplaces = "policy-replaces"
+        case policyGivesUp = "policy-gives-up"
+        case policyHealed = "policy-healed"
+        case policyWaits = "policy-waits"
+
+        public init(from decoder: any Decoder) throws {
+            self = Self(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .other
+        }
+    }
+}

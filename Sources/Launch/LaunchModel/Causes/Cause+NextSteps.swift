@@ -1,0 +1,59 @@
+extension Cause {
+    /// The things that a person can do about this cause and those below it, each once.
+    public var nextSteps: [NextStep] {
+        var seen: Set<NextStep> = []
+        return (ownSteps + inheritedSteps).filter { seen.insert($0).inserted }
+    }
+
+    private var inheritedSteps: [NextStep] {
+        switch kind {
+        // These report progress or a finished change, so the advice for their reasons would mislead.
+        case .rollout, .retrying, .notAllRunning, .moved, .startedBeside, .unassigned, .replacedInPlace, .unfitNode:
+            []
+        case .ownNodeUnfit: (causes ?? []).dropFirst().flatMap(\.nextSteps)
+        default: (causes ?? []).flatMap(\.nextSteps)
+        }
+    }
+
+    private var ownSteps: [NextStep] {
+        let logs = lastLines?.isEmpty == true ? [] : [NextStep(.readLogs, instance: instance)]
+        let update = NextStep(.update, assembly: instance?.assembly)
+        return switch kind {
+        case .unreadableSpecification, .invalidSpecification: [NextStep(.relaunch)]
+        case .missingWanted, .unreadableWanted: [NextStep(.setWanted)]
+        case .braked: [NextStep(.listNodes)]
+        case .brake: [NextStep(.restoreNode), NextStep(.forgetNode)]
+        case .noEngine: [NextStep(.startEngine)]
+        case .oldEngine: [NextStep(.upgradeEngine)]
+        case .noNodes: [NextStep(.startAgent)]
+        case .nodeDown: [NextStep(.restoreNode, node: node), NextStep(.forgetNode, node: node)]
+        case .foreignNode: [NextStep(.adoptNode, node: node)]
+        case .cutOff: [NextStep(.restoreNode, node: node)]
+        case .notReported: [NextStep(.readAgentLog, node: node)]
+        case .crashLoop, .failing, .failsCheck, .recentCrashes: logs + [update]
+        case .failed, .hasFailed, .policyGivesUp: logs + [update, NextStep(.start, assembly: instance?.assembly)]
+        case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
+        case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
+        case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]
+        case .tiedToVolumes: [NextStep(.moveWithoutData, instance: instance)]
+        case .runsOnlyOnce: [NextStep(.move, instance: instance)]
+        case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]
+        case .placedElsewhere: [NextStep(.moveAgain, instance: instance)]
+        case .noNodeFits: total == 0 ? [] : [NextStep(.addNode)]
+        case .nodeLost: [NextStep(.restoreNode)]
+        case .nodeUnreadable: [NextStep(.restartAgent)]
+        case .nodeDraining: [NextStep(.endDrain)]
+        case .nodeRuledOut: [NextStep(.changePolicy, name: policy)]
+        case .nodeLacksTopology: [NextStep(.labelNodes, name: policy)]
+        case .wrongZone: [NextStep(.changeZone)]
+        case .lacksLabel: [NextStep(.changeLabels)]
+        case .cannotRunAsUser: [NextStep(.changeUser)]
+        case .oldAgent: [NextStep(.upgradeAgent)]
+        case .noContainerEngine: [NextStep(.addContainerEngine)]
+        case .notEnoughCpu: [NextStep(.lowerCpu)]
+        case .notEnoughMemory: [NextStep(.lowerMemory)]
+        case .portTaken: [NextStep(.useAutomaticPort, port: port)]
+        default: []
+        }
+    }
+}

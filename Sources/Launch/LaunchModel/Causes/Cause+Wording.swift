@@ -1,0 +1,261 @@
+/// The one place where causes become sentences.
+extension Cause {
+    /// Describes the cause for a terminal, with the end of the log and the next steps.
+    public var sentence: String {
+        if let text { return text }
+        let log = kind == .ended ? lastLines.map { "; its last lines: " + $0.joined(separator: " | ") } : nil
+        let steps = nextSteps
+        return fact + (log ?? "") + (steps.isEmpty ? "" : "; " + NextStep.describe(steps))
+    }
+
+    /// Describes the cause alone. The page shows this, and draws the log and the next steps itself.
+    public var fact: String { text ?? wording }
+
+    private var wording: String {
+        switch kind {
+        case .other: detail ?? "a newer release knows the cause"
+
+        // An assembly's states
+        case .launched: "it was launched" + (count.map { ": \(Self.instances($0)) of \(list)" } ?? "")
+        case .requested: "request to \(named) \(instance?.description ?? "it")"
+        case .placed:
+            "placed: \(facts.joined(separator: ", "))" + (whole > facts.count ? " and \(whole - facts.count) more" : "")
+        case .location: "\(who) on \(node ?? "no node")"
+        case .allStarted: number == 1 ? "its instance has been started" : "all \(number) instances have been started"
+        case .allRunning: number == 1 ? "its instance runs" : "all \(number) instances run"
+        case .retrying: "what is not running is tried again\(because)"
+        case .notAllRunning: "not all of it runs\(because)"
+        case .severalStuck: "\(reason); \(number) more of \(Self.instances(whole)) cannot run either"
+        case .healthSummary:
+            "changes of health since \(when) that got no event: \(number); now " + (facts.first ?? "it is \(named)")
+        case .stopping: "it is being stopped: \(ending)"
+        case .stopped: "nothing of it runs; it keeps its places"
+        case .neverPlaced: "it has not been placed"
+        case .destroying: "it is being destroyed" + (number == 0 ? "" : ": \(ending)")
+        case .destroyedOnReturn:
+            "\(list) \(names?.count == 1 ? "is" : "are") lost: what is left of it there ends, and is deleted, when the node is back"
+        case .destroyed: "nothing of it is left on the nodes that are up"
+        case .clearingFormerLaunch: "what is left of a former launch is cleared away first"
+        case .unreadableSpecification: "its specification cannot be read\(details)"
+        case .invalidSpecification: "its specification is not sound\(details)"
+        case .missingWanted: "nothing says what is wanted of it (\(Keys.wanted(named)) is missing)"
+        case .unreadableWanted: "what is wanted of it cannot be read\(details)"
+        case .braked:
+            "some of its nodes are lost, and nothing is moved while more than half of all nodes seem dead; it goes on when they are back"
+        case .inState: "\(list) is \(named) since \(when)\(because)"
+        case .notSeenByEngine: "no engine has looked at \(named) yet"
+
+        // The engine and the nodes
+        case .brake:
+            "\(number) of \(whole) nodes seem dead; nothing is moved until half of them are there, or those that are gone for good are forgotten"
+        case .brakeHolds: "nothing is moved since \(when)\(because)"
+        case .noEngine: "no megamd leads, so nothing is placed, moved or updated"
+        case .oldEngine: "the leading megamd, \(named), is an older one that only launches, starts, stops and destroys"
+        case .noNodes: "there is no node yet"
+        case .nodeDown:
+            "\(place) is lost, and "
+                + (number == 0 ? "nothing is" : number == 1 ? "1 instance is still" : "\(number) instances are still")
+                + " assigned to it"
+        case .foreignNode: "\(place) at \(named) does not work for this cluster\(details)"
+
+        // An instance's state
+        case .unplaced: "\(who) has no place yet"
+        case .onLostNode: "\(who) is on \(place), which is lost"
+        case .cutOff: "\(subject) is cut off, because its node is lost"
+        case .notStarted: "\(subject) is yet to start"
+        case .notReported: "\(subject) is not reported by its agent yet"
+        case .starting: "\(subject) is starting" + (time.map { " since \($0)" } ?? "") + details + because
+        case .checkPending: "its check has not passed yet"
+        case .notUpLongEnough: "it must be up for \(duration)"
+        case .restarting: "\(subject) has ended\(detail.map { " (\($0))" } ?? "") and is started again"
+        case .instanceStopped: "\(subject) is stopped"
+        case .ended: "\(subject) has ended (\(detail ?? ""))"
+        case .failed: "\(subject) failed: \(detail ?? "its agent gives no reason")"
+        case .unhealthy: "\(subject) is unhealthy\(details)"
+        case .failsCheck:
+            "\(subject) fails its check" + (count.map { " (threshold \($0), every \(duration))" } ?? "") + details
+        case .crashLoop:
+            "\(subject) does not stay up: \(detail ?? "it ended \(number) times in a row"); it is started again and again"
+        case .failing: "\(subject) does not stay up (restarts: \(number))\(details)"
+        case .hasFailed: "\(subject) has failed (restarts: \(number))\(details)"
+        case .recentCrashes:
+            "\(subject) is running, but has ended \(number == 1 ? "once" : "\(number) times") lately, last at \(when)\(details)"
+        case .notHealthyInTime: "\(subject) is not healthy after \(duration)\(details)"
+        case .portUnreachable: "\(subject) runs, but its port \(named) at \(detail ?? "")"
+        case .loopbackAddress: "\(subject) is announced at \(named), which other hosts such as \(list) cannot reach"
+
+        // Changes of assignments
+        case .assigned: "\(who) is placed on \(place)"
+        case .unassigned: "\(who) is taken off \(place)\(because)"
+        case .strayRemoved:
+            "removed the assignment of \(who) to \(place): "
+                + (detail.map { "it cannot be read: \($0)" } ?? "it belongs to no instance of this launch")
+        case .moved: "\(who) is moved from \(from ?? "") to \(place)\(because)"
+        case .startedBeside: "\(who) starts on \(place) beside its run on \(from ?? "")\(because)"
+        case .rescued: "\(from ?? "") is lost: \(who) is moved to \(place)"
+        case .rescuedBeside:
+            "\(from ?? "") is lost: \(who) is started on \(place), and may run on there until it is back"
+        case .replacedInPlace: "\(subject) is replaced in place by \(newRevision)"
+        case .jobKept: "\(who) has completed before, and does not run again"
+        case .rebound: "\(subject) restarts, because the binding to \(list) has changed"
+
+        // The reasons for such a change
+        case .runAgain: "it is to run once more"
+        case .revisionRunsAgain: "\(newRevision) runs it again"
+        case .changedByRevision: "\(newRevision) changes it"
+        case .replacedByRevision: "it is replaced by \(newRevision)"
+        case .scaledDown: "\(part) has \(Self.instances(number)) now"
+        case .componentRemoved: "\(newRevision) has no component \(part)"
+        case .runsElsewhere: "it runs on \(place)"
+        case .assignedTwice: "it is assigned to \(place) too, and only one may run"
+        case .alsoElsewhere: "it is on \(place) too"
+        case .successorLost: "the node is lost, and \(place) is there"
+        case .nodeDrained: "\(place) is drained"
+        case .replacedByPolicy: "a policy replaces it"
+        case .ruledOut: "a policy rules \(place) out"
+        case .moveOrdered: "it was ordered to move"
+        case .moveOrderedWithoutData: "it was ordered to move without its data"
+        case .bindingChanged: "a binding has changed"
+        case .mayRebind: "it restarts if the addresses or outputs of \(part) change"
+        case .findsVolumes: "it finds its volumes there"
+        case .unfitNode: "\(place) \(reason)"
+
+        // The reasons why an old run stops before the new one starts
+        case .completedBefore: "it has completed, and runs again"
+        case .notRunning: "it is not running now"
+        case .jobRunsAlone: "a job never runs twice at once"
+        case .hasVolume: "it has a volume, so the old run stops first"
+        case .hasFixedPort: "it has a fixed port, so the old run stops first"
+        case .stopsOnDisconnect: "it has on-disconnect: stop, so the old run stops first"
+        case .harmsSpread: "any other node would harm its spread, so the old run stops first"
+        case .noSecondNode: "no other node can take it, so the old run stops first"
+
+        // Waits
+        case .waitsForComponent: "\(node == nil ? who : subject) waits for \(component ?? list)"
+        case .waitsToMove: "\(subject) waits for \(part) before it moves"
+        case .waitsForOtherMove: "\(subject) waits for another instance to move first"
+        case .waitsForTurn: "\(subject) waits for other instances of \(part) (max-unavailable: \(number))"
+        case .waitsForFormerRun: "\(who) waits for its former run on \(place) to end"
+        case .waitsForPort: "\(who) waits for \(other) to end"
+        case .waitsForNode: "\(subject) waits for its node"
+        case .waitsForVolumes: "\(subject) waits for its lost node, which has its volumes"
+        case .lingering: "\(subject) lingers while its clients follow"
+        case .oldRunEnding: "the old run of \(who) is ending"
+
+        // Blockers
+        case .noNodeFits:
+            "no node can take \(who): "
+                + (whole == 0 ? reason : "of \(whole) node\(whole == 1 ? "" : "s") \(countedFacts)")
+        case .notPlaced:
+            reason + (needs.map { " (it needs \($0.millicores) millicores and \($0.memoryBytes >> 20) MiB)" } ?? "")
+        case .pinnedNodeUnfit: "\(who) must be on \(place), which \(reason)"
+        case .tiedToVolumes: "\(who) has its volumes on \(place)"
+        case .runsOnlyOnce: "\(who) runs only once and is left to finish"
+        case .pinnedByVolumes: facts.joined(separator: "; ")
+        case .cannotMove: facts.joined(separator: ", but ")
+        case .needsSecondNode: "max-unavailable 0 needs a second node for the new run, and \(reason)"
+        case .ownNodeUnfit: "its node " + facts.joined(separator: ", and ")
+        case .lostAndUnplaced: "its node \(place) is lost, and \(reason)"
+        case .lostWithVolumes: "its node \(place) is lost, and it waits for the node\(because)"
+        case .agentCannotRestart: "a policy cannot restart \(subject)"
+        case .noPlaceInTime: "\(who) has no place after \(duration)\(because)"
+        case .placedWithOthers: "a launch places all instances or none, and \(reason)"
+
+        // A node's obstacles
+        case .nodeLost: "\(be) lost"
+        case .nodeUnreadable: isPlural ? "have records that cannot be read" : "has a record that cannot be read"
+        case .nodeDraining: "\(be) drained"
+        case .nodeHasInstance: "\(have) it already"
+        case .nodeRuledOut: "\(be) ruled out by policy \(rule) (\(named) by \(detail ?? ""))"
+        case .nodeLacksTopology: "\(have) no \(detail ?? ""), which policy \(rule) goes by"
+        case .wrongZone: "\(be) not in zone \(detail ?? "")"
+        case .lacksLabel: "\(isPlural ? "lack" : "lacks") label \(detail ?? "")"
+        case .cannotRunAsUser: "cannot run it as user \(detail ?? "")"
+        case .oldAgent: "\(have) an older gulpd"
+        case .noContainerEngine: "\(have) no container engine"
+        case .notEnoughCpu: "\(haveAtMost) \(free ?? 0) of \(capacity ?? 0) millicores free"
+        case .notEnoughMemory: "\(haveAtMost) \((free ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB of memory free"
+        case .portTaken: (isPlural ? "have an instance" : "has \(other)") + " on port \(port ?? 0)"
+
+        // Revisions
+        case .updated: "\(newRevision): an update"
+        case .scaled: "\(newRevision): counts are changed"
+        case .policiesChanged: "\(newRevision): policies are changed"
+        case .rolledBack: "\(newRevision): a rollback to \(oldRevision)"
+        case .updateCancelled: "\(newRevision): the update is cancelled, and it goes back to \(oldRevision)"
+        case .updateFailed: "\(newRevision): the update has failed, and it goes back to \(oldRevision)\(because)"
+        case .lastUpdateFailed: "the last update failed, and the engine went back to \(oldRevision)\(because)"
+        case .revisionRuns: "\(newRevision) runs"
+        case .rollout: "\(newRevision): \(number) of \(Self.instances(whole)) up to date; \(reason)"
+        case .noEarlierRevision: "\(reason); no earlier revision has run"
+        case .alreadyGoingBack: "\(reason); this is the way back already"
+        case .revisionMissing: "\(reason); it cannot go back, because \(oldRevision) is missing or unreadable"
+
+        // Requests
+        case .noSuchAssembly: "there is no such assembly"
+        case .noSuchInstance: "the assembly has no such instance"
+        case .assemblyDestroyed: "the assembly was destroyed"
+        case .assemblyDestroying: "the assembly is being destroyed"
+        case .wantedOtherwise: "the assembly is wanted \(named) now"
+        case .revisionDeferred: "the assembly is stopped; \(newRevision) runs from its next start"
+        case .superseded: "\(newRevision) (\(named)) has replaced \(oldRevision)"
+        case .goingBack:
+            "\(facts.first ?? "the update has failed"); it goes back to \(oldRevision): \(facts.dropFirst().joined())"
+        case .wentBack: "\(facts.first ?? "the update has failed"); it went back to \(oldRevision)"
+        case .nothingToMove: "\(subject) has ended, so there is nothing to move"
+        case .placedElsewhere: "\(who) was placed on \(from ?? "") before it could move to \(place)"
+        case .arrived: "\(who) is on \(place)"
+        case .drainCancelled: "the drain was cancelled"
+        case .draining: "instances are leaving \(place)"
+        case .drained: "nothing runs on \(place)"
+        case .staying:
+            "\(Self.instances(number)) stay\(number == 1 ? "s" : ""): " + facts.joined(separator: "; ")
+                + (number > facts.count ? "; and more" : "")
+        case .blocked: "\(who): \(reason)"
+        case .givenUp: "given up after \(number) attempts\(because)"
+
+        // Policies
+        case .policyBlocked: "\(rule)\(details)"
+        case .policyDecision, .policyScales, .policyRestarts, .policyReplaces, .policyGivesUp, .policyHealed,
+            .policyWaits:
+            "policy \(rule)\(details)"
+        }
+    }
+
+    // The fields as words. A missing field, which only a foreign writer can cause, leaves a gap in the sentence.
+
+    private var who: String { instance?.description ?? "an instance" }
+    private var place: String { node ?? "a node" }
+    private var subject: String { "\(who) on \(place)" }
+    private var other: String { holder?.description ?? Self.hiddenHolder }
+    private var part: String { component ?? "" }
+    private var rule: String { policy ?? "" }
+    private var named: String { name ?? "" }
+    private var list: String { (names ?? []).joined(separator: ", ") }
+    private var newRevision: String { revision.map { "revision \($0)" } ?? "a revision" }
+    private var oldRevision: String { earlierRevision.map { "revision \($0)" } ?? "an earlier revision" }
+    private var number: Int { count ?? 0 }
+    private var whole: Int { total ?? 0 }
+    private var when: String { time?.description ?? "" }
+    private var details: String { detail.map { ": \($0)" } ?? "" }
+    private var ending: String { "\(Self.instances(number)) end\(number == 1 ? "s" : "")" }
+    private var duration: String {
+        let milliseconds = milliseconds ?? 0
+        return milliseconds.isMultiple(of: 1_000) ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms"
+    }
+
+    private var facts: [String] { (causes ?? []).map(\.fact) }
+    private var reason: String { causes?.first?.fact ?? "" }
+    private var because: String { causes?.first.map { ": \($0.fact)" } ?? "" }
+    private var countedFacts: String { (causes ?? []).map { "\($0.count ?? 1) \($0.fact)" }.joined(separator: ", ") }
+
+    private var isPlural: Bool { number > 1 }
+    private var be: String { isPlural ? "are" : "is" }
+    private var have: String { isPlural ? "have" : "has" }
+    private var haveAtMost: String { isPlural ? "have at most" : "has" }
+
+    /// Stands for a ``holder`` that the reader may not see.
+    package static let hiddenHolder = "another instance"
+
+    private static func instances(_ count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
+}

@@ -1,0 +1,133 @@
+/// Something that a person can do about a ``Cause``. `megam` prints it as advice, and the page offers a button.
+public struct NextStep: Record {
+    /// A raw value never changes. Later releases add actions, so a switch over them needs a default.
+    public enum Action: String, Codable, Sendable, CaseIterable {
+        /// An action of another release.
+        case other
+        case wait, update, start, resume, destroy, move
+        case readLogs = "read-logs"
+        case readAgentLog = "read-agent-log"
+        case followEvents = "follow-events"
+        case correctFile = "correct-file"
+        case cancelUpdate = "cancel-update"
+        case relaunch
+        case setWanted = "set-wanted"
+        case moveWithoutData = "move-without-data"
+        case moveAgain = "move-again"
+        case inspectPolicy = "inspect-policy"
+        case listen
+        case advertiseAddress = "advertise-address"
+        case startEngine = "start-engine"
+        case upgradeEngine = "upgrade-engine"
+        case listNodes = "list-nodes"
+        case forgetNode = "forget-node"
+        case adoptNode = "adopt-node"
+        case startAgent = "start-agent"
+
+        // Each of these makes a node fit for an instance.
+        case addNode = "add-node"
+        case restoreNode = "restore-node"
+        case restartAgent = "restart-agent"
+        case endDrain = "end-drain"
+        case changePolicy = "change-policy"
+        case labelNodes = "label-nodes"
+        case changeZone = "change-zone"
+        case changeLabels = "change-labels"
+        case changeUser = "change-user"
+        case upgradeAgent = "upgrade-agent"
+        case addContainerEngine = "add-container-engine"
+        case lowerCpu = "lower-cpu"
+        case lowerMemory = "lower-memory"
+        case useAutomaticPort = "use-automatic-port"
+
+        public init(from decoder: any Decoder) throws {
+            self = Self(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .other
+        }
+    }
+
+    public var action: Action
+    public var assembly: String?
+    public var instance: InstanceID?
+    public var node: String?
+    /// The name of a component, a policy or a port, as the action says.
+    public var name: String?
+    public var port: Int?
+
+    public init(
+        _ action: Action, assembly: String? = nil, instance: InstanceID? = nil, node: String? = nil,
+        name: String? = nil, port: Int? = nil
+    ) {
+        self.action = action
+        self.assembly = assembly ?? instance?.assembly
+        self.instance = instance
+        self.node = node
+        self.name = name
+        self.port = port
+    }
+
+    /// The advice for a terminal.
+    public var text: String {
+        let (assembly, subject) = (assembly ?? "NAME", instance?.description ?? "INSTANCE")
+        let name = name ?? ""
+        return switch action {
+        case .other: "see a newer megam"
+        case .wait: "wait"
+        case .update: "megam update FILE changes it"
+        case .start: "megam start \(assembly) tries again"
+        case .resume: "megam start \(assembly)"
+        case .destroy: "megam destroy \(assembly) removes the assembly"
+        case .move: "megam move \(subject) starts it anew elsewhere"
+        case .readLogs: "read megam logs \(instance == nil ? "\(assembly).\(name)" : subject)"
+        case .readAgentLog: "read gulpd's log on \(node ?? "its node") if this lasts"
+        case .followEvents: "megam events \(assembly) -w follows it"
+        case .correctFile: "read megam events \(assembly), correct the file, and megam update FILE"
+        case .cancelUpdate: "megam update --cancel \(assembly) calls it off"
+        case .relaunch: "destroy it and launch one that is sound"
+        case .setWanted: "start, stop or destroy it"
+        case .moveWithoutData: "megam move \(subject) --without-data starts it empty elsewhere"
+        case .moveAgain: "move it again"
+        case .inspectPolicy: "megam top \(assembly) shows the figures; megam policy set changes the policy"
+        case .listen:
+            "make it listen on $MEGAM_PORT_\(Names.variable(name)) at its node's address or 0.0.0.0, and check firewalls"
+        case .advertiseAddress:
+            "start gulpd on \(node ?? "its node") with --agent-advertise-address and an address that they reach"
+        case .startEngine: "start megamd"
+        case .upgradeEngine: "stop every older megamd, then start new ones"
+        case .listNodes: "see megam nodes"
+        case .forgetNode: "megam nodes forget \(node ?? "NODE") gives a node up for good"
+        case .adoptNode: "stop its agent, point it at its own store, or megam nodes adopt \(node ?? "NODE")"
+        case .startAgent: "start gulpd with --agent on a machine"
+        case .addNode: "add a node"
+        case .restoreNode: "bring \(node ?? "the lost ones") back"
+        case .restartAgent: "restart gulpd on those that cannot be read"
+        case .endDrain: "end the drain (megam drain NODE --cancel)"
+        case .changePolicy: "change policy \(name)"
+        case .labelNodes: "give the nodes what policy \(name) goes by"
+        case .changeZone: "change requirements.zone"
+        case .changeLabels: "change requirements.labels"
+        case .changeUser: "run gulpd as root there, or leave out the component's user"
+        case .upgradeAgent: "upgrade gulpd" + (node.map { " on \($0)" } ?? "")
+        case .addContainerEngine: "name one by gulpd's --agent-container-engine"
+        case .lowerCpu: "lower requirements.cores"
+        case .lowerMemory: "lower requirements.memory"
+        case .useAutomaticPort: "write auto for port \(port ?? 0)"
+        }
+    }
+
+    /// Joins advice into a sentence. The ways to make a node fit come first, and are alternatives.
+    public static func describe(_ steps: [NextStep]) -> String {
+        let fixes = steps.filter(\.makesNodeFit).map(\.text)
+        let choice = [fixes.dropLast().joined(separator: ", "), fixes.last ?? ""].filter { !$0.isEmpty }
+        let all = [choice.joined(separator: " or ")] + steps.filter { !$0.makesNodeFit }.map(\.text)
+        return all.filter { !$0.isEmpty }.joined(separator: "; ")
+    }
+
+    private var makesNodeFit: Bool {
+        switch action {
+        case .addNode, .restoreNode, .restartAgent, .endDrain, .changePolicy, .labelNodes, .changeZone, .changeLabels,
+            .changeUser, .upgradeAgent, .addContainerEngine, .lowerCpu, .lowerMemory, .useAutomaticPort:
+            true
+        default: false
+        }
+    }
+}

@@ -1,0 +1,43 @@
+import EtcdClient
+import LaunchModel
+import Planning
+
+extension Inventory {
+    /// The ranges that a ``DryRun`` needs, besides those of the assemblies that it plans for.
+    static let clusterRanges: [KeyRange] = [Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains].map {
+        .prefix($0)
+    }
+
+    /// Hands the records to the engine's planner.
+    var dryRun: DryRun {
+        var assemblies: [String: AssemblyView] = [:]
+        func copy<Value>(_ stored: Stored<Value>) -> Planning.Stored<Value> {
+            .init(stored.value, createRevision: stored.createRevision, modRevision: stored.modRevision)
+        }
+        for (name, stored) in specifications {
+            var assembly = AssemblyView()
+            assembly.specification = copy(stored)
+            assembly.wanted = wanted[name].map(copy)
+            assembly.record = states[name].map(copy)
+            assembly.steering = steerings[name].map(copy)
+            assemblies[name] = assembly
+        }
+        for (slot, stored) in assignments {
+            assemblies[slot.instance.assembly, default: .init()].assignments.set(
+                slot.instance, slot.node, to: copy(stored))
+        }
+        for (slot, report) in reports {
+            assemblies[slot.instance.assembly, default: .init()].reports.set(
+                slot.instance, slot.node, to: .init(report))
+        }
+        for (node, records) in volumes {
+            for (id, record) in records where !isDoomed(id, on: node) {
+                assemblies[id.instance.assembly, default: .init()].volumes.set(id, node, to: .init(record))
+            }
+        }
+        let view = ClusterView(
+            revision: revision, nodes: nodes.mapValues(copy), alive: presences.mapValues { .init($0) },
+            drains: Set(drains.keys), assemblies: assemblies)
+        return DryRun(view, at: .now)
+    }
+}

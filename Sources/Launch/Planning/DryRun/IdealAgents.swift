@@ -1,0 +1,77 @@
+import LaunchModel
+
+/// Plays agents on which every new run becomes healthy. A run that has a fault today keeps it until it is replaced.
+struct IdealAgents {
+    private let assemblies: [String]
+    /// When each starting run will be ready, by the key of its report.
+    private var readyAt: [String: Int64] = [:]
+
+    init(assemblies: [String]) { self.assemblies = assemblies }
+
+    /// The next moment at which a run becomes ready.
+    var wakeAt: Int64? { readyAt.values.min() }
+
+    /// Writes the reports that follow from the assignments, and returns whether there were any.
+    mutating func report(to view: inout ClusterView, at now: Planner.Time) -> Bool {
+        var changes: [(key: String, change: ClusterView.Change)] = []
+        let earlier = readyAt
+        readyAt = [:]
+        for assembly in assemblies.compactMap({ view.assemblies[$0] }) {
+            for (instance, reports) in assembly.reports {
+                for node in reports.keys where view.alive[node] != nil && assembly.assignments[instance]?[node] == nil {
+                    changes.append((Keys.report(node, instance), .delete))
+                }
+            }
+            for holding in assembly.assignments.keys.flatMap(assembly.holdings) where view.alive[holding.node] != nil {
+                guard let report = nextReport(on: holding, earlier, now), report != holding.latest else { continue }
+                changes.append((Keys.report(holding.node, holding.instance), .put(report.json, createRevision: 1)))
+            }
+        }
+        guard !changes.isEmpty else { return false }
+        for (key, change) in changes { view.apply(key, change, at: view.revision + 1) }
+        view.advance(to: view.revision + 1)
+        return true
+    }
+
+    private mutating func nextReport(on holding: Holding, _ earlier: [String: Int64], _ now: Planner.Time) -> Report? {
+        guard !holding.isCompleted, holding.fault == nil else { return nil }
+        let assignment = holding.assignment
+        var report =
+            holding.runReport ?? Report(token: holding.token, generation: 0, state: .starting, since: now.wall)
+        report.generation = assignment.generation
+        report.revision = assignment.revision
+        report.restart = assignment.restart
+        report.boundVersion = assignment.boundVersion
+        guard assignment.run else {
+            report.state = .stopped
+            return holding.latest?.state.isLive == true ? report : nil
+        }
+        guard report.state != .running else { return report }
+        let key = Keys.report(holding.node, holding.instance)
+        let known = holding.runReport == nil ? nil : earlier[key]
+        let moment = known ?? now.uptime + holding.component.readyAfterMilliseconds
+        if moment > now.uptime {
+            readyAt[key] = moment
+            report.state = .starting
+            return report
+        }
+        report.state = completes(holding) ? .completed : .running
+        report.since = now.wall
+        report.outputs = holding.latest?.outputs ?? [:]
+        report.ports = ports(of: holding)
+        return report
+    }
+
+    private func completes(_ holding: Holding) -> Bool {
+        holding.component.isJob == true
+            || (holding.component.restart.when != .always && holding.notes.completion != nil)
+    }
+
+    /// An agent keeps the ports of an assignment. Any number will do for a new one.
+    private func ports(of holding: Holding) -> [String: Int]? {
+        holding.component.ports.map { ports in
+            let numbers = ports.map { ($0.name, $0.number ?? holding.latest?.ports?[$0.name] ?? 1) }
+            return Dictionary(numbers) { first, _ in first }
+        }
+    }
+}
