@@ -110,12 +110,16 @@ addWing(
         .target(name: "SeededRandom"),
         .target(name: "FreePorts"),
         .target(name: "TextFile"),
+        .target(name: "SizeText"),
+        .target(name: "TimeText"),
         .target(name: "StandardLog", dependencies: ["MonotonicWait", logging]),
         .testTarget(name: "ByteCodingTests", dependencies: ["ByteCoding"]),
         .testTarget(name: "GoValuesTests", dependencies: ["GoValues"]),
         .testTarget(name: "MonotonicWaitTests", dependencies: ["MonotonicWait"]),
         .testTarget(name: "RetryTests", dependencies: ["Retry"]),
         .testTarget(name: "SeededRandomTests", dependencies: ["SeededRandom"]),
+        .testTarget(name: "SizeTextTests", dependencies: ["SeededRandom", "SizeText"]),
+        .testTarget(name: "TimeTextTests", dependencies: ["SeededRandom", "TimeText"]),
         .testTarget(name: "TextFileTests", dependencies: ["TextFile"]),
         .testTarget(name: "StandardLogTests", dependencies: ["StandardLog", logging]),
     ])
@@ -166,7 +170,8 @@ addWing(
                 "GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry", "ServiceRecords",
                 "TLS", "Transport", "WebClient", logging,
             ] + nio),
-        .target(name: "GulpdFlags", dependencies: ["GoValues", "MemberIdentity", "Release", "TextFile", yams]),
+        .target(
+            name: "GulpdFlags", dependencies: ["SizeText", "GoValues", "MemberIdentity", "Release", "TextFile", yams]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
         .target(
@@ -230,7 +235,7 @@ addWing(
 addWing(
     "Launch",
     [
-        .target(name: "Bundles", dependencies: ["ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
+        .target(name: "Bundles", dependencies: ["TextFile", "ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
         .target(
             name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC", "LaunchModel"] + nio),
@@ -242,9 +247,12 @@ addWing(
             ]),
         .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
-        .target(name: "AssemblyFile", dependencies: ["GoValues", "LaunchModel", "TextFile", yams]),
+        .target(
+            name: "AssemblyFile", dependencies: ["SizeText", "TimeText", "GoValues", "LaunchModel", "TextFile", yams]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
-        .target(name: "TOSCAMapping", dependencies: ["Bundles", "COpenSSL", "LaunchModel", "Lifecycle", "TOSCAModel"]),
+        .target(
+            name: "TOSCAMapping",
+            dependencies: ["AssemblyFile", "Bundles", "COpenSSL", "LaunchModel", "Lifecycle", "TOSCAModel"]),
         .testTarget(
             name: "LifecycleTests",
             dependencies: [
@@ -343,12 +351,12 @@ addWing(
         .target(
             name: "LaunchRoutes",
             dependencies: [
-                "AnalyticsClient",
+                "TimeText", "AnalyticsClient",
                 "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream", "Feedback",
                 "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
             ]),
 
-        .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel"]),
+        .target(name: "REST", dependencies: ["TimeText", "COpenSSL", "LaunchModel"]),
         .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
         .testTarget(name: "RESTTests", dependencies: ["LaunchModel", "REST", "SeededRandom"]),
 
@@ -377,7 +385,9 @@ addWing(
                 "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "COpenSSL", "EtcdClient",
                 "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", logging,
             ] + nio),
-        .target(name: "SearchRoutes", dependencies: ["AnalyticsClient", "AnalyticsModel", "LaunchModel", "REST"]),
+        .target(
+            name: "SearchRoutes",
+            dependencies: ["TimeText", "AnalyticsClient", "AnalyticsModel", "LaunchModel", "REST"]),
 
     ])
 
@@ -433,7 +443,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "AccountModel", "REST",
+                "TimeText", "AccountModel", "REST",
                 "AssemblySources", "Bundles",
                 "ClusterAccess", "Feedback", "GatewayClient", "Policy",
                 "BundleTransfer", "EventStream", "MessageQueues",
@@ -444,7 +454,7 @@ addWing(
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
-                "HealthExport", "LaunchModel",
+                "TimeText", "HealthExport", "LaunchModel",
                 "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
                 "StandardLog", argumentParser, logging,
             ], linkerSettings: staticSwift),

@@ -42,11 +42,16 @@ extension PackedBundle {
     ///
     /// - Throws: `BundleError`.
     public convenience init(path: String, limits: BundleLimits = .standard) throws {
+        try self.init(path: path, limits: limits, ignoring: IgnoreRules())
+    }
+
+    /// - Parameter outer: the rules of the folders above `path`. They do not apply within an archive.
+    package convenience init(path: String, limits: BundleLimits = .standard, ignoring outer: IgnoreRules) throws {
         var status = stat()
         guard stat(path, &status) == 0 else { throw BundleError(cannot: "read", path) }
         var draft = BundleDraft(limits: limits)
         if status.st_mode & S_IFMT == S_IFDIR {
-            try draft.addContents(of: path)
+            try draft.addContents(of: path, ignoring: outer)
         } else if Archive.suffixes.contains(where: path.lowercased().hasSuffix) {
             draft = try ArchiveReader(OpenFile(path), limits: limits).read(unwraps: true)
         } else {

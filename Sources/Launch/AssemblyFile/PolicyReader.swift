@@ -24,6 +24,17 @@ extension AssemblyFile {
     }
 }
 
+extension ScaleRule {
+    /// Reads a target such as `500m` or `256Mi` in the unit of the rule's metric; nil if it is none.
+    public func amount(withUnit text: String) -> Double? {
+        let known = metric.flatMap(Metric.init)
+        if known == .cpu { return (try? Quantity.cores(text)).map { Double($0) / 1_000 } }
+        // A component's own metric need not count bytes, so nobody can tell what `500m` or `10k` of it means.
+        guard known != nil || text.hasSuffix("B") || text.hasSuffix("i") else { return nil }
+        return (try? Quantity.bytes(text)).map { Double($0) }
+    }
+}
+
 /// Reads policies.
 extension FileReader {
     func policies(_ field: Field?, of specification: AssemblySpecification) throws(AssemblyFileError) -> [Policy]? {
@@ -67,8 +78,7 @@ extension FileReader {
             minimum: try quantity(fields["minimum"], Quantity.wholeNumber) ?? 1, maximum: maximum)
         if let target = fields["target"], let text = try optionalText(target) {
             rule.isPercent = text.hasSuffix("%") ? true : nil
-            let size = rule.metric == Metric.cpu.rawValue ? nil : try? Quantity.bytes(text)
-            guard let number = Double(Self.withoutPercent(text)) ?? size.map({ Double($0) }), number.isFinite else {
+            guard let number = Double(Self.withoutPercent(text)) ?? rule.amount(withUnit: text), number.isFinite else {
                 throw complaint(
                     about: target, "\"\(text)\" is no target; write one such as 0.5, 60%, or 256MiB for bytes")
             }
@@ -95,7 +105,9 @@ extension FileReader {
         schedule.days = try fields["days"].map(oneOrSeveral)
         schedule.timeZone = try optionalText(fields["time-zone"])
         schedule.maximum = try quantity(fields["maximum"], Quantity.wholeNumber)
-        return schedule
+        do { return try schedule.normalised() } catch {
+            throw complaint(at: fields[error.field]?.mark, "\(field.path).\(error.field)", error.text)
+        }
     }
 
     private func healRule(_ field: Field) throws(AssemblyFileError) -> HealRule {

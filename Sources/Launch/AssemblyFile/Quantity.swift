@@ -1,4 +1,5 @@
 import GoValues
+import SizeText
 
 /// A text that is no quantity of the kind wanted.
 public struct QuantityError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -33,31 +34,24 @@ public enum Quantity {
         return total
     }
 
-    /// `128MiB`, `1.5GiB`, `500MB`, or a number of bytes.
+    /// `128MiB`, `512m`, `1.5g`, `1Gi`, `500MB`, or a number of bytes. `SizeText` has the units.
     ///
     /// - Returns: bytes, rounded down.
     public static func bytes(_ text: String) throws(QuantityError) -> Int64 {
-        let number = text.prefix { isDigit($0) || $0 == "." }
-        let unit = text.dropFirst(number.count).drop { $0 == " " }
-        let factors: [Substring: Int64] = [
-            "": 1, "B": 1, "kB": 1_000, "KB": 1_000, "MB": 1_000_000, "GB": 1_000_000_000, "TB": 1_000_000_000_000,
-            "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40,
-        ]
-        guard let factor = factors[unit], let decimal = Decimal(number), let bytes = decimal.roundedDown(times: factor)
-        else {
+        guard let bytes = SizeText.bytes(text) else {
             throw QuantityError(
                 description: "\"\(text)\" is no size; write one such as 128MiB, 1GiB, 500MB, or a number of bytes")
         }
         return bytes
     }
 
-    /// `2`, `0.5`: to a thousandth.
+    /// `2`, `0.5`, `500m`: to a thousandth.
     ///
     /// - Returns: thousandths.
     public static func cores(_ text: String) throws(QuantityError) -> Int64 {
-        guard let decimal = Decimal(text[...]), let millicores = decimal.exactly(times: 1_000) else {
+        guard let millicores = SizeText.millicores(text) else {
             throw QuantityError(
-                description: "\"\(text)\" is no number of cores; write one such as 2, 0.5 or 0.125")
+                description: "\"\(text)\" is no number of cores; write one such as 2, 0.5 or 125m")
         }
         return millicores
     }
@@ -93,11 +87,6 @@ public enum Quantity {
         func exactly(times factor: Int64) -> Int64? {
             let (product, overflows) = digits.multipliedReportingOverflow(by: factor)
             return overflows || product % scale != 0 ? nil : product / scale
-        }
-
-        func roundedDown(times factor: Int64) -> Int64? {
-            let (product, overflows) = digits.multipliedReportingOverflow(by: factor)
-            return overflows ? nil : product / scale
         }
     }
 }

@@ -1,11 +1,11 @@
 import TextFile
 
-/// Tells, in a word of a command text, what a shell would have acted on from what is plainly text.
+/// Finds the signs in a command's word that a shell would have acted on.
 ///
-/// Some signs are both: a shell ends a command at the `;` of `a;b`, but whoever writes `--set=a;b` or a URL with `&` means an
-/// argument. Patterns such as `*.log` stay as they are, too: many programs match them, and so does a shell that finds no file.
+/// Some signs are both: a shell ends a command at the `;` of `a;b`, but `--set=a;b` and a URL with `&` are meant as
+/// arguments. Patterns such as `*.log` stay as they are, too: many programs match them, and so does a shell that finds no file.
 enum ShellSyntax {
-    /// Why the word cannot be an argument as it stands; nil if it can.
+    /// Returns why the word cannot be an argument as it is written; nil if it can.
     static func complaint(about word: CommandText.Word) -> String? {
         let text = word.characters
         for (index, character) in text.enumerated() where !character.isQuoted {
@@ -13,7 +13,7 @@ enum ShellSyntax {
             let after = index + 1 < text.count ? text[index + 1] : nil
             if let complaint =
                 operatorComplaint(word, at: index, before, after)
-                ?? expansionComplaint(character.scalar, after, startsWord: index == 0)
+                ?? expansionComplaint(word, at: index, after)
                 ?? typographyComplaint(character.scalar, before, after)
             {
                 return complaint
@@ -22,8 +22,11 @@ enum ShellSyntax {
         return assignmentComplaint(word)
     }
 
-    private static func needsShell(_ sign: String) -> String {
-        "\(sign) needs a shell, and there is none; write `[sh, -c, \"…\"]`, or quote it if it is an argument"
+    /// Quotes the whole word, so that the person finds the sign in a long command.
+    private static func needsShell(_ sign: String, in word: CommandText.Word? = nil) -> String {
+        let whole = word.map { String(String.UnicodeScalarView($0.characters.map(\.scalar))) } ?? sign
+        let subject = whole == sign ? sign : "in \"\(whole)\", \(sign)"
+        return "\(subject) needs a shell, and there is none; write `[sh, -c, \"…\"]`, or quote it if it is an argument"
     }
 
     // MARK: Operators
@@ -35,19 +38,19 @@ enum ShellSyntax {
     ) -> String? {
         let scalar = word.characters[index].scalar
         switch scalar {
-        case ">", "<": return needsShell("\(scalar)")
+        case ">", "<": return needsShell("\(scalar)", in: word)
         case "|", "&", ";":
             // At an end, or twice, it is meant for a shell also there.
             let isWithin = before != nil && after.map { $0.isQuoted || $0.scalar != scalar && $0.scalar != ">" } == true
             if isWithin, hasValue(word.characters[..<index], isFirst: word.isFirst) { return nil }
-            return needsShell(after?.scalar == scalar ? "\(scalar)\(scalar)" : "\(scalar)")
+            return needsShell(after?.scalar == scalar ? "\(scalar)\(scalar)" : "\(scalar)", in: word)
         case "(", ")": return word.characters.count == 1 ? needsShell("\(scalar)") : nil
         default: return nil
         }
     }
 
     /// Whether a word begins as a URL (`http://…`), an option with a value (`--set=…`) or another value with its name
-    /// (`Server=…`): what follows there belongs to it.
+    /// (`Server=…`). The rest of such a word belongs to the value.
     private static func hasValue(_ beginning: ArraySlice<Character>, isFirst: Bool) -> Bool {
         let text = String(String.UnicodeScalarView(beginning.map(\.scalar)))
         return text.contains("://") || (!isFirst && text.dropFirst().contains("="))
@@ -67,17 +70,20 @@ enum ShellSyntax {
     // MARK: Expansions
 
     private static func expansionComplaint(
-        _ scalar: Unicode.Scalar, _ after: Character?, startsWord: Bool
+        _ word: CommandText.Word, at index: Int, _ after: Character?
     ) -> String? {
-        switch scalar {
-        case "`": return needsShell("`")
+        let startsWord = index == 0
+        switch word.characters[index].scalar {
+        case "`": return needsShell("`", in: word)
         case "$":
             // ${…} is an input, and $${ stands for the characters ${.
             guard let after, !after.isQuoted, isNamePart(after.scalar) || "(@*?!#".unicodeScalars.contains(after.scalar)
             else {
                 return nil
             }
-            return needsShell("$\(after.scalar)") + ", or use an input: ${name}"
+            let name = word.characters[(index + 1)...].prefix { !$0.isQuoted && isNamePart($0.scalar) }.map(\.scalar)
+            let sign = "$" + String(String.UnicodeScalarView(name.isEmpty ? [after.scalar] : name))
+            return needsShell(sign, in: word) + ", or use an input: ${name}"
         case "~":
             guard startsWord, after == nil || after?.scalar == "/" else { return nil }
             return

@@ -51,22 +51,39 @@ package struct BundleDraft {
         guard nameBytes <= BundleLimits.nameBytes else { throw excess("16 MiB of paths", at: path) }
     }
 
-    /// Adds everything below a folder. It reads no content, so a folder that is too large is refused quickly.
-    package mutating func addContents(of root: String) throws {
-        var waiting = [BundlePath.root]
-        while let parent = waiting.popLast() {
+    /// Adds everything below a folder that no `.megamignore` leaves out. It reads no content, so a folder that is too large
+    /// is refused quickly.
+    ///
+    /// - Parameter outer: the rules of the folders above it.
+    package mutating func addContents(of root: String, ignoring outer: IgnoreRules = IgnoreRules()) throws {
+        var waiting = [(BundlePath.root, outer)]
+        while case (let parent, var rules)? = waiting.popLast() {
             let folder = try OpenFile(parent == .root ? root : "\(root)/\(parent)", flags: O_DIRECTORY)
+            try rules.addFile(in: folder.name)
             try folder.forEachName { name in
                 let path = try BundlePath(parent == .root ? name : "\(parent)/\(name)")
                 guard !path.isLeftOut, let status = try folder.status(of: name) else { return }
-                switch status.st_mode & S_IFMT {
-                case S_IFDIR:
-                    try add(.folder, at: path)
-                    waiting.append(path)
-                case S_IFLNK: try add(.link(folder.target(of: name) ?? ""), at: path)
-                default: try addFile("\(root)/\(path)", status, at: path)
+                let isFolder = status.st_mode & S_IFMT == S_IFDIR
+                guard try !rules.ignores(name, isFolder: isFolder) else { return }
+                do { try addEntry(name, of: folder, status, at: path) } catch {
+                    let line = Clutter.name(in: path) ?? "it"
+                    throw BundleError("\(error), or list \(line) in \(root)/\(IgnoreRules.fileName) to leave it out")
                 }
+                if isFolder { waiting.append((path, rules.entering(name))) }
             }
+        }
+    }
+
+    private mutating func addEntry(_ name: String, of folder: OpenFile, _ status: stat, at path: BundlePath)
+        throws(BundleError)
+    {
+        switch status.st_mode & S_IFMT {
+        case S_IFDIR: try add(.folder, at: path)
+        case S_IFLNK:
+            let target = folder.target(of: name) ?? ""
+            try path.checkLink(to: target)
+            try add(.link(target), at: path)
+        default: try addFile("\(folder.name)/\(name)", status, at: path)
         }
     }
 

@@ -1,3 +1,4 @@
+import AssemblyFile
 import Foundation
 import LaunchModel
 import TOSCAModel
@@ -61,6 +62,10 @@ struct Policies {
             return findings.refuse(position, "\(complaint.field.split(separator: ".").last ?? ""): \(complaint.text)")
         }
         specification = extended
+        // Scaling has warned of the bounds already, in TOSCA's words.
+        for warning in extended.policyWarnings(only: [policy.name]) where !warning.field.hasSuffix(".maximum") {
+            findings.warn(position, "\(warning.field.split(separator: ".").last ?? ""): \(warning.text)")
+        }
     }
 
     private func place(

@@ -1,3 +1,4 @@
+import AssemblyFile
 import Foundation
 import LaunchModel
 import TOSCAModel
@@ -39,8 +40,9 @@ struct Scaling {
 
     private mutating func setTarget(_ fields: Fields) {
         let target: (amount: Double, isPercent: Bool)? = fields.value("target", "a number, a size or a percentage") {
-            term in
-            let amount = Double(term.text.filter { $0 != "%" && $0 != " " }) ?? ScalarUnit.size.amount(of: term.text)
+            [rule] term in
+            let number = Double(term.text.filter { $0 != "%" && $0 != " " })
+            let amount = number ?? ScalarUnit.size.amount(of: term.text) ?? rule.amount(withUnit: term.text)
             return amount.map { ($0, term.text.hasSuffix("%")) }
         }
         (rule.target, rule.isPercent) = (target?.amount, target?.isPercent == true ? true : nil)
@@ -57,6 +59,9 @@ struct Scaling {
         var schedule = ScaleRule.Schedule(from: from, until: until, minimum: least ?? rule.minimum)
         (schedule.maximum, schedule.days, schedule.timeZone) = (most, fields.texts("days"), fields.text("time_zone"))
         fields.refuseRest()
+        do { schedule = try schedule.normalised() } catch {
+            return findings.refuse(fields.position, "\(error.field.replacing("-", with: "_")): \(error.text)")
+        }
         rule.schedules = (rule.schedules ?? []) + [schedule]
     }
 

@@ -1,5 +1,6 @@
 import MemberIdentity
 import GoValues
+import SizeText
 
 /// What the agent of a gulpd is told: the part of it that starts, watches and reports the components on its machine.
 public struct AgentSettings: Hashable, Sendable {
@@ -206,30 +207,18 @@ public struct AgentSettings: Hashable, Sendable {
 
     private mutating func readCapacity(_ settings: Settings) throws(ConfigurationError) {
         if let text = settings.given("agent-cores") {
-            guard let cores = Double(text), cores >= 0.001, cores <= 1_000_000 else {
+            guard let cores = Double(text) ?? SizeText.millicores(text).map({ Double($0) / 1_000 }), cores >= 0.001, cores <= 1_000_000 else {
                 throw settings.invalid("agent-cores", "write a number of cores above 0, such as 1.5")
             }
             millicores = Int64((cores * 1_000).rounded())
         }
         if let text = settings.given("agent-memory") {
-            guard let bytes = Self.bytes(text), bytes > 0 else {
+            // This flag has always read `4gb` as `4GB`.
+            guard let bytes = SizeText.bytes(text.uppercased()), bytes > 0 else {
                 throw settings.invalid("agent-memory", "write a size such as 512MiB or 4GiB")
             }
             memoryBytes = bytes
         }
-    }
-
-    /// `512MiB`, `4GB`, `1048576`; nil for what is no size.
-    private static func bytes(_ text: String) -> Int64? {
-        let digits = text.prefix { $0.isNumber || $0 == "." }
-        let units: [String: Double] = [
-            "": 1, "B": 1, "KIB": 1024, "MIB": 1_048_576, "GIB": 1_073_741_824, "TIB": 1_099_511_627_776, "KB": 1e3,
-            "MB": 1e6, "GB": 1e9, "TB": 1e12,
-        ]
-        guard let number = Double(digits), let unit = units[text.dropFirst(digits.count).uppercased()] else {
-            return nil
-        }
-        return Int64(exactly: (number * unit).rounded())
     }
 }
 

@@ -21,6 +21,7 @@
 /// | `stop` | requestStop | nothing: its being there is the request |
 /// | `exit` | guard | the outcome; appears when nothing of the run is alive (`exit.room` is the room for it) |
 /// | `log.N` | guard | what the child wrote; N is the number of log bytes written before this file |
+/// | `unfinished.STREAM` | guard | the beginning of a line that the child has not ended yet |
 /// | `guard-errors` | guard | its standard error, for the rare case |
 ///
 /// The guard promises:

@@ -144,8 +144,9 @@ struct GuardProcess: ~Copyable {
         _ pid: pid_t, _ pipes: inout ChildPipes, _ failure: inout cguard_start_failure?
     ) -> Bool {
         for use in ChildPipes.Use.allCases { polled[Slot.pipes + use.rawValue].fd = pipes.reading[use.rawValue] }
-        let count = poll(&polled, nfds_t(Slot.count), unwrittenChild == nil ? -1 : Self.retryMilliseconds)
+        let count = poll(&polled, nfds_t(Slot.count), sleepMilliseconds)
         if let retryAt, retryAt <= .now { writeChild() }
+        if log.nextPreview != nil { log.showUnfinishedLines(at: .now) }
         guard count > 0 else { return false }
         // Read the start pipe before the signals, because a child that could not start dies at once.
         if isReady(Slot.pipes + ChildPipes.Use.start.rawValue) {
@@ -163,6 +164,13 @@ struct GuardProcess: ~Copyable {
         guard isReady(Slot.signals) else { return false }
         handleSignals(pid)
         return true
+    }
+
+    /// The longest sleep in `poll`; -1 for no limit.
+    private var sleepMilliseconds: CInt {
+        if unwrittenChild != nil { return Self.retryMilliseconds }
+        guard let due = log.nextPreview else { return -1 }
+        return CInt(clamping: max(0, due.nanoseconds - BootTime.now.nanoseconds) / 1_000_000 + 1)
     }
 
     /// Sends SIGTERM to the dead child's remaining processes and waits until they end or their time is up. The guard

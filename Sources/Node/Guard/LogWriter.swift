@@ -1,4 +1,5 @@
 import Glibc
+import RunModel
 
 /// Writes the child's output to the run's log files. It buffers a line until it is complete, up to a limit. A full disk
 /// loses lines but never stops the component: the writer counts them and logs the count once it can write again.
@@ -6,6 +7,7 @@ struct LogWriter: ~Copyable {
     /// The unfinished line of one stream.
     private struct Pending {
         let name: StaticString
+        var preview: UnfinishedLine
         var bytes: [UInt8] = []
     }
 
@@ -22,7 +24,7 @@ struct LogWriter: ~Copyable {
     private var size: Int64 = 0
     private var olderBase: Int64?
     /// The unfinished lines of standard output and standard error.
-    private var pending = [Pending(name: "stdout"), Pending(name: "stderr")]
+    private var pending: [Pending]
     /// Records on their way to the file; none is ever split over two batches.
     private var batch: [UInt8] = []
     private var droppedLines = 0
@@ -31,6 +33,10 @@ struct LogWriter: ~Copyable {
     init(directory: String, limitBytes: Int) {
         files = LogFiles(directory: directory)
         self.limitBytes = Int64(limitBytes)
+        pending = [
+            Pending(name: "stdout", preview: UnfinishedLine(directory: directory, stream: .stdout)),
+            Pending(name: "stderr", preview: UnfinishedLine(directory: directory, stream: .stderr)),
+        ]
     }
 
     deinit {
@@ -42,6 +48,21 @@ struct LogWriter: ~Copyable {
         let time = LogTime.now()
         split(bytes, stream == .stdout ? 0 : 1, time)
         flush(time)
+    }
+
+    /// When ``showUnfinishedLines(at:)`` has work to do next.
+    var nextPreview: BootTime? {
+        guard let output = pending[0].preview.due else { return pending[1].preview.due }
+        return min(output, pending[1].preview.due ?? output)
+    }
+
+    /// Lets readers see the lines that have been unfinished for long enough.
+    mutating func showUnfinishedLines(at now: BootTime) {
+        for index in pending.indices {
+            guard let due = pending[index].preview.due, due <= now else { continue }
+            let bytes = pending[index].bytes
+            pending[index].preview.show(bytes, stream: index == 0 ? .stdout : .stderr)
+        }
     }
 
     /// Writes the unfinished lines and the count of dropped ones. Call it last.
@@ -65,12 +86,14 @@ struct LogWriter: ~Copyable {
                 emit(index, endsLine: false, time)
             } else {
                 pending[index].bytes += rest.prefix(room)
+                pending[index].preview.grow()
                 rest = rest.dropFirst(room)
             }
         }
     }
 
     private mutating func emit(_ index: Int, endsLine: Bool, _ time: LogTime) {
+        pending[index].preview.end()
         append(time, pending[index].name, endsLine)
         batch += pending[index].bytes
         batch.append(UInt8(ascii: "\n"))

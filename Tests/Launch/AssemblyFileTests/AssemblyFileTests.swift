@@ -202,7 +202,7 @@ func aFileThatIsNoneSaysWhereAndWhatToDo(_ text: String, _ start: String, _ advi
     ("command: a\nrequirements: {cores: 0.0001}", "7:27: components.web.requirements.cores", "0.5"),
     ("command: a\nrequirements: {cores: -1}", "7:27: components.web.requirements.cores", "0.5"),
     ("command: a\nrequirements: {cores: 2000000}", "7:20: components.web.requirements.cores", "a million"),
-    ("command: a\nrequirements: {memory: 128M}", "7:28: components.web.requirements.memory", "128MiB"),
+    ("command: a\nrequirements: {memory: 128X}", "7:28: components.web.requirements.memory", "128MiB"),
     ("command: a\nrequirements: {memory: 9000000TiB}", "7:28: components.web.requirements.memory", "128MiB"),
     ("command: a\nrequirements: {labels: [a]}", "7:28: components.web.requirements.labels", "mapping"),
     ("command: a\ndepends-on: db", "7:17: components.web.depends-on", "list"),

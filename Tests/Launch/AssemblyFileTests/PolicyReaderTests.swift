@@ -38,7 +38,7 @@ private func schedule(_ fields: String) -> String { scale("schedules: [{minimum:
             (schedule("from: 8am, until: '9:00'"), "[0].from"), (schedule("from: '9:00', until: '24:01'"), "[0].until"),
             (schedule("from: '2030-02-31T00:00:00Z', until: '2031-01-01T00:00:00Z'"), "[0].from"),
             (schedule("from: '2030-01-01T00:30:00Z', until: '2030-01-01T01:00:00+01:00'"), "must be a later"),
-            (schedule("from: '8:00', until: '9:00', days: monday"), "[0].days"),
+            (schedule("from: '8:00', until: '9:00', days: montag"), "[0].days"),
             (schedule("from: '8:00', until: '9:00', time-zone: Europe/Bonn"), "no zone"),
             ("p: {spread: rack}", "label:NAME"), ("p: {components: [a, c], together: zone}", "zone west and east"),
             ("p: {components: [b, c], together: node}", "same fixed port"),

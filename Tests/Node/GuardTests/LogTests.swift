@@ -1,4 +1,5 @@
 import Glibc
+import RunModel
 import Testing
 
 @testable import Guard
@@ -61,6 +62,26 @@ import Testing
         let lines = try run.lines()
         #expect(lines.filter { $0.stream == .stderr }.map(\.text) == (0..<20).map { "e\($0)" + part })
         #expect(lines.filter { $0.stream == .stdout }.map(\.text) == [(0..<20).map { "o\($0)" + part }.joined()])
+    }
+
+    @Test func anUnfinishedLineShowsBesideTheLogAndStaysWhole() throws {
+        let scene = try Scene()
+        let run = try scene.prepare("exit 0")
+        let reader = LogReader(run)
+        var log = LogWriter(directory: run.path, limitBytes: 10 << 20)
+        func previews(after bytes: some Sequence<UInt8>, waiting: Duration = .seconds(3_600)) -> [String] {
+            let start = BootTime.now
+            Array(bytes).withUnsafeBytes { log.append($0, to: .stdout) }
+            log.showUnfinishedLines(at: start + waiting)
+            return reader.unfinishedLines().map(\.text)
+        }
+        #expect(previews(after: "done\nwaiting".utf8, waiting: .zero) == [])
+        #expect(previews(after: " for ü".utf8.dropLast()) == ["waiting for "])
+        #expect(try run.lines().map(\.text) == ["done"])
+        #expect(previews(after: "ü\n".utf8.dropFirst()) == [])
+        #expect(try run.lines().map(\.text) == ["done", "waiting for ü"])
+        #expect(previews(after: "10%\r20%\r".utf8) == ["20%"])
+        #expect(previews(after: repeatElement(65, count: 5_000)).map(\.count) == [2_048])
     }
 
     @Test func theLastLinesOfAnEarlierReleasesLogAreWhole() throws {

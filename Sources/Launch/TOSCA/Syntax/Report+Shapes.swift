@@ -3,6 +3,15 @@ struct Fields {
     fileprivate var values: [String: Element] = [:]
 
     subscript(key: String) -> Element? { values[key] }
+
+    /// Takes the fields that it lacks from a definition that it refines. Their `properties` are merged by name.
+    mutating func inherit(from other: Fields) {
+        if let own = values["properties"], let entries = own.entries, let older = other["properties"]?.entries {
+            let names = Set(entries.map(\.key.name))
+            values["properties"] = Element(.map(older.filter { !names.contains($0.key.name) } + entries), at: own.place)
+        }
+        values.merge(other.values) { own, _ in own }
+    }
 }
 
 /// The shapes that the grammar is made of. Each function reports a wrong shape and returns as much as it can use.
@@ -13,7 +22,9 @@ extension Report {
         guard let element else { return fields }
         for (key, value) in entries(element) {
             if known.contains(key.name) {
-                fields.values[key.name] = value.nonNull
+                // YAML reads TOSCA's `type: null` as no value.
+                let isNullType = key.name == "type" && value.name == "null" && required == ["type"] && known.contains("constraints")
+                fields.values[key.name] = isNullType ? value : value.nonNull
                 if key.name == "description", value.text == nil {
                     warn(key, "should be a text, but is \(value.summary)")
                 }

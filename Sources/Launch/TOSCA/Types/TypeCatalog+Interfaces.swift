@@ -109,20 +109,25 @@ extension TypeCatalog {
     func refine(_ artifacts: inout [String: ArtifactDefinition], by section: Element?) {
         for (key, value) in report.named(section, as: .map) {
             let inherited = artifacts[key.name]
-            var new = artifact(value)
+            // A refinement with a file of its own is another artifact, with no checksum or repository in common.
+            let keepsFile = value.isNull || (value.isMap && value["file"]?.nonNull == nil && value.onlyEntry?.value["file"] == nil)
+            var new = artifact(value, refining: keepsFile ? inherited : nil)
             if new?.type == nil { new?.type = inherited?.type }
             artifacts[key.name] = new
         }
     }
 
-    private func artifact(_ element: Element) -> ArtifactDefinition? {
+    private func artifact(_ element: Element) -> ArtifactDefinition? { artifact(element, refining: nil) }
+
+    private func artifact(_ element: Element, refining inherited: ArtifactDefinition?) -> ArtifactDefinition? {
         let keys = [
             "type", "file", "repository", "description", "deploy_path", "artifact_version", "version", "checksum",
             "checksum_algorithm", "properties",
         ]
         // An artifact within an implementation may have a name before it.
         let definition = element.onlyEntry.flatMap { $0.value["file"] == nil ? nil : $0.value } ?? element
-        let fields = report.fields(definition, keys, short: "file", required: ["file"])
+        var fields = report.fields(definition, keys, short: "file", required: inherited == nil ? ["file"] : [])
+        if let inherited { fields.inherit(from: inherited.fields) }
         let type = type(.artifact, fields["type"])
         let repository = fields["repository"].map { name in
             if let url = repositories[name.name] { return url }

@@ -55,6 +55,8 @@ extension TypeCatalog {
         property.element = element
         property.schema = schema(fields, refining: property.schema)
         if let required = fields["required"] { property.isRequired = report.boolean(required) ?? false }
+        // The only value of this type is the same as none.
+        if property.schema.primitive == .null { property.isRequired = false }
         property.value = fields["value"] ?? fields["default"] ?? property.value
         guard element.place.file != NormativeTypes.file else { return property }
         if let status = fields["status"],
@@ -118,7 +120,7 @@ extension TypeCatalog {
     }
 
     private func namesDataType(_ element: Element) -> Bool {
-        Primitive(rawValue: element.name) != nil || find(.data, element) != nil
+        (Primitive(rawValue: element.name) != nil && !element.isNull) || find(.data, element) != nil
     }
 
     private func assigning(_ value: Element, to inherited: PropertyDefinition) -> PropertyDefinition {

@@ -21,6 +21,8 @@ final class TypeCatalog {
     /// By file, the imports to which that file itself gives a prefix.
     private var ownPrefixes: [String: [String: [String]]] = [:]
     private var namespaces: [String: Namespace] = [:]
+    /// The first use of each type that is named without its prefix. It gets the one warning.
+    private var unprefixedUses: [ObjectIdentifier: Element] = [:]
     private let mainPath: String
     private let failedImport: Element?
 
@@ -68,7 +70,23 @@ final class TypeCatalog {
                 if let type = findOwn(kind, element, from: start) { return type }
             }
         }
-        return NormativeTypes.fullNames[kind]?[name].flatMap { standard(kind, $0) }
+        if let fullName = NormativeTypes.fullNames[kind]?[name] { return standard(kind, fullName) }
+        return findWithoutPrefix(kind, element)
+    }
+
+    /// Winery gives every import a prefix, and names the types without it. That is clear if only one type has the name.
+    private func findWithoutPrefix(_ kind: TypeKind, _ element: Element) -> TypeDefinition? {
+        guard let candidates = own[kind]?[element.name], let first = candidates.first,
+            candidates.dropFirst().allSatisfy({
+                report.spend($0.element.size, at: element) && $0.element.literal == first.element.literal
+            })
+        else { return nil }
+        let use = unprefixedUses[ObjectIdentifier(first)] ?? element
+        unprefixedUses[ObjectIdentifier(first)] = use
+        report.warn(
+            use, "\(element.name.abridged) lacks the namespace_prefix of its import; the one type of this name is taken",
+            see: [first.element])
+        return first
     }
 
     /// A normative type, by its full name.

@@ -41,7 +41,7 @@ extension Evaluator {
 
     /// A property may be left empty, but an entry of a list or a map that has a type may not.
     private func conform(entry: Term, to schema: Schema, at origin: Origin, in scope: Scope?) -> Term? {
-        guard entry == .null, origin.isLiteral, schema.element != nil else {
+        guard entry == .null, origin.isLiteral, schema.element != nil, schema.flattened.primitive != .null else {
             return conform(entry, to: schema, at: origin, in: scope)
         }
         report.error(origin.element, "the entry is empty; give it a value, or remove it", see: [schema.element])

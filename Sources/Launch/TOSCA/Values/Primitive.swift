@@ -2,7 +2,7 @@ import TOSCAModel
 
 /// The types that no definition describes.
 enum Primitive: String, CaseIterable {
-    case string, integer, float, boolean, timestamp, version, range, list, map
+    case string, integer, float, boolean, timestamp, version, range, list, map, null
     case size = "scalar-unit.size"
     case time = "scalar-unit.time"
     case frequency = "scalar-unit.frequency"
@@ -22,6 +22,7 @@ enum Primitive: String, CaseIterable {
         case .version: "a version such as 1.0 or 2.4.1"
         case .range: "a range with its lower end first, such as [1, 4]"
         case .list, .map: "a \(rawValue)"
+        case .null: "null"
         case .size, .time, .frequency, .bitrate:
             "a number with one of the units \((unit?.units ?? []).map(\.name).joined(separator: ", "))"
         }
@@ -36,7 +37,7 @@ enum Primitive: String, CaseIterable {
         case .boolean: Self.boolean(text).map(Term.boolean)
         case .version: Version(text).map { _ in .string(text) }
         case .timestamp, .size, .time, .frequency, .bitrate: magnitude(of: text).map { _ in .string(text) }
-        case .range, .list, .map: nil
+        case .range, .list, .map, .null: nil
         }
     }
 

@@ -45,6 +45,9 @@ public nonisolated struct Megam_LogsRequest: Sendable {
   /// Go on after the last response of an earlier call, which had this cursor; then `tail` is not looked at.
   public var cursor: Data = Data()
 
+  /// Also send the lines that a component has begun and not ended, each in a response of its own.
+  public var unfinished: Bool = false
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public init() {}
@@ -77,6 +80,12 @@ public nonisolated struct Megam_LogLine: Sendable {
 
   /// Without its end of line; not always UTF-8.
   public var text: Data = Data()
+
+  /// In a line of the agent: rotation has deleted so many bytes before the next line.
+  public var lostBytes: Int64 = 0
+
+  /// In a line of the agent: it ends with the beginning of a component's line, perhaps in the middle of a secret.
+  public var unfinished: Bool = false
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -129,7 +138,7 @@ fileprivate nonisolated let _protobuf_package = "megam"
 
 nonisolated extension Megam_LogsRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".LogsRequest"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}instance\0\u{1}tail\0\u{1}follow\0\u{1}cursor\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}instance\0\u{1}tail\0\u{1}follow\0\u{1}cursor\0\u{1}unfinished\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -141,6 +150,7 @@ nonisolated extension Megam_LogsRequest: SwiftProtobuf.Message, SwiftProtobuf._M
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.tail) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.follow) }()
       case 4: try { try decoder.decodeSingularBytesField(value: &self.cursor) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.unfinished) }()
       default: break
       }
     }
@@ -159,6 +169,9 @@ nonisolated extension Megam_LogsRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if !self.cursor.isEmpty {
       try visitor.visitSingularBytesField(value: self.cursor, fieldNumber: 4)
     }
+    if self.unfinished != false {
+      try visitor.visitSingularBoolField(value: self.unfinished, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -167,6 +180,7 @@ nonisolated extension Megam_LogsRequest: SwiftProtobuf.Message, SwiftProtobuf._M
     if lhs.tail != rhs.tail {return false}
     if lhs.follow != rhs.follow {return false}
     if lhs.cursor != rhs.cursor {return false}
+    if lhs.unfinished != rhs.unfinished {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -209,7 +223,7 @@ nonisolated extension Megam_LogsResponse: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension Megam_LogLine: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".LogLine"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}time_unix_nano\0\u{1}stream\0\u{1}text\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}time_unix_nano\0\u{1}stream\0\u{1}text\0\u{3}lost_bytes\0\u{1}unfinished\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -220,6 +234,8 @@ nonisolated extension Megam_LogLine: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 1: try { try decoder.decodeSingularInt64Field(value: &self.timeUnixNano) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.stream) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.text) }()
+      case 4: try { try decoder.decodeSingularInt64Field(value: &self.lostBytes) }()
+      case 5: try { try decoder.decodeSingularBoolField(value: &self.unfinished) }()
       default: break
       }
     }
@@ -235,6 +251,12 @@ nonisolated extension Megam_LogLine: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if !self.text.isEmpty {
       try visitor.visitSingularBytesField(value: self.text, fieldNumber: 3)
     }
+    if self.lostBytes != 0 {
+      try visitor.visitSingularInt64Field(value: self.lostBytes, fieldNumber: 4)
+    }
+    if self.unfinished != false {
+      try visitor.visitSingularBoolField(value: self.unfinished, fieldNumber: 5)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -242,6 +264,8 @@ nonisolated extension Megam_LogLine: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.timeUnixNano != rhs.timeUnixNano {return false}
     if lhs.stream != rhs.stream {return false}
     if lhs.text != rhs.text {return false}
+    if lhs.lostBytes != rhs.lostBytes {return false}
+    if lhs.unfinished != rhs.unfinished {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
