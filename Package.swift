@@ -103,6 +103,8 @@ addWing(
         .target(name: "CChecksum"),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "GoValues"),
+        .target(name: "NearestName"),
+        .target(name: "Refusals"),
         .target(name: "Release"),
         .target(name: "Retry"),
         .target(name: "MonotonicWait"),
@@ -226,7 +228,7 @@ addWing(
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
-        .target(name: "GatewayClient", dependencies: ["Retry", "TLS", "WebClient"] + nio),
+        .target(name: "GatewayClient", dependencies: ["Refusals", "Retry", "TLS", "WebClient"] + nio),
         .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
         .testTarget(name: "MessageQueuesTests", dependencies: ["MessageQueues", "TestSupport"]),
         .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
@@ -248,7 +250,8 @@ addWing(
         .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
         .target(
-            name: "AssemblyFile", dependencies: ["SizeText", "TimeText", "GoValues", "LaunchModel", "TextFile", yams]),
+            name: "AssemblyFile",
+            dependencies: ["GoValues", "LaunchModel", "NearestName", "SizeText", "TextFile", "TimeText", yams]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(
             name: "TOSCAMapping",
@@ -266,7 +269,7 @@ addWing(
             name: "Operations",
             dependencies: [
                 "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
-                "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Retry", "Voters",
+                "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry"]),
@@ -289,7 +292,8 @@ addWing(
     [
         .target(name: "NodeFiles", dependencies: ["BundleTransfer", "NodeKit"]),
         .target(
-            name: "NodeMessaging", dependencies: ["COpenSSL", "EventStream", "GoValues", "MessageQueues", "NodeKit"]),
+            name: "NodeMessaging",
+            dependencies: ["COpenSSL", "EventStream", "GoValues", "MessageQueues", "NearestName", "NodeKit"]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
         .target(name: "Containers", dependencies: ["Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
@@ -356,15 +360,18 @@ addWing(
                 "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
             ]),
 
-        .target(name: "REST", dependencies: ["TimeText", "COpenSSL", "LaunchModel"]),
+        .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel", "NearestName", "Refusals", "TimeText"]),
         .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
         .testTarget(name: "RESTTests", dependencies: ["LaunchModel", "REST", "SeededRandom"]),
 
         .target(name: "SQL", dependencies: ["CPostgres", grdb]),
-        .target(name: "AccountModel", dependencies: ["AssemblySources", "COpenSSL", "LaunchModel", "REST"]),
+        .target(
+            name: "AccountModel", dependencies: ["AssemblySources", "COpenSSL", "LaunchModel", "REST", "TextFile"]),
         .target(
             name: "Accounts",
-            dependencies: ["AccountModel", "AssemblySources", "CArgon2", "LaunchModel", "REST", "SQL", logging]),
+            dependencies: [
+                "AccountModel", "AssemblySources", "CArgon2", "LaunchModel", "REST", "Refusals", "SQL", logging,
+            ]),
         .testTarget(name: "AccountModelTests", dependencies: ["AccountModel", "LaunchModel", "SeededRandom"]),
 
         .target(name: "HealthExport", dependencies: ["Feedback", "LaunchModel", "Prometheus", logging] + nio),

@@ -1,0 +1,92 @@
+/// Why a call was refused, as a value. People read the sentence beside it; programs read this.
+///
+///     {"code": "name-taken", "subject": "assembly", "name": "shop"}
+///
+/// A released code keeps its meaning. Later releases may add codes and subjects, which this one reads as `other`.
+public struct RefusalCause: Codable, Hashable, Sendable {
+    /// The kind of refusal. docs/gateway.md lists the fields of each.
+    public enum Code: String, Codable, Sendable, CaseIterable {
+        // The request is wrong.
+        case invalid
+        case invalidFile = "invalid-file"
+        case unknownName = "unknown-name"
+        case misplaced
+        case ambiguous
+        case methodNotAllowed = "method-not-allowed"
+        case unsupportedMediaType = "unsupported-media-type"
+        case tooLarge = "too-large"
+        case timeout
+
+        // The caller may not do it.
+        case loginNeeded = "login-needed"
+        case wrongPassword = "wrong-password"
+        case credentialEnded = "credential-ended"
+        case badSignature = "bad-signature"
+        case forbidden
+        case roleMissing = "role-missing"
+        case adminOnly = "admin-only"
+        case sessionOnly = "session-only"
+        case foreignOrigin = "foreign-origin"
+        case tooManyRequests = "too-many-requests"
+
+        // The state of the cluster does not allow it.
+        case notFound = "not-found"
+        case conflict
+        case changed
+        case nameTaken = "name-taken"
+        case nameRetired = "name-retired"
+        case inUse = "in-use"
+        case protected
+        case limitReached = "limit-reached"
+        case beingDestroyed = "being-destroyed"
+        case unreadable
+        case upgradeNeeded = "upgrade-needed"
+
+        // The platform cannot do it.
+        case storeFull = "store-full"
+        case unavailable
+        case serverError = "server-error"
+
+        case other
+
+        public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
+    }
+
+    /// The kind of thing that a refusal is about.
+    public enum Subject: String, Codable, Sendable, CaseIterable {
+        case assembly, component, instance, revision, policy, request, node, volume, queue, group, secret, files
+        case organisation, person, member, key, plan, upload, path, parameter, field
+        case sshKey = "ssh-key"
+        case catalogueEntry = "catalogue-entry"
+        case other
+
+        public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
+    }
+
+    public var code: Code
+    public var subject: Subject?
+    /// The subject's name.
+    public var name: String?
+    /// The known name that is nearest to an unknown one.
+    public var suggestion: String?
+    /// The role that the caller lacks.
+    public var role: String?
+    public var organisation: String?
+    /// Bytes for `too-large`, and a count for `limit-reached`.
+    public var limit: Int?
+    /// A change got no answer, so it may have been made.
+    public var mayHaveBeenDone: Bool?
+
+    public init(
+        _ code: Code, _ subject: Subject? = nil, _ name: String? = nil, suggestion: String? = nil, role: String? = nil,
+        organisation: String? = nil, limit: Int? = nil
+    ) {
+        self.code = code
+        self.subject = subject
+        self.name = name
+        self.suggestion = suggestion
+        self.role = role
+        self.organisation = organisation
+        self.limit = limit
+    }
+}
