@@ -15,13 +15,19 @@ public final class Database: Sendable {
 
     public let location: Location
     private let pool: Mutex<Pool>
+    private let history: ConnectionHistory
 
     /// Makes the pool, without connecting.
     public init(_ location: Location, migrations: Migrations) {
         self.location = location
+        let history = ConnectionHistory()
+        self.history = history
         // SQLite has one writer at a time, and further connections would only poll for its lock.
-        pool = Mutex(Pool(idle: (0..<(location.isFile ? 1 : 8)).map { _ in Worker(location, migrations) }))
+        pool = Mutex(Pool(idle: (0..<(location.isFile ? 1 : 8)).map { _ in Worker(location, migrations, history) }))
     }
+
+    /// Waits for the first connection, even behind many dead hosts. A program that makes a single call begins with it.
+    public func connect() async throws { try await perform(.read, patience: .seconds(60)) { _ in } }
 
     /// Reads from one snapshot.
     public func read<T: Sendable>(_ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
@@ -40,15 +46,16 @@ public final class Database: Sendable {
     }
 
     private func perform<T: Sendable>(
-        _ kind: Transaction.Kind, _ body: @escaping @Sendable (Transaction) throws -> T
+        _ kind: Transaction.Kind, patience: Duration = Database.patience,
+        _ body: @escaping @Sendable (Transaction) throws -> T
     ) async throws -> T {
-        let deadline = ContinuousClock.now + Self.patience
+        let deadline = ContinuousClock.now + patience
         let (results, answer) = AsyncThrowingStream<T, any Error>.makeStream()
         try submit { worker in answer.yield(with: Result { try worker.perform(kind, until: deadline, body) }) }
         // The worker keeps the deadline too, but it cannot interrupt a name lookup or a disk that hangs.
         let timer = Task {
             try await Task.sleep(until: deadline)
-            answer.finish(throwing: SQLError.timeout)
+            answer.finish(throwing: history.timeout)
         }
         defer { timer.cancel() }
         for try await result in results { return result }

@@ -8,14 +8,21 @@ final class PostgresConnection: Connection {
 
     let dialect = Dialect(serialKey: "BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY", bytes: "BYTEA")
     private let handle: OpaquePointer
+    /// The one of several servers that took the connection.
+    private(set) var server: Location.Server?
 
-    init(url: String) throws {
-        // The URL overrides the settings before it.
-        let settings = [
+    /// - Parameter servers: the servers of the URL in the order in which to try them; empty if it has only one.
+    init(url: String, servers: [Location.Server]) throws {
+        // Each setting overrides those before it.
+        var settings = [
             ("connect_timeout", "3"), ("keepalives_idle", "10"), ("tcp_user_timeout", "10000"),
             ("target_session_attrs", "read-write"), ("fallback_application_name", "megam"),
             ("dbname", url), ("client_encoding", "UTF8"),
         ]
+        for (name, part) in [("host", \Location.Server.host), ("hostaddr", \.address), ("port", \.port)] {
+            let values = servers.map { $0[keyPath: part] }
+            if values.contains(where: { !$0.isEmpty }) { settings.append((name, values.joined(separator: ","))) }
+        }
         let handle = withCStrings(settings.map { Array($0.0.utf8) } + [nil]) { names in
             withCStrings(settings.map { Array($0.1.utf8) } + [nil]) { PQconnectdbParams(names, $0, 1) }
         }
@@ -24,6 +31,10 @@ final class PostgresConnection: Connection {
         guard PQstatus(handle) == CONNECTION_OK, PQsetnonblocking(handle, 1) == 0 else { throw lastError }
         // libpq would print notices among the program's log lines.
         PQsetNoticeProcessor(handle, { _, _ in }, nil)
+        let host = PQhost(handle).map { String(cString: $0) }
+        let port = PQport(handle).map { String(cString: $0) }
+        let onHost = servers.filter { ($0.host.isEmpty ? $0.address : $0.host) == host }
+        server = onHost.first { $0.port == port } ?? onHost.first { $0.port.isEmpty }
     }
 
     deinit { PQfinish(handle) }
@@ -111,8 +122,10 @@ final class PostgresConnection: Connection {
         return ["22", "23", "42"].contains(code.prefix(2)) ? .failed(message) : .unavailable(message)
     }
 
+    /// libpq writes a line for each server that it has tried, and its hints on further lines.
     private var lastError: SQLError {
-        .unavailable(String(String(cString: PQerrorMessage(handle)).prefix { !$0.isNewline }))
+        let lines = String(cString: PQerrorMessage(handle)).split(whereSeparator: \.isNewline)
+        return .unavailable(lines.map { $0.trimmingCharacters(in: .whitespaces) }.joined(separator: "; "))
     }
 }
 

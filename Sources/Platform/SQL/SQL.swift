@@ -10,7 +10,8 @@
 // - A write that returns is on disk. A write that throws `unavailable` may or may not have happened.
 // - Every call ends within `Database.patience`, also if the server is frozen.
 // - Connections are made when they are needed, and again when they break. Each brings the schema up to date first.
-// - No description and no error contains the password of the URL.
+// - Of several PostgreSQL servers, the one that took the last connection is tried first.
+// - No description and no error contains the password of the location.
 //
 // The statements themselves must be valid in both dialects. `Dialect` names the two column types that differ.
 
@@ -18,7 +19,7 @@
 public enum SQLError: Error, Sendable, CustomStringConvertible {
     /// The database cannot be reached or cannot work now. A later try may succeed.
     case unavailable(String)
-    /// The location or the schema is wrong, and only a person can mend it.
+    /// The location or the schema is wrong, and only a person can fix it.
     case unusable(String)
     /// The database refused a statement, or a row is not as the schema promises.
     case failed(String)
