@@ -129,7 +129,7 @@ def test_wrong_requests_are_explained_and_write_nothing(site: Site, urls: list[s
         ("a%2Fb", 400, "cannot name a queue"),
         ("a%zz", 400, "percent"),
         ("a?id=", 400, "id must"),
-        ("a/claim?wiat=1s", 400, "no parameter wiat"),
+        ("a/claim?wiat=1s", 400, "no parameter wiat; did you mean wait?"),
         ("a/claim?wait=nan", 400, "wait must"),
         ("a/claim?visibility=9999h", 400, "visibility must"),
         ("a/claim?tries=0", 400, "tries must"),
@@ -144,6 +144,17 @@ def test_wrong_requests_are_explained_and_write_nothing(site: Site, urls: list[s
     call("GET", f"{urls[0]}/a/messages?from={2**63 - 1}", expect=400)
     call("POST", urls[0].replace(site.name("app"), "other") + "/a", b"x", 403)
     assert site.revision() == before
+
+
+def test_a_parameter_in_the_body_is_refused_unless_it_changes_nothing(urls: list[str]) -> None:
+    queue = f"{urls[0]}/misplaced"
+    call("POST", queue, b"group=mail", 201)
+    multipart = b'--x\r\nContent-Disposition: form-data; name="group"\r\n\r\nmail\r\n--x--\r\n'
+    for body in (b"group=mail&visibility=10m", b'{"group": "mail"}', b"gruop=mail", multipart):
+        assert "?group=" in call("POST", f"{queue}/claim", body, 400)["error"]
+    claim = call("POST", f"{queue}/claim?tries=3", b'{"group": "default", "tries": 3, "worker": 7}')
+    assert claim["body"] == "group=mail"
+    call("POST", f"{queue}/ack?receipt={claim['receipt']}", b"done", 204)
 
 
 def test_killed_workers_lose_nothing(site: Site, urls: list[str]) -> None:

@@ -51,6 +51,11 @@ struct QueueRoutes {
                 near.isEmpty ? 404 : 405, error: "use " + (near.isEmpty ? all : near).joined(separator: ", "))
         }
         try request.allow(route.parameters)
+        // The body of these two is a message or a reason, which may be any text.
+        if route != .publish, route != .fail {
+            try request.refuseInBody(
+                route.parameters, defaults: ["group": ConsumerGroup.defaultName, "from": "0", "wait": "0"])
+        }
         return try await perform(route, on: queues.queue(name))
     }
 
