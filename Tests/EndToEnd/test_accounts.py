@@ -369,6 +369,65 @@ def test_an_acknowledged_write_survives_kills(platform: Platform, second: Gatewa
     assert entry["outcome"] == "done"
 
 
+def test_the_name_of_a_removed_organisation_stays_with_its_history(platform: Platform) -> None:
+    admin, name = platform.admin, organisation(platform)
+    admin.ok("DELETE", f"/v2/organisations/{name}")
+    refused = admin.post("/v2/organisations", json={"name": name})
+    assert (refused.status_code, refused.json()["cause"]) == (409, {"code": "name-retired", "subject": "organisation", "name": name})
+    assert admin.post("/v2/people", json={"email": "new@example.org", "organisation": name}).status_code == 404
+    admin.ok("POST", "/v2/organisations", json={"name": name, "restore": True})
+    assert [entry["method"] for entry in invite(platform, organisation=name)[1].items("/v2/audit", subject=name, outcome="done")] == [
+        "POST", "DELETE", "POST",
+    ]  # fmt: skip
+
+
+def test_the_upgrade_reserves_the_names_that_were_removed_before_it(platform: Platform) -> None:
+    admin, (removed, kept) = platform.admin, (organisation(platform), organisation(platform))
+    admin.ok("DELETE", f"/v2/organisations/{removed}")
+    assert admin.delete("/v2/organisations/never-there").status_code == 404
+    sql(platform, "DROP TABLE removed_organisations; DROP TABLE upload_pieces; DROP TABLE uploads; DELETE FROM migrations WHERE version = 2")
+    # Each new connection migrates.
+    platform.login_link()
+    causes = [admin.post("/v2/organisations", json={"name": name}).json().get("cause", {}).get("code") for name in (removed, kept, "never-there")]
+    assert causes == ["name-retired", "name-taken", None]
+
+
+def test_a_body_in_pieces_serves_one_call_of_its_sender(platform: Platform, second: Gateway) -> None:
+    body, step = json.dumps({"text": FILE + "#" * 150_000}).encode(), 64 << 10
+    clients, (_, other) = [platform.admin, Client(second.url, platform.admin.token)], invite(platform)
+
+    def put(offset: int) -> requests.Response:
+        piece = {"offset": offset, "data": base64.b64encode(body[offset : offset + step]).decode()}
+        return clients[offset // step % 2].put("/v2/uploads/mine", json=piece)
+
+    assert put(step).json()["cause"] == {"code": "not-found", "subject": "upload", "name": "mine"}
+    assert [put(offset).status_code for offset in (0, 2 * step, 1, step, step, 0, 2 * step)] == [204, 400, 400, 204, 204, 204, 204]
+    assert other.post("/v2/check?upload=mine").status_code == 404
+    assert refusal(platform.admin.post("/v2/check?upload=mine", json={"text": FILE})) == (400, "upload")
+    assert platform.admin.ok("POST", "/v2/check?upload=mine")["name"] == "tiny"
+    assert platform.admin.post("/v2/check?upload=mine").status_code == 404
+    put(0)
+    assert refusal(platform.admin.post("/v2/check?upload=mine")) == (400, "body")
+    put(0)
+    sql(platform, f"UPDATE uploads SET bytes = bytes + {256 << 20}; UPDATE uploads SET id = 'full'")
+    assert put(0).status_code == 429
+    sql(platform, "UPDATE uploads SET expires_at = 1")
+    assert put(0).status_code == 204
+
+
+def test_a_parameter_in_the_wrong_place_is_refused(platform: Platform) -> None:
+    for method, path, options, name in [
+        ("GET", "/v2/audit", {"json": {"subject": "x"}}, "subject"),
+        ("GET", "/v2/audit", {"data": {"subject": "x"}}, "subject"),
+        ("DELETE", "/v2/assemblies/x", {"data": {"volumes": "true"}}, "volumes"),
+        ("POST", "/v2/check", {"json": {"upload": "x"}}, "upload"),
+        ("POST", "/v2/assemblies/x/rollback?to=1", {}, "to"),
+    ]:
+        (mistake,) = platform.admin.request(method, path, **options).json()["errors"]
+        assert (mistake["field"], mistake["cause"]["code"]) == (name, "misplaced"), (method, path)
+    assert platform.admin.get("/v2/audit", json={}).ok
+
+
 def test_a_newer_schema_is_refused(platform: Platform, site: Site) -> None:
     admin = platform.admin
     sql(platform, "INSERT INTO migrations VALUES (99)")

@@ -6,10 +6,13 @@ copy of the document, in which a field that the schema lacks is a failure too.
 
 import copy
 import json
+import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -81,6 +84,7 @@ class Tour:
         self.judge = schemathesis.openapi.from_dict(copy.deepcopy(self.document))
         self.operations = operations(self.document)
         self.left = set(self.operations)
+        self.answers: list[dict] = []
 
     def call(self, line: str, body: dict | None = None, **values: Any) -> Any:
         """`values` replace the examples of the path, or go into the query."""
@@ -95,6 +99,7 @@ class Tour:
             if stream := stream_of(operation):
                 return self.check_event(stream["x-event-data"], Events(answer).next().data)
             self.judge[path][method].validate_response(answer)
+            self.answers.append({"line": line, "status": answer.status_code, "text": answer.text, "body": body})
             return answer.json() if "json" in answer.headers.get("Content-Type", "") else None
 
     def check_event(self, schema: dict, data: Any) -> None:
@@ -110,13 +115,15 @@ class Tour:
         return answer
 
 
-def test_every_operation_succeeds_with_an_answer_that_fits_its_schema(platform: Platform) -> None:
+@pytest.fixture(scope="module")
+def tour(platform: Platform) -> Tour:
     tour, text = Tour(platform), with_real_names(platform, SHOP)
     call, change, shop = tour.call, tour.change, "/v2/assemblies/{name}"
     member = "/v2/organisations/{organisation}/members/{email}"
     made = {name: call(f"POST /v2/{name}") for name in ("organisations", "people", "keys", "ssh-keys", "catalogue", "check")}
     call("POST /v2/session", {"token": call("POST /v2/people/{email}/link")["token"]})
     tour.client.cookies.clear()
+    call("PUT /v2/uploads/{id}")
     call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})
 
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
@@ -156,8 +163,34 @@ def test_every_operation_succeeds_with_an_answer_that_fits_its_schema(platform: 
         call(f"DELETE {path}")
     call("PUT /v2/session/password")
     call("DELETE /v2/session")
+    return tour
+
+
+def test_every_operation_succeeds_with_an_answer_that_fits_its_schema(tour: Tour) -> None:
     # This needs a lost node. Its answer has the type of the end of a drain.
     assert tour.left == {"DELETE /v2/nodes/{node}"}
+
+
+def test_no_inline_schema_would_get_the_name_of_a_component(platform: Platform) -> None:
+    schemas = platform.admin.ok("GET", "/v2/openapi.json")["components"]["schemas"]
+    for name, schema in schemas.items():
+        for key, field in schema.get("properties", {}).items():
+            word = field.get("title", key)
+            assert "$ref" in field or name + word[0].upper() + word[1:] not in schemas, f"{name}.{key}"
+
+
+@pytest.mark.long
+def test_a_generated_client_has_every_operation_and_reads_every_answer(platform: Platform, tour: Tour, tmp_path: Path) -> None:
+    generator = shutil.which("openapi-python-client", path=f"{Path(sys.executable).parent}:{os.environ['PATH']}")
+    assert generator, "no openapi-python-client; run: bash cluster/install-deps.sh test"
+    (tmp_path / "openapi.json").write_text(platform.admin.get("/v2/openapi.json").text)
+    (tmp_path / "answers.json").write_text(json.dumps(tour.answers))
+    (tmp_path / "config.json").write_text('{"post_hooks": []}')
+    options = ["--path", "openapi.json", "--config", "config.json", "--meta", "none", "--output-path", "megam_client", "--fail-on-warning"]
+    check = [Path(generator).with_name("python"), Path(__file__).with_name("generated_client.py"), platform.url, platform.admin.token]
+    for argv in ([generator, "generate", *options], check):
+        done = subprocess.run(argv, cwd=tmp_path, env=clean_environment(PYTHONPATH=".", no_proxy="*"), capture_output=True, text=True)
+        assert done.returncode == 0, done.stdout + done.stderr
 
 
 def aim(document: dict) -> None:
@@ -166,7 +199,7 @@ def aim(document: dict) -> None:
         method, path = line.split()
         if stream_of(operation) or line == "DELETE /v2/session":
             del document["paths"][path][method.lower()]
-        operation["parameters"] = [each for each in operation["parameters"] if each["name"] != "wait"]
+        operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in ("wait", "upload")]
         for parameter in operation["parameters"]:
             if method == "DELETE":
                 parameter.pop("example", None)

@@ -58,6 +58,9 @@ def test_the_released_platform_shows_what_it_showed_and_runs(site: Site, process
     assert sorted(person["email"] for person in admin.items("/v2/people")) == shown["people"]
     assert holds(admin.items("/v2/organisations"), shown["organisations"])
     assert holds(admin.items("/v2/catalogue"), shown["catalogue"])
+    admin.ok("DELETE", f"/v2/organisations/{admin.ok('POST', '/v2/organisations', json={'name': 'trial'})['name']}")
+    assert admin.post("/v2/organisations", json={"name": "trial"}).json()["cause"]["code"] == "name-retired"
+    admin.ok("PUT", "/v2/uploads/first", json={"offset": 0, "data": "e30="})
 
     # The archive.
     assert site.megam("search", "born", "--all").out.splitlines()[:1] == shown["kept lines"]

@@ -74,14 +74,21 @@ public struct GatewayClient: Sendable {
     public func send<Answer: Decodable>(
         _ method: Method, _ path: [String], query: Query = [:], body: (any Encodable)? = nil, mayRepeat: Bool = false
     ) async throws -> Answer {
-        try decode(await answer(to: Request(method, path, query, body, mayRepeat: mayRepeat)))
+        var request = try Request(method, path, query, body, mayRepeat: mayRepeat)
+        if let id = try await upload(request.body) {
+            request.query["upload"] = id
+            request.body = []
+        }
+        return try decode(await answer(to: request))
     }
 
     /// Sends a document, and ignores the body of the answer.
-    public func perform(_ method: Method, _ path: [String], query: Query = [:], body: (any Encodable)? = nil)
+    public func perform(
+        _ method: Method, _ path: [String], query: Query = [:], body: (any Encodable)? = nil, mayRepeat: Bool = false
+    )
         async throws
     {
-        _ = try await answer(to: Request(method, path, query, body, mayRepeat: false))
+        _ = try await answer(to: Request(method, path, query, body, mayRepeat: mayRepeat))
     }
 
     /// Passes on an answer of any length as it arrives. It throws if the answer breaks off.
@@ -115,8 +122,8 @@ public struct GatewayClient: Sendable {
     private struct Request {
         let method: Method
         let path: [String]
-        let query: Query
-        let body: [UInt8]
+        var query: Query
+        var body: [UInt8]
         let mayRepeat: Bool
 
         init(_ method: Method, _ path: [String], _ query: Query, _ body: (any Encodable)?, mayRepeat: Bool) throws {

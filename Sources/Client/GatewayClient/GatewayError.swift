@@ -1,4 +1,5 @@
 import Foundation
+import Refusals
 import WebClient
 
 /// Why a call to a gateway has failed.
@@ -7,6 +8,8 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     public private(set) var status: Int?
     /// The part that a 503 misses: `store`, `database`, `analytics` or `agent`.
     public private(set) var part: String?
+    /// The gateway's reason as a value; nil if it gave no answer, or is of release 0.2.
+    public private(set) var cause: RefusalCause?
     /// Says what happened and what to do, in one line.
     public private(set) var description: String
     /// A line for each fault of the request, with its place.
@@ -35,14 +38,18 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
             var detail: String
             var part: String?
             var errors: [Fault]?
+            var cause: RefusalCause?
         }
         if let problem = try? JSONDecoder().decode(Problem.self, from: Data(body)) {
             self.init(problem.detail, status: problem.status)
             part = problem.part
+            cause = problem.cause
             faults = (problem.errors ?? []).map(\.text)
             isOutage = problem.status == 503 && [nil, "store", "database"].contains(part)
         } else if (502...504).contains(status) {
             self.init(away: address, "HTTP \(status)")
+        } else if status == 413 {
+            self.init("a proxy before \(address) finds the request too large; let it take bodies of 1 MiB or more")
         } else if let location {
             self.init("\(address) redirects to \(location); log in with the gateway's own URL")
         } else {

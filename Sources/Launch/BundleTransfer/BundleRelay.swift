@@ -46,8 +46,10 @@ public enum BundleRelay {
         var failures: [String: String] = [:]
     }
 
-    /// The most data in a step.
+    /// The most data in a step. Release 0.2 sends this much.
     public static let pieceBytes = 4 << 20
+    /// The data that a step is given. In base64 it stays below 1 MiB, which is all that nginx takes by default.
+    private static let sentPieceBytes = 704 << 10
 
     /// Sends a bundle as ``BundleUpload`` does, and returns a warning if it has too few copies.
     ///
@@ -71,8 +73,8 @@ public enum BundleRelay {
             }
             for node in receivers { (attempts[node], failures[node]) = (attempts[node, default: 0] + 1, nil) }
             let upload = Int.random(in: 0..<1 << 53)
-            for start in stride(from: 0, to: size, by: pieceBytes) where !receivers.isEmpty {
-                let data = Data(try packed.file.read(start..<min(size, start + pieceBytes)))
+            for start in stride(from: 0, to: size, by: sentPieceBytes) where !receivers.isEmpty {
+                let data = Data(try packed.file.read(start..<min(size, start + sentPieceBytes)))
                 let outcome = try await relay(
                     Step(bundle: packed.bundle, nodes: receivers, upload: upload, offset: start, data: data))
                 receivers = outcome.receivers

@@ -1,5 +1,6 @@
 import AssemblyFile
 import EtcdClient
+import Refusals
 
 /// Why an operation was not done.
 public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringConvertible {
@@ -13,13 +14,27 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
         case tooLarge
         /// The store does not answer.
         case unreachable
+
+        fileprivate var generalCode: RefusalCause.Code {
+            switch self {
+            case .invalid: .invalid
+            case .notFound: .notFound
+            case .refused: .conflict
+            case .tooLarge: .tooLarge
+            case .unreachable: .unavailable
+            }
+        }
     }
 
     public var kind: Kind
     /// Says what happened and what to do, in one line.
     public var description: String
+    /// The refusal as a value, for programs.
+    public var cause: RefusalCause
 
-    public init(_ kind: Kind, _ description: String) {
+    /// - Parameter cause: nil for the general cause of the kind.
+    public init(_ kind: Kind, _ description: String, cause: RefusalCause? = nil) {
+        self.cause = cause ?? RefusalCause(kind.generalCode)
         self.kind = kind
         self.description = description
     }
@@ -43,14 +58,20 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
                 the store is full; make room: delete what is not needed, or destroy assemblies; then gulpctl \
                 compaction REVISION, gulpctl defrag --cluster and gulpctl alarm disarm; or start its members with a \
                 larger --quota-backend-bytes
-                """)
+                """, cause: RefusalCause(.storeFull))
         default: self.init(.refused, "the store refused: \(error.message)\(doubt)")
         }
+        if isChange, error.mayHaveBeenExecuted, kind != .tooLarge { cause.mayHaveBeenDone = true }
     }
 
     /// Returns the error for an unknown name, with the nearest known one or else the hint.
-    static func missing(_ opening: String, _ name: String, among known: [String], otherwise hint: String) -> Self {
-        let near = Spelling.nearest(to: name, among: known).map { "did you mean \($0)?" }
-        return Self(.notFound, "\(opening) \"\(name)\"; \(near ?? hint)")
+    static func missing(
+        _ opening: String, _ name: String, as subject: RefusalCause.Subject? = nil, among known: [String],
+        otherwise hint: String
+    ) -> Self {
+        let nearest = Spelling.nearest(to: name, among: known)
+        return Self(
+            .notFound, "\(opening) \"\(name)\"; \(nearest.map { "did you mean \($0)?" } ?? hint)",
+            cause: RefusalCause(.notFound, subject, name, suggestion: nearest))
     }
 }

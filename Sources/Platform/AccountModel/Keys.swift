@@ -69,3 +69,18 @@ public struct SSHKey: Codable, Sendable {
         self.createdAt = createdAt
     }
 }
+
+/// The request to add an SSH key.
+public struct NewSSHKey: Codable, Sendable, Exemplified {
+    public static let examples = [
+        #"{"publicKey": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKgwoiXXIaBQzvXu6sfbT5JvT9TcYKPlUO4N9GJbrS01 ada"}"#
+    ]
+
+    public var publicKey: String
+    public var name: String?
+
+    public init(publicKey: String, name: String?) {
+        self.publicKey = publicKey
+        self.name = name
+    }
+}

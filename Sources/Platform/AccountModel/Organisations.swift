@@ -27,3 +27,26 @@ public struct OrganisationMember: Codable, Sendable {
         self.role = role
     }
 }
+
+/// The request to add an organisation.
+public struct NewOrganisation: Codable, Sendable, Exemplified {
+    public static let examples = [#"{"name": "acme"}"#]
+
+    public var name: String
+    /// Accepts the name of a removed organisation, whose logs, requests and audit the members then see.
+    public var restore: Bool?
+
+    public init(name: String, restore: Bool? = nil) {
+        self.name = name
+        self.restore = restore
+    }
+}
+
+/// The request to give a person a role.
+public struct RoleChange: Codable, Sendable, Exemplified {
+    public static let examples = [#"{"role": "viewer"}"#]
+
+    public var role: Role
+
+    public init(role: Role) { self.role = role }
+}

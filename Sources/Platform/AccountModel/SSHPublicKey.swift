@@ -1,5 +1,6 @@
 import Foundation
 import REST
+import TextFile
 
 /// A public key that sshd accepts, read from what a person has pasted.
 public struct SSHPublicKey: Sendable {
@@ -20,6 +21,14 @@ public struct SSHPublicKey: Sendable {
     /// The fingerprint as `ssh-keygen -l` prints it.
     public var fingerprint: String {
         "SHA256:" + Data(Cryptography.sha256(blob)).base64EncodedString().filter { $0 != "=" }
+    }
+
+    /// Decodes a key's file, however it was saved. PowerShell writes UTF-16, and the comment may be in a legacy code page.
+    public static func text(ofFile bytes: [UInt8]) -> String {
+        // The key itself is ASCII and is checked, so a wrong guess can spoil only the comment.
+        if let text = try? TextFile.decode(bytes) { return text }
+        let printable = bytes.filter { (0x20..<0x7f).contains($0) || $0 >= 0xa0 || "\t\n\r".utf8.contains($0) }
+        return String(decoding: printable.map(UInt16.init), as: UTF16.self)
     }
 
     /// Reads OpenSSH's line, also if a mail program has wrapped it, or the form of RFC 4716 that PuTTY saves.

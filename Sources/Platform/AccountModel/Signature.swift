@@ -17,14 +17,17 @@ public struct Signature: Sendable {
     public init(hmac: String, date: String?, now: Timestamp) throws {
         let parts = hmac.split(separator: ":")
         guard parts.count == 2, parts[1].utf8.count == 64, parts[1].allSatisfy(\.isHexDigit) else {
-            throw Problem.unauthorized("X-Megam-HMAC must be EMAIL:HEX, with the 64 digits of an HMAC-SHA256")
+            throw Problem.unauthorized(
+                "X-Megam-HMAC must be EMAIL:HEX, with the 64 digits of an HMAC-SHA256", cause: .init(.badSignature))
         }
         guard let date, let time = Self.time(of: date) else {
-            throw Problem.unauthorized("X-Megam-DATE must be a time in UTC, such as \(now)")
+            throw Problem.unauthorized(
+                "X-Megam-DATE must be a time in UTC, such as \(now)", cause: .init(.badSignature))
         }
         guard abs(time.milliseconds - now.milliseconds) <= Self.windowMilliseconds else {
             throw Problem.unauthorized(
-                "X-Megam-DATE is more than 5 minutes from the gateway's time, \(now); check the clock, and use UTC")
+                "X-Megam-DATE is more than 5 minutes from the gateway's time, \(now); check the clock, and use UTC",
+                cause: .init(.badSignature))
         }
         (email, code, self.time, self.date) = (parts[0].lowercased(), parts[1].lowercased(), time, date)
     }

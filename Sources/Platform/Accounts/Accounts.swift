@@ -8,6 +8,7 @@ import AccountModel
 import LaunchModel
 import Logging
 import REST
+import Refusals
 import SQL
 import Synchronization
 
@@ -32,7 +33,7 @@ public final class Accounts: Sendable {
     public func routes(assemblies: @escaping @Sendable (_ organisation: String) async throws -> [String]) -> [Route] {
         [
             sessionRoutes, peopleRoutes, organisationRoutes(assemblies: assemblies), memberRoutes, keyRoutes,
-            sshKeyRoutes, catalogueRoutes, [auditRoute],
+            sshKeyRoutes, catalogueRoutes, [auditRoute, uploadRoute],
         ].flatMap { $0 }
     }
 
@@ -73,7 +74,9 @@ extension Row {
 
 extension Problem {
     /// The conflict of a value that must be unique.
-    static func taken(_ field: String, _ message: String) -> Problem {
-        Problem(409, message, errors: [Detail(field: field, message: message)])
+    static func taken(_ subject: RefusalCause.Subject, _ name: String, field: String, _ message: String) -> Problem {
+        Problem(
+            409, message, cause: RefusalCause(.nameTaken, subject, name),
+            errors: [Detail(field: field, message: message)])
     }
 }

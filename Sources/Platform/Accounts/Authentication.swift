@@ -4,7 +4,8 @@ import REST
 import SQL
 
 extension Accounts: Authenticator {
-    static let notValid = Problem.unauthorized("the session or key has ended or is not known; log in again")
+    static let notValid = Problem.unauthorized(
+        "the session or key has ended or is not known; log in again", cause: .init(.credentialEnded))
 
     /// Finds the caller by a signature, a bearer token or the cookie, in this order.
     public func authenticate(_ head: CallHead, body: @Sendable () async throws -> [UInt8]) async throws -> Caller {
@@ -62,7 +63,8 @@ extension Accounts: Authenticator {
         guard !keys.isEmpty, let key = signature.signer(among: keys, target: target, body: try await body()) else {
             throw Problem.unauthorized(
                 "X-Megam-HMAC fits no signing key of that email; sign the date, the path with its query and the "
-                    + "base64 of the body's MD5, joined by line feeds, with a key that was created with \"signs\"")
+                    + "base64 of the body's MD5, joined by line feeds, with a key that was created with \"signs\"",
+                cause: .init(.badSignature))
         }
         return key
     }
@@ -80,7 +82,8 @@ extension Accounts: Authenticator {
         }
         guard isAccepted else {
             throw Problem.unauthorized(
-                "this signature was used before; sign again with a new X-Megam-DATE, such as \(Timestamp.now)")
+                "this signature was used before; sign again with a new X-Megam-DATE, such as \(Timestamp.now)",
+                cause: .init(.badSignature))
         }
     }
 }

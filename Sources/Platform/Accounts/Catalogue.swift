@@ -103,7 +103,7 @@ extension Accounts {
         let (organisation, name) = (try call.organisation(requiring: .operator), call[entryInPath])
         return (
             "organisation = \(organisation) AND name = \(name)",
-            .notFound("the catalogue of \(organisation) has no entry \(name)")
+            .missing(.catalogueEntry, name, "the catalogue of \(organisation) has no entry \(name)")
         )
     }
 
@@ -120,11 +120,13 @@ extension Transaction {
             "DELETE FROM catalogue WHERE organisation = \(organisation) AND name = \(name) RETURNING name")
         if existed, !new.replaces {
             throw Problem.taken(
-                "name",
+                .catalogueEntry, name, field: "name",
                 "the catalogue of \(organisation) has \(name) already; choose another name, or ask to replace it")
         }
         guard try integer("SELECT COUNT(*) FROM catalogue WHERE organisation = \(organisation)") < maximumEntries else {
-            throw Problem.conflict("the catalogue of \(organisation) has \(maximumEntries) entries; remove one first")
+            throw Problem.conflict(
+                "the catalogue of \(organisation) has \(maximumEntries) entries; remove one first",
+                cause: .init(.limitReached, .catalogueEntry, organisation: organisation, limit: Int(maximumEntries)))
         }
         let summary = String(decoding: try JSONEncoder().encode(new.summary), as: UTF8.self)
         try run("INSERT INTO catalogue VALUES (\(organisation), \(name), \(summary), \(new.entry), \(new.content))")

@@ -15,7 +15,9 @@ struct CheckedEntry {
         let description = try Rules.line(new.description ?? "", field: "description", limit: 1_000)
         content = new.text.map { Array($0.utf8) } ?? new.base64.flatMap(Upload.bytes(ofBase64:)) ?? []
         guard content.count <= NewCatalogueEntry.maximumBytes else {
-            throw Problem(413, "an entry of the catalogue has at most 16 MiB; launch a larger file directly")
+            throw Problem(
+                413, "an entry of the catalogue has at most 16 MiB; launch a larger file directly",
+                cause: .init(.tooLarge, .catalogueEntry, limit: NewCatalogueEntry.maximumBytes))
         }
         let upload = Upload(
             text: new.text, base64: new.base64, fileName: new.fileName, entry: new.entry,
@@ -38,6 +40,6 @@ struct CheckedEntry {
         let details = errors.map {
             Problem.Detail(field: $0.field, message: $0.text, file: $0.file, line: $0.line, column: $0.column)
         }
-        return Problem(422, errors.map(\.message).joined(separator: "\n"), errors: details)
+        return Problem(422, errors.map(\.message).joined(separator: "\n"), cause: .init(.invalidFile), errors: details)
     }
 }

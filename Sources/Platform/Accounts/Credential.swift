@@ -51,7 +51,9 @@ extension Transaction {
             SELECT person, password, may_reset_until FROM credentials JOIN people ON id = person
             WHERE digest = \(caller.credentialID) AND kind = 'session'
             """)
-        guard let row = rows.first else { throw Problem.forbidden("a key cannot \(purpose); log in as a person") }
+        guard let row = rows.first else {
+            throw Problem.forbidden("a key cannot \(purpose); log in as a person", cause: .init(.sessionOnly))
+        }
         return row
     }
 }

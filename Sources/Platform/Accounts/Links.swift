@@ -33,7 +33,10 @@ extension Accounts {
 extension Transaction {
     func invite(_ id: Int64, days: Int64 = 7, baseURL: String) throws -> Invitation {
         let person = try person(id)
-        if person.disabled { throw Problem.conflict("\(person.email) is disabled; enable them first") }
+        if person.disabled {
+            throw Problem.conflict(
+                "\(person.email) is disabled; enable them first", cause: .init(.conflict, .person, person.email))
+        }
         let end = now + days * day
         let token = try Credential(.link, of: id, until: end, in: self).token
         // Browsers send no fragment, so the token stays out of proxies' logs, and a preview of the link does not spend it.
@@ -51,7 +54,8 @@ extension Transaction {
             """)
         guard let row = rows.first else {
             throw Problem.unauthorized(
-                "this link was used or has expired; ask an admin for a new one, or run megam-gateway login-link")
+                "this link was used or has expired; ask an admin for a new one, or run megam-gateway login-link",
+                cause: .init(.credentialEnded))
         }
         return try row.integer("person")
     }

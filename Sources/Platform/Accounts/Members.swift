@@ -2,12 +2,6 @@ import AccountModel
 import REST
 import SQL
 
-struct RoleChange: Decodable, Exemplified {
-    static let examples = [#"{"role": "viewer"}"#]
-
-    var role: Role
-}
-
 extension Accounts {
     var memberRoutes: [Route] {
         let all = "/v2/organisations/{organisation}/members"
@@ -52,7 +46,7 @@ extension Accounts {
             let id = try sql.personID(email)
             let wasMember = try sql.finds(
                 "DELETE FROM members WHERE person = \(id) AND organisation = \(organisation) RETURNING person")
-            guard wasMember else { throw Problem.notFound("\(email) is no member of \(organisation)") }
+            guard wasMember else { throw Problem.missing(.member, email, "\(email) is no member of \(organisation)") }
         }
         return NoContent()
     }

@@ -6,12 +6,6 @@ import SQL
 let organisationInPath = Parameter.path("organisation", "The organisation.", example: "default")
 let organisationFilter = Parameter.text("organisation", "Only this organisation's.")
 
-struct NewOrganisation: Decodable, Exemplified {
-    static let examples = [#"{"name": "acme"}"#]
-
-    var name: String
-}
-
 extension Accounts {
     /// Whether an organisation exists.
     public func organisationExists(_ name: String) async throws -> Bool {
@@ -46,7 +40,20 @@ extension Accounts {
         let (name, time) = (try Rules.name(new.name), Timestamp.now)
         call.audit(subject: name, organisation: name)
         try await database.write { sql in
-            if try sql.hasOrganisation(name) { throw Problem.taken("name", "the organisation \(name) exists already") }
+            if try sql.hasOrganisation(name) {
+                throw Problem.taken(.organisation, name, field: "name", "the organisation \(name) exists already")
+            }
+            // Kept logs, requests and the audit know an organisation only by its name (docs/decisions/046).
+            let wasRemoved = try sql.finds("DELETE FROM removed_organisations WHERE name = \(name) RETURNING name")
+            if wasRemoved, new.restore != true {
+                let text =
+                    "the name \(name) belongs to a removed organisation, with its logs, requests and audit; choose another "
+                    + "name, or bring that organisation back by megam organisations add \(name) --restore"
+                throw Problem(
+                    409, text, cause: .init(.nameRetired, .organisation, name),
+                    errors: [.init(field: "name", message: text)])
+            }
+            if wasRemoved { call.audit(detail: "restored") }
             try sql.run("INSERT INTO organisations VALUES (\(name), \(time.milliseconds))")
         }
         return Organisation(name: name, createdAt: time)
@@ -56,17 +63,24 @@ extension Accounts {
         let name = call[organisationInPath]
         call.audit(subject: name, organisation: name)
         if name == Ownership.standard {
-            throw Problem.conflict("\(name) stays, because assemblies without an organisation belong to it")
+            throw Problem.conflict(
+                "\(name) stays, because assemblies without an organisation belong to it",
+                cause: .init(.protected, .organisation, name))
         }
         if let first = assemblies.first {
-            throw Problem.conflict("\(name) still has assemblies, such as \(first); destroy them first")
+            throw Problem.conflict(
+                "\(name) still has assemblies, such as \(first); destroy them first",
+                cause: .init(.inUse, .assembly, first, organisation: name))
         }
         try await changeGrants { sql in
             try sql.requireOrganisation(name)
             if try sql.finds("SELECT 1 FROM catalogue WHERE organisation = \(name)") {
-                throw Problem.conflict("\(name) still has entries in the catalogue; remove them first")
+                throw Problem.conflict(
+                    "\(name) still has entries in the catalogue; remove them first",
+                    cause: .init(.inUse, .catalogueEntry, organisation: name))
             }
             try sql.run("DELETE FROM organisations WHERE name = \(name)")
+            try sql.run("INSERT INTO removed_organisations VALUES (\(name)) ON CONFLICT DO NOTHING")
         }
         return NoContent()
     }
@@ -85,7 +99,7 @@ extension Call {
 extension Transaction {
     func requireOrganisation(_ name: String) throws {
         guard try hasOrganisation(name) else {
-            throw Problem.notFound("there is no organisation \(name); an admin can add it")
+            throw Problem.missing(.organisation, name, "there is no organisation \(name); an admin can add it")
         }
     }
 

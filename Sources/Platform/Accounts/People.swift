@@ -75,7 +75,8 @@ extension Accounts {
             let (admin, disabled) = (change.admin ?? old.admin, change.disabled ?? old.disabled)
             // Nobody verifies an email, and owners add members by it. So people cannot choose their own.
             guard call.caller.isAdmin || (email, admin, disabled) == (old.email, old.admin, old.disabled) else {
-                throw Problem.forbidden("you may change only your name; ask an admin for the rest")
+                throw Problem.forbidden(
+                    "you may change only your name; ask an admin for the rest", cause: .init(.adminOnly))
             }
             if email != old.email { try sql.requireUnused(email) }
             try sql.run(
@@ -105,7 +106,7 @@ extension Caller {
     func acting(for other: String?) throws -> String {
         let subject = other?.lowercased() ?? email
         guard isAdmin || subject == email else {
-            throw Problem.forbidden("only an admin may do this for another person")
+            throw Problem.forbidden("only an admin may do this for another person", cause: .init(.adminOnly))
         }
         return subject
     }
@@ -131,26 +132,30 @@ extension Transaction {
     }
 
     func person(_ id: Int64) throws -> Person {
-        guard let person = try people(where: "id = \(id)")[id] else { throw Problem.notFound("the person is gone") }
+        guard let person = try people(where: "id = \(id)")[id] else {
+            throw Problem.missing(.person, nil, "the person is gone")
+        }
         return person
     }
 
     func personID(_ email: String) throws -> Int64 {
         guard let row = try run("SELECT id FROM people WHERE email = \(email.lowercased())").first else {
-            throw Problem.notFound("nobody has the email \(email); an admin can invite them")
+            throw Problem.missing(.person, email, "nobody has the email \(email); an admin can invite them")
         }
         return try row.integer("id")
     }
 
     fileprivate func requireUnused(_ email: String) throws {
         if try finds("SELECT 1 FROM people WHERE email = \(email)") {
-            throw Problem.taken("email", "\(email) has an account already")
+            throw Problem.taken(.person, email, field: "email", "\(email) has an account already")
         }
     }
 
     fileprivate func requireAdminLeft(after email: String) throws {
         guard try finds("SELECT 1 FROM people WHERE admin = 1 AND disabled = 0") else {
-            throw Problem.conflict("\(email) is the last admin; make somebody else an admin first")
+            throw Problem.conflict(
+                "\(email) is the last admin; make somebody else an admin first",
+                cause: .init(.protected, .person, email))
         }
     }
 }

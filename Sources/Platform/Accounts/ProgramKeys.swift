@@ -35,7 +35,9 @@ extension Accounts {
         return try await database.write { sql in
             let person = try sql.session(of: call.caller, to: "create keys").integer("person")
             guard try sql.keys(where: "person = \(person)").count < maximumKeys else {
-                throw Problem.conflict("you have \(maximumKeys) keys already; revoke one first")
+                throw Problem.conflict(
+                    "you have \(maximumKeys) keys already; revoke one first",
+                    cause: .init(.limitReached, .key, limit: Int(maximumKeys)))
             }
             let end = new.expiresInDays.map { now + Int64($0) * day }
             let credential = try Credential(.key, of: person, until: end, in: sql)
@@ -56,7 +58,7 @@ extension Accounts {
         let id = call[keyInPath]
         try await changeGrants { sql in
             guard let key = try sql.keys(where: "key_id = \(id) AND \(sql: call.caller.ownRows)").first else {
-                throw Problem.notFound("you have no key with this id; megam keys lists the ids")
+                throw Problem.missing(.key, nil, "you have no key with this id; megam keys lists the ids")
             }
             call.audit(subject: id, detail: "\(key.name), of \(key.email)")
             try sql.run("DELETE FROM credentials WHERE key_id = \(id)")

@@ -3,15 +3,6 @@ import LaunchModel
 import REST
 import SQL
 
-struct NewSSHKey: Decodable, Exemplified {
-    static let examples = [
-        #"{"publicKey": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKgwoiXXIaBQzvXu6sfbT5JvT9TcYKPlUO4N9GJbrS01 ada"}"#
-    ]
-
-    var publicKey: String
-    var name: String?
-}
-
 extension Accounts {
     var sshKeyRoutes: [Route] {
         [
@@ -46,10 +37,13 @@ extension Accounts {
             let person = try sql.personID(key.email)
             let present = try sql.sshKeys(where: "person = \(person)")
             if let twin = present.first(where: { $0.fingerprint == key.fingerprint }) {
-                throw Problem.taken("publicKey", "you have this key already, with the id \(twin.id)")
+                throw Problem.taken(
+                    .sshKey, twin.id, field: "publicKey", "you have this key already, with the id \(twin.id)")
             }
             guard present.count < maximumKeys else {
-                throw Problem.conflict("you have \(maximumKeys) SSH keys already; remove one first")
+                throw Problem.conflict(
+                    "you have \(maximumKeys) SSH keys already; remove one first",
+                    cause: .init(.limitReached, .sshKey, limit: Int(maximumKeys)))
             }
             try sql.run(
                 """
@@ -64,7 +58,7 @@ extension Accounts {
         let id = call[keyInPath]
         try await database.write { sql in
             guard let key = try sql.sshKeys(where: "ssh_keys.id = \(id) AND \(sql: call.caller.ownRows)").first else {
-                throw Problem.notFound("you have no SSH key with this id; megam ssh-keys lists the ids")
+                throw Problem.missing(.sshKey, nil, "you have no SSH key with this id; megam ssh-keys lists the ids")
             }
             call.audit(subject: id, detail: "\(key.fingerprint), of \(key.email)")
             try sql.run("DELETE FROM ssh_keys WHERE id = \(id)")

@@ -2,7 +2,9 @@ import SQL
 
 extension Migrations {
     /// The tables of both databases. Times are milliseconds since 1970, and truth values are 0 or 1.
-    static let accounts = Migrations { dialect in [firstTables(in: dialect) + firstRows] }
+    static let accounts = Migrations { dialect in
+        [firstTables(in: dialect) + firstRows, retiredNames + uploadTables(in: dialect)]
+    }
 
     private static func firstTables(in dialect: Dialect) -> [Statement] {
         [
@@ -48,6 +50,33 @@ extension Migrations {
             "CREATE INDEX audit_by_who ON audit (who, id)",
             "CREATE INDEX audit_by_subject ON audit (subject, id)",
             "CREATE INDEX audit_by_organisation ON audit (organisation, id)",
+        ]
+    }
+
+    /// The audit of release 0.2 tells which organisations were removed before this table existed.
+    private static var retiredNames: [Statement] {
+        [
+            "CREATE TABLE removed_organisations (name TEXT PRIMARY KEY)",
+            """
+            INSERT INTO removed_organisations SELECT DISTINCT organisation FROM audit
+            WHERE subject = organisation AND path LIKE '/v2/organisations%' AND outcome = 'done'
+                AND organisation NOT IN (SELECT name FROM organisations)
+            """,
+        ]
+    }
+
+    private static func uploadTables(in dialect: Dialect) -> [Statement] {
+        [
+            """
+            CREATE TABLE uploads (
+                number \(sql: dialect.serialKey), who TEXT NOT NULL, id TEXT NOT NULL, bytes BIGINT NOT NULL,
+                taken BIGINT NOT NULL, expires_at BIGINT NOT NULL, UNIQUE (who, id))
+            """,
+            """
+            CREATE TABLE upload_pieces (
+                upload BIGINT NOT NULL REFERENCES uploads, start BIGINT NOT NULL, data \(sql: dialect.bytes) NOT NULL,
+                PRIMARY KEY (upload, start))
+            """,
         ]
     }
 

@@ -4,25 +4,6 @@ import REST
 import SQL
 
 /// The request to log in: a link's token, or an email with its password.
-struct Login: Decodable, Exemplified {
-    static let examples = [#"{"email": "ada@example.org", "password": "correct horse battery"}"#]
-
-    var token: String?
-    var email: String?
-    var password: String?
-}
-
-struct NewSession: Codable {
-    var token: String
-    var person: Person
-    var expiresAt: Timestamp
-}
-
-struct CurrentSession: Codable {
-    var person: Person
-    var expiresAt: Timestamp?
-}
-
 private let sessionLife = 14 * day
 
 extension Accounts {
@@ -55,7 +36,7 @@ extension Accounts {
     }
 
     private func checkPassword(_ password: String, of email: String, _ call: Call) async throws -> NewSession {
-        let wrong = Problem.unauthorized("the email or the password is wrong")
+        let wrong = Problem.unauthorized("the email or the password is wrong", cause: .init(.wrongPassword))
         let attempt = Attempt(email: email, address: call.head.peer)
         let account = try await database.write { sql in
             try attempt.admit(in: sql)

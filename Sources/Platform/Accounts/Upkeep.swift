@@ -18,6 +18,9 @@ extension Accounts {
         }
     }
 
+    /// Waits until the database is connected, or until every one of its hosts has failed.
+    public func connect() async throws { try await database.connect() }
+
     /// Follows the changes of other gateways and deletes what has expired, until the task is cancelled.
     public func run() async {
         for second in 1... {
@@ -65,6 +68,7 @@ extension Accounts {
 
     private func deleteExpired() async throws {
         cache.withLock { $0.dropIdle(now: now) }
+        try await deleteExpiredUploads()
         try await database.write { sql in
             // An expired key stays in its list, where its owner can see why a program is refused.
             try sql.run("DELETE FROM credentials WHERE kind <> 'key' AND expires_at < \(now)")

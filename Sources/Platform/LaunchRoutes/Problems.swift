@@ -11,7 +11,10 @@ package func explaining<Value>(hiding redaction: Redaction? = nil, _ body: () as
 {
     do { return try await body() } catch {
         guard let problem = problem(for: error) else { throw error }
-        throw (try? redaction?.hide(in: problem)) ?? problem
+        var shown = (try? redaction?.hide(in: problem)) ?? problem
+        // A secret may be a word of the code, and programs depend on the code.
+        shown.cause.code = problem.cause.code
+        throw shown
     }
 }
 
@@ -24,12 +27,12 @@ private func problem(for error: any Error) -> Problem? {
     case let error as AssemblyFileError:
         let place = Problem.Detail(
             field: error.field, message: error.text, file: error.file, line: error.line, column: error.column)
-        return Problem(422, error.description, errors: [place])
+        return Problem(422, error.description, cause: .init(.invalidFile), errors: [place])
     case let error as SourceError:
         let places = error.errors.map {
             Problem.Detail(field: $0.field, message: $0.text, file: $0.file, line: $0.line, column: $0.column)
         }
-        return Problem(422, error.description, errors: places)
+        return Problem(422, error.description, cause: .init(.invalidFile), errors: places)
     default: return nil
     }
 }
@@ -44,6 +47,7 @@ extension OperationError {
             case .tooLarge: 413
             case .unreachable: 503
             }
-        return Problem(status, description, part: kind == .unreachable ? .store : nil, code: kind.rawValue)
+        return Problem(
+            status, description, cause: cause, part: kind == .unreachable ? .store : nil, code: kind.rawValue)
     }
 }

@@ -9,7 +9,10 @@ public struct BrowserPolicy: Sendable {
     public func intercept(_ head: CallHead) -> Reply? {
         guard !head.onlyReads else { return nil }
         if isForeign(head) {
-            return Reply(.forbidden("a page of another site sent this request; --allow-origin admits a site"))
+            return Reply(
+                .forbidden(
+                    "a page of another site sent this request; --allow-origin admits a site",
+                    cause: .init(.foreignOrigin)))
         }
         guard head.method == "OPTIONS", head.headers["access-control-request-method"] != nil else { return nil }
         return Reply(status: 204, headers: Self.preflight)

@@ -40,15 +40,18 @@ public struct Caller: Hashable, Sendable {
     public func require(_ role: Role, in organisation: String) throws {
         guard may(role, in: organisation) else {
             throw Problem.forbidden(
-                "this needs the role \(role.rawValue) in the organisation \(organisation); ask one of its owners")
+                "this needs the role \(role.rawValue) in the organisation \(organisation); ask one of its owners",
+                cause: .init(.roleMissing, role: role.rawValue, organisation: organisation))
         }
     }
 
     func require(_ access: Route.Access) throws {
         switch access {
-        case .admin where !isAdmin: throw Problem.forbidden("only an admin may do this")
+        case .admin where !isAdmin: throw Problem.forbidden("only an admin may do this", cause: .init(.adminOnly))
         case .role(let role) where !isAdmin && !roles.values.contains { $0 >= role }:
-            throw Problem.forbidden("this needs the role \(role.rawValue); ask an owner of your organisation")
+            throw Problem.forbidden(
+                "this needs the role \(role.rawValue); ask an owner of your organisation",
+                cause: .init(.roleMissing, role: role.rawValue))
         default: break
         }
     }

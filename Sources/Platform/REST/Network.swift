@@ -29,9 +29,22 @@ public struct Network: Sendable {
     public static func client(peer: String, forwardedFor: String?, proxies: [Network]) -> String {
         var client = peer
         for entry in forwardedFor?.items(separatedBy: ",").reversed() ?? [] {
-            guard proxies.contains(where: { $0.contains(client) }), number(entry) != nil else { break }
-            client = entry
+            guard proxies.contains(where: { $0.contains(client) }), let address = address(in: entry) else { break }
+            client = address
         }
         return client
+    }
+
+    /// Reads `ADDRESS`, `IPV4:PORT`, `[IPV6]` or `[IPV6]:PORT`. The port is dropped, because each connection has
+    /// another and the limit on wrong passwords counts by address.
+    private static func address(in entry: String) -> String? {
+        if number(entry) != nil { return entry }
+        var host = entry[...]
+        if !host.hasSuffix("]"), let colon = host.lastIndex(of: ":") {
+            guard UInt16(host[colon...].dropFirst()) != nil else { return nil }
+            host = host[..<colon]
+        }
+        if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
+        return number(String(host)) == nil ? nil : String(host)
     }
 }

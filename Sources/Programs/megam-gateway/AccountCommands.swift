@@ -57,7 +57,8 @@ private func printResult(_ flags: Flags, of work: (Accounts, Settings) async thr
     if location.isFile, !FileManager.default.fileExists(atPath: location.description) {
         StandardLog.print("megam-gateway: creating \(location); give --database if the gateway uses another")
     }
-    let accounts = try await settings.openAccounts(StandardLog.logger(label: "megam-gateway", level: .error))
+    let accounts = try await settings.openAccounts(
+        StandardLog.logger(label: "megam-gateway", level: .error), mustAnswer: true)
     let status = ServiceProcess.show(try await work(accounts, settings))
     if status != 0 { Foundation.exit(status) }
 }

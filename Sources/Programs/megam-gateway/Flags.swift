@@ -9,7 +9,9 @@ struct Flags: ParsableArguments {
     var endpoints: String?
 
     @Option(
-        help: .init("A file for SQLite, or postgres://… (default: \(Settings.defaultDatabase))", valueName: "where"))
+        help: .init(
+            "A file for SQLite, postgres://… or \"host=… dbname=…\". (default: \(Settings.defaultDatabase))",
+            valueName: "where"))
     var database: String?
 
     @Option(help: .init("The URL by which people reach the gateway, for links and cookies.", valueName: "url"))

@@ -9,6 +9,7 @@ extension Parts {
     mutating func add(_ accounts: Accounts) {
         authenticator = accounts
         auditor = accounts
+        uploads = accounts
         probes[.database] = { accounts.health }
         tasks.append { await accounts.run() }
         // The link waits for the database, and the server must not wait with it.
@@ -28,11 +29,16 @@ extension Settings {
         do { return try Location(database) } catch { throw ValidationError("--database: \(error)") }
     }
 
-    /// Opens the database. It may be away, but not unusable.
-    func openAccounts(_ logger: Logger) async throws -> Accounts {
+    /// Opens the database. It may be unreachable, but not unusable.
+    ///
+    /// - Parameter mustAnswer: an unreachable database is an error too.
+    func openAccounts(_ logger: Logger, mustAnswer: Bool = false) async throws -> Accounts {
         let location = try databaseLocation()
         let accounts = Accounts(at: location, logger: logger)
-        do { try await accounts.open() } catch { throw SQLError.unusable("the database \(location): \(error)") }
+        do {
+            if mustAnswer { try await accounts.connect() }
+            try await accounts.open()
+        } catch { throw SQLError.unusable("the database \(location): \(error)") }
         return accounts
     }
 }

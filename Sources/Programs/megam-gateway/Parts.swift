@@ -8,6 +8,7 @@ struct Parts: Sendable {
     var routes: [Route] = []
     var authenticator: (any Authenticator)?
     var auditor: (any Auditor)?
+    var uploads: (any UploadStore)?
     var probes: [Problem.Part: HealthReport.Probe] = [:]
     /// They run until the server has stopped. An error of one ends the gateway.
     var tasks: [@Sendable () async throws -> Void] = []
@@ -43,7 +44,8 @@ struct Parts: Sendable {
         let all = routes + [HealthReport.route(probes), metrics]
         // The document lists its own route too.
         let document = try RouteTable(all + [openAPIRoute([])]).openAPI(title: "Megam", version: "2")
-        return try RouteTable(all + [openAPIRoute(document)], authenticator: authenticator, auditor: auditor)
+        return try RouteTable(
+            all + [openAPIRoute(document)], authenticator: authenticator, auditor: auditor, uploads: uploads)
     }
 
     private func openAPIRoute(_ document: [UInt8]) -> Route {

@@ -21,7 +21,13 @@ struct RouteTableTests {
         GET /orders?cursor=cYQ | 400 | cursor: must be the field next
         GET /orders?limit=0 | 400 | limit: must be a whole number from 1 to 1000
         GET /orders?limit=1&limit=2 | 400 | limit: may be given only once
-        GET /orders?limt=1 | 400 | limt: is an unknown parameter; known are cursor, limit
+        GET /orders?limt=1 | 400 | limt: is an unknown parameter; did you mean limit?
+        GET /orders?limt=1 | 400 | {"code":"unknown-name","name":"limt","subject":"parameter","suggestion":"limit"}
+        GET /orders?colour=1 | 400 | colour: is an unknown parameter; known are cursor, limit
+        PUT /orders/a?count=1 {"name":""} | 400 | {"code":"misplaced","name":"count","subject":"field"}
+        PUT /orders/a?upload=1 | 413 | {"code":"too-large","limit":1048576}
+        PUT /orders/a {"name":"","cuont":1} | 400 | cuont: is an unknown field; did you mean count?
+        DELETE /close | 403 | "cause":{"code":"admin-only"}
         POST /close {"force":true} | 400 | takes no body
         PUT /orders/a {"name":"[\"[","count":null} | 200 | {"name":"[\"["}
         PUT /orders/a | 400 | name: is missing

@@ -12,8 +12,9 @@ extension EventPosition: CustomSchema {
 /// The routes for requests and for the events of all assemblies, which programs follow by waiting.
 extension Launches {
     private static let id = Parameter.path("id", "The request's id, or the beginning of it.")
-    private static let wait = Parameter.integer("wait", "The most seconds to wait for an end or an event.", 0...60).or(
-        0)
+    private static let wait = Parameter.integer(
+        "wait", "The most seconds to wait for an end or an event; over 50 count as 50.", 0...60
+    ).or(0)
     private static let from = Parameter.text("from", "0, now, or the `next` of an earlier answer.", example: "0")
 
     var requestRoutes: [Route] {
@@ -30,6 +31,9 @@ extension Launches {
         ]
     }
 
+    /// Proxies such as nginx give up on an answer after 60 s, so a wait ends well before that.
+    private static func endOfWait(_ call: Call) -> ContinuousClock.Instant { .now + .seconds(min(call[wait], 50)) }
+
     private func requests(_ call: Call) async throws -> Listing<TrackedRequest> {
         let only = call[Parameters.assembly]
         let all = try await snapshot().requests(in: call.caller.scope)
@@ -39,9 +43,11 @@ extension Launches {
 
     private func request(_ call: Call) async throws -> TrackedRequest {
         func find(_ id: String) async throws -> TrackedRequest {
-            try await explaining { try await LaunchStore.request(id, among: snapshot().requests(in: call.caller.scope)) }
+            try await explaining {
+                try await LaunchStore.request(id, among: snapshot().requests(in: call.caller.scope))
+            }
         }
-        let (found, deadline) = (try await find(call[Self.id]), ContinuousClock.now + .seconds(call[Self.wait]))
+        let (found, deadline) = (try await find(call[Self.id]), Self.endOfWait(call))
         if found.value.state.isFinal || call[Self.wait] == 0 { return found }
         while deadline > .now, await view.latest?.inventory.requests[found.id]?.value.state.isFinal == false {
             try await Task.sleep(for: .milliseconds(50))
@@ -53,7 +59,7 @@ extension Launches {
     private func eventPage(_ call: Call) async throws -> EventPage {
         let (name, from, scope) = (call[Parameters.assembly], call[Self.from] ?? "0", call.caller.scope)
         if let complaint = name.flatMap(Names.complaint(about:)) { throw Problem.invalid("assembly", complaint) }
-        let (stream, deadline) = (EventStream(client, assembly: name), ContinuousClock.now + .seconds(call[Self.wait]))
+        let (stream, deadline) = (EventStream(client, assembly: name), Self.endOfWait(call))
         guard var position = from == "now" ? try await explaining({ try await stream.end() }) : EventPosition(from)
         else {
             throw Problem.invalid("from", "must be 0, now, or the position of an event, such as 1234.shop.17")
@@ -62,7 +68,9 @@ extension Launches {
             var page = try await explaining { try await stream.read(from: position, wait: deadline - .now) }
             let snapshot = try await snapshot()
             page.events = page.events.compactMap { entry in
-                guard scope.includes(snapshot.owner(of: entry.assembly, at: entry.position.revision)) else { return nil }
+                guard scope.includes(snapshot.owner(of: entry.assembly, at: entry.position.revision)) else {
+                    return nil
+                }
                 var entry = entry
                 entry.event.text = snapshot.hide(entry.event.text, of: entry.assembly, at: entry.position.revision)
                 return entry

@@ -9,6 +9,7 @@ struct Exchange {
     private let body: LazyBody
     private let report: @Sendable (any Error) -> Void
     private var audit: AuditedCall
+    private var takenUpload: (id: String, caller: Caller)?
 
     init(
         _ table: RouteTable, _ route: Route, _ head: CallHead, captures: [PathPattern.Capture],
@@ -37,6 +38,10 @@ struct Exchange {
         } catch {
             reply = Reply(Problem(error, report: report))
         }
+        // A client tries again after a 503.
+        if let (id, caller) = takenUpload {
+            await table.uploads?.releaseUpload(id, of: caller, keep: reply.status == 503)
+        }
         audit.status = reply.status
         if !audit.who.isEmpty { await auditor?.finish(audit, entry: entry) }
         return reply
@@ -50,21 +55,56 @@ struct Exchange {
             (audit.who, audit.credential) = (caller.email, caller.credential)
             try caller.require(route.access)
         }
-        let arguments = try Arguments(captures: captures, query: head.query, route: route)
+        let arguments = try Arguments(
+            captures: captures, query: head.query, route: route,
+            bodyFields: table.schemas.fieldNames(of: route.bodySchema))
         if !head.onlyReads, let tags = head.headers["if-match"], tags != "*" {
             guard route.isConditional else { throw Problem.invalid("If-Match", "is not supported by this route") }
             guard !tags.contains(",") else { throw Problem.invalid("If-Match", "must be one ETag") }
         }
-        let bytes = head.onlyReads ? [] : try await body.bytes()
-        try check(bytes)
+        var bytes = mayHaveBody ? try await body.bytes() : []
+        if route.takesUpload, let id = arguments.texts(of: Route.upload.declaration).first, let uploads = table.uploads
+        {
+            guard Self.isBlank(bytes) else {
+                throw Problem.invalid("upload", "replaces the body; send only one of them")
+            }
+            bytes = try await uploads.takeUpload(id, of: caller, limitBytes: route.maxBodyBytes)
+            takenUpload = (id, caller)
+            try checkJSON(bytes)
+        } else {
+            try check(bytes)
+        }
         return Call(head: head, body: bytes, caller: caller, arguments: arguments, audit: audit)
+    }
+
+    /// The body of a read is fetched only to refuse it, because it would hold parameters that have no effect.
+    private var mayHaveBody: Bool {
+        let isAnnounced =
+            head.headers["content-length", default: "0"] != "0" || head.headers["transfer-encoding"] != nil
+        return !head.onlyReads || (isAnnounced && !route.ignoresUnknownParameters && !route.queryNames.isEmpty)
+    }
+
+    private static func isBlank(_ bytes: [UInt8]) -> Bool {
+        bytes.isEmpty || (try? JSONBody.decode(JSONTree.self, from: bytes)) == .object([:])
+    }
+
+    /// Finds the parameters of the query in a body that is a JSON object or a form.
+    private func misplacedParameters(in bytes: [UInt8]) -> [Problem.Detail] {
+        let names: [String]
+        if case .object(let fields)? = try? JSONBody.decode(JSONTree.self, from: bytes) {
+            names = Array(fields.keys)
+        } else {
+            names = String(decoding: bytes, as: UTF8.self).split(separator: "&").map { String($0.prefix { $0 != "=" }) }
+        }
+        return route.queryNames.filter(names.contains).map { .misplaced($0, .parameter) }
     }
 
     private func check(_ bytes: [UInt8]) throws {
         guard !route.accepts.isEmpty else {
             // Options that were put into the body by mistake must not be dropped in silence.
-            if bytes.isEmpty || (try? JSONBody.decode(JSONTree.self, from: bytes)) == .object([:]) { return }
-            throw Problem.invalid("body", "this route takes no body")
+            if Self.isBlank(bytes) { return }
+            let misplaced = misplacedParameters(in: bytes)
+            throw misplaced.isEmpty ? Problem.invalid("body", "this route takes no body") : Problem.invalid(misplaced)
         }
         guard bytes.isEmpty || route.accepts.contains(where: { $0 == "*/*" || $0 == head.mediaType }) else {
             throw Problem(415, "send the header Content-Type: \(route.accepts.joined(separator: " or "))")
@@ -72,9 +112,18 @@ struct Exchange {
         guard head.headers["content-encoding", default: "identity"] == "identity" else {
             throw Problem(415, "send the body without a Content-Encoding")
         }
+        try checkJSON(bytes)
+    }
+
+    private func checkJSON(_ bytes: [UInt8]) throws {
         guard let schema = route.bodySchema else { return }
         let mistakes = table.schemas.mistakes(in: try JSONBody.decode(JSONTree.self, from: bytes), schema)
-        guard mistakes.isEmpty else { throw Problem.invalid(mistakes) }
+        guard mistakes.isEmpty else {
+            func isParameter(_ mistake: Problem.Detail) -> Bool {
+                mistake.cause?.code == .unknownName && route.queryNames.contains(mistake.field)
+            }
+            throw Problem.invalid(mistakes.map { isParameter($0) ? .misplaced($0.field, .parameter) : $0 })
+        }
     }
 
     private mutating func handle(_ call: Call) async -> Reply {
@@ -95,7 +144,9 @@ struct Exchange {
             guard let authenticator else { return true }
             let current: Caller?
             do { current = try await authenticator.refresh(caller) } catch { return true }
-            guard let current else { throw Problem.unauthorized("the session or key has ended; log in again") }
+            guard let current else {
+                throw Problem.unauthorized("the session or key has ended; log in again", cause: .init(.credentialEnded))
+            }
             return current == caller
         }
     }

@@ -29,13 +29,14 @@ public struct Route: Sendable {
     let handler: @Sendable (Call) async throws -> Reply
     var bodySchema: JSONSchema?
     var details: String?
-    var maxBodyBytes = 1 << 20
+    var maxBodyBytes = Route.usualBodyBytes
     var isHidden = false
     var isAudited = true
     var isConditional = false
     var isResumable = false
     var ignoresUnknownParameters = false
 
+    static let usualBodyBytes = 1 << 20
     static let jsonType = "application/json"
     static let eventsType = "text/event-stream"
 

@@ -8,15 +8,20 @@ public struct RouteTable: Sendable {
     private(set) var schemas = SchemaCatalogue()
     let authenticator: (any Authenticator)?
     let auditor: (any Auditor)?
+    let uploads: (any UploadStore)?
     /// The credential of an open stream is checked this often, and it gets a heartbeat every third time.
     var streamCheckInterval = Duration.seconds(5)
 
     /// Without an authenticator, only the routes that are open to anyone can be called.
     /// - Throws: ``DeclarationError``.
-    public init(_ routes: [Route], authenticator: (any Authenticator)? = nil, auditor: (any Auditor)? = nil) throws {
+    public init(
+        _ routes: [Route], authenticator: (any Authenticator)? = nil, auditor: (any Auditor)? = nil,
+        uploads: (any UploadStore)? = nil
+    ) throws {
         self.routes = routes.sorted { $0.pattern.kinds.lexicographicallyPrecedes($1.pattern.kinds) }
         self.authenticator = authenticator
         self.auditor = auditor
+        self.uploads = uploads
         var shapes: Set<[String]> = []
         var mistakes: [String] = []
         for route in routes {
@@ -70,7 +75,7 @@ public struct RouteTable: Sendable {
             }
             allowed.formUnion(route.method == .get ? ["GET", "HEAD"] : [route.method.rawValue])
         }
-        if allowed.isEmpty { return (Reply(.notFound("there is nothing at \(head.path.prefix(200))")), nil) }
+        if allowed.isEmpty { return (Reply(.missing(.path, nil, "there is nothing at \(head.path.prefix(200))")), nil) }
         let methods = allowed.sorted().joined(separator: ", ")
         var reply = head.method == "OPTIONS" ? Reply(status: 204) : Reply(Problem(405, "this path takes \(methods)"))
         reply.headers["allow"] = methods

@@ -1,5 +1,6 @@
 import Foundation
 import LaunchModel
+import Refusals
 
 /// A type that states its schema, because tracing its `init(from:)` fails or tells too little.
 public protocol CustomSchema: Decodable {
@@ -21,6 +22,17 @@ extension InstanceID: CustomSchema {
 extension JSONTree: CustomSchema {
     package static var schema: JSONSchema { .any }
     package static var placeholder: Self { .null }
+}
+
+/// The schema admits any string, so that a generated client reads the codes of later releases.
+extension RefusalCause.Code: CustomSchema {
+    public static var schema: JSONSchema { .anyOf([.choice(allCases.map(\.rawValue)), .string()]) }
+    public static var placeholder: Self { .other }
+}
+
+extension RefusalCause.Subject: CustomSchema {
+    public static var schema: JSONSchema { .anyOf([.choice(allCases.map(\.rawValue)), .string()]) }
+    public static var placeholder: Self { .other }
 }
 
 /// The same for the types of the standard library, which should not get public members from this module.

@@ -24,6 +24,7 @@ private struct OpenAPI {
             paths[route.path.filter { $0 != "*" }, default: [:]][route.method.rawValue.lowercased()] = .object(
                 operation)
         }
+        writer.titleClashingProperties()
         let schemes = Self.securitySchemes.mapValues { JSONTree.object(texts($0)) }
         var document = texts(["openapi": "3.1.0"])
         document["info"] = .object(texts(["title": title, "version": version]))
@@ -50,7 +51,7 @@ private struct OpenAPI {
         ])
         operation["tags"] = .array(words.prefix(1).map(JSONTree.text))
         if route.access == .anyone { operation["security"] = .array([]) }
-        var parameters = route.parameters.map { parameter($0.declaration) }
+        var parameters = route.allParameters.map { parameter($0.declaration) }
         if route.isConditional { parameters.append(header("If-Match", "The ETag that the resource must still have.")) }
         if route.isResumable {
             parameters.append(header("Last-Event-ID", "The id of the last event that arrived."))
@@ -92,7 +93,7 @@ private struct OpenAPI {
             responses["\(status)"] = .object(response)
         }
         let problem = content(["application/problem+json"], .of(Problem.self))
-        for (status, text) in ["4XX": "The request was refused.", "503": "A part of the platform is away."] {
+        for (status, text) in ["4XX": "The request was refused.", "503": "A part of the platform is unreachable."] {
             responses[status] = .object(["description": .text(text), "content": problem])
         }
         return responses

@@ -22,6 +22,24 @@ struct SchemaCatalogue: Sendable {
         }
     }
 
+    /// Returns the names of an object's fields; none for any other schema.
+    func fieldNames(of schema: JSONSchema?) -> [String] {
+        switch schema {
+        case .reference(let reference): fieldNames(of: schemas[reference])
+        case .object(let fields, _): Array(fields.keys)
+        default: []
+        }
+    }
+
+    /// Stops looking when there are more mistakes than a problem reports.
+    private static func first<Item>(among items: some Sequence<Item>, _ find: (Item) -> [Problem.Detail]) -> [Problem
+        .Detail]
+    {
+        var found: [Problem.Detail] = []
+        for item in items where found.count < Problem.mostDetails { found += find(item) }
+        return found
+    }
+
     /// Lists where a value breaks a schema. Unknown fields are mistakes, and an optional field may be null.
     func mistakes(in value: JSONTree, _ schema: JSONSchema, at path: String = "") -> [Problem.Detail] {
         func mistake(_ message: String) -> [Problem.Detail] {
@@ -45,13 +63,16 @@ struct SchemaCatalogue: Sendable {
         case (.choice(let words), .text(let text)) where words.contains(text): return []
         case (.anyOf(let options), _) where options.contains { mistakes(in: value, $0).isEmpty }: return []
         case (.array(let element), .array(let values)):
-            return values.enumerated().flatMap { mistakes(in: $1, element, at: "\(path)[\($0)]") }
+            return Self.first(among: values.enumerated()) { mistakes(in: $1, element, at: "\(path)[\($0)]") }
         case (.map(let element), .object(let values)):
-            return values.sorted { $0.key < $1.key }.flatMap { mistakes(in: $1, element, at: field($0)) }
+            return Self.first(among: values.sorted { $0.key < $1.key }) { mistakes(in: $1, element, at: field($0)) }
         case (.object(let fields, let required), .object(let values)):
-            return Set(required).union(values.keys).sorted().flatMap { key -> [Problem.Detail] in
+            // A suggestion costs far more than a look-up, so only the unknown fields that can be reported get one.
+            let unknown = values.keys.filter { fields[$0] == nil }.sorted().prefix(Problem.mostDetails)
+            return Set(required).union(unknown).union(fields.keys.filter { values[$0] != nil }).sorted().flatMap {
+                key -> [Problem.Detail] in
                 guard let schema = fields[key] else {
-                    return [.unknown(field(key), "field", known: Array(fields.keys))]
+                    return [.unknown(key, .field, in: path.isEmpty ? "" : path + ".", known: Array(fields.keys))]
                 }
                 guard let value = values[key] else { return [.init(field: field(key), message: "is missing")] }
                 return value == .null && !required.contains(key) ? [] : mistakes(in: value, schema, at: field(key))

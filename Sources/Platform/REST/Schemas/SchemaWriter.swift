@@ -48,6 +48,22 @@ struct SchemaWriter {
         }
     }
 
+    /// Generators name an inline object or enumeration after its component and its property, or else by its title.
+    /// A property whose name would be that of another component gets a title, so that neither is dropped.
+    mutating func titleClashingProperties() {
+        for case (let name, .object(var component)) in components {
+            guard case .object(var properties) = component["properties"] else { continue }
+            for case (let key, .object(var property)) in properties where property["$ref"] == nil {
+                let word = key.prefix(1).uppercased() + key.dropFirst()
+                guard components[name + word] != nil else { continue }
+                property["title"] = .text(word + "Field")
+                properties[key] = .object(property)
+            }
+            component["properties"] = .object(properties)
+            components[name] = .object(component)
+        }
+    }
+
     private mutating func addComponent(_ reference: TypeReference, _ schema: JSONSchema, isClosed: Bool) -> String {
         var name = reference.name
         while names.values.contains(name) { name += "_" }

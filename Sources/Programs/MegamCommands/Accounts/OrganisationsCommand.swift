@@ -25,16 +25,19 @@ struct OrganisationsCommand: ParsableCommand {
         static let configuration = command("add", "Add an organisation.")
 
         @Argument(help: "The organisation.") var organisation: String
+        @Flag(help: "Bring back a removed organisation. Its members see its former logs, requests and audit.")
+        var restore = false
         @OptionGroup var global: GlobalOptions
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
-            let added: Organisation = try await gateway.send(.post, ["organisations"], body: ["name": organisation])
+            let new = NewOrganisation(name: organisation, restore: restore ? true : nil)
+            let added: Organisation = try await gateway.send(.post, ["organisations"], body: new)
             session.report(added, "added \(added.name)")
         }
     }
 
     struct Remove: AccountCommand {
-        static let configuration = command("rm", "Remove an organisation that has no assemblies and no catalogue.")
+        static let configuration = command("rm", "Remove an organisation that owns nothing. Its name stays reserved.")
 
         @Argument(help: "The organisation.") var organisation: String
         @OptionGroup var global: GlobalOptions
@@ -69,7 +72,7 @@ struct OrganisationsCommand: ParsableCommand {
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
             let member: OrganisationMember = try await gateway.send(
-                .put, ["organisations", organisation, "members", email], body: ["role": role])
+                .put, ["organisations", organisation, "members", email], body: RoleChange(role: role))
             session.report(member, "\(member.email) is \(role.rawValue) of \(organisation)")
         }
     }

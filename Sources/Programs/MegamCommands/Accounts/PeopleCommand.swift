@@ -79,8 +79,7 @@ struct PeopleCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
-            struct Login: Decodable { var person: Person }
-            let login: Login = try await gateway.get(["session"])
+            let login: CurrentSession = try await gateway.get(["session"])
             let current = login.person.hasPassword && !forgotten ? try session.secret(prompt: "Current password") : nil
             let password = try session.secret(prompt: "New password")
             if isatty(STDIN_FILENO) == 1, try session.secret(prompt: "New password again") != password {

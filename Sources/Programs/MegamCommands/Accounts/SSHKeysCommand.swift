@@ -30,13 +30,13 @@ struct SSHKeysCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
-            let text = String(decoding: try SourceFile.contents(of: file), as: UTF8.self)
+            let text = SSHPublicKey.text(ofFile: try SourceFile.contents(of: file))
             // The key is checked here too, so that a private key never leaves this host.
             do { _ = try SSHPublicKey(pasted: text) } catch let problem as Problem {
                 throw CommandFailure(.usage, "\(Words.file(file)): \(problem.errors?.first?.message ?? problem.detail)")
             }
             let key: SSHKey = try await gateway.send(
-                .post, ["ssh-keys"], body: ["publicKey": text, "name": name ?? ""])
+                .post, ["ssh-keys"], body: NewSSHKey(publicKey: text, name: name))
             session.report(key, "added \(key.fingerprint)")
         }
     }

@@ -1,3 +1,4 @@
+import AccountModel
 import ArgumentParser
 import Foundation
 import GatewayClient
@@ -74,7 +75,6 @@ struct LoginCommand: LoginChange {
     }
 
     private func token(of gateway: GatewayClient, _ console: any Console) async throws -> String {
-        struct Opened: Decodable { var token: String }
         do {
             if key {
                 var gateway = gateway
@@ -84,11 +84,11 @@ struct LoginCommand: LoginChange {
                 return key
             }
             let proof =
-                try linkToken.map { ["token": $0] } ?? [
-                    "email": email ?? console.ask("Email", isSecret: false),
-                    "password": console.ask("Password", isSecret: true),
-                ]
-            return try await (gateway.send(.post, ["session"], body: proof) as Opened).token
+                try linkToken.map { Login(token: $0) }
+                ?? Login(
+                    email: email ?? console.ask("Email", isSecret: false),
+                    password: console.ask("Password", isSecret: true))
+            return try await (gateway.send(.post, ["session"], body: proof) as NewSession).token
         } catch let error as GatewayError where error.status == 401 {
             // The usual advice for this status is to run this very command.
             throw CommandFailure(.failed, printable(error.description))

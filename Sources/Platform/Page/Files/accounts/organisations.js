@@ -5,7 +5,7 @@ import { assemblies } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { isAdmin, may, roles } from "../base/session.js";
 import { ask, confirmLoss, report } from "../parts/dialog.js";
-import { button, choice, field, rowButton } from "../parts/forms.js";
+import { button, checkbox, choice, field, rowButton } from "../parts/forms.js";
 import { aside, head, link, loaded, section, table } from "../parts/layout.js";
 
 /** @param {string} value */
@@ -15,9 +15,12 @@ export const roleChoice = value =>
 function askOrganisation() {
   ask({
     title: "A new organisation",
-    body: () => field("Name", "title", { required: true }, "Lower-case letters, digits and hyphens."),
+    body: task => [
+      field("Name", "title", { required: true }, "Lower-case letters, digits and hyphens."),
+      task.problem?.code === "name-retired" && checkbox("Bring the removed organisation back", "restore"),
+    ],
     verb: "Create",
-    submit: ({ title }) => change("POST", "organisations", { name: title }),
+    submit: ({ title, restore }) => change("POST", "organisations", { name: title, restore: Boolean(restore) }),
   });
 }
 

@@ -5,15 +5,20 @@ const root = new URL(`${named.replace(/\/$/, "")}/v2/`, location.href);
 // On the gateway's origin the session is a cookie that no script can read. Elsewhere the page must keep the token.
 const isElsewhere = root.origin !== location.origin;
 const tokenKey = `megam-token ${root}`;
+// nginx refuses larger bodies by default.
+const largestBodyBytes = 1 << 20;
+const pieceBytes = 512 << 10;
 
 /** Fires "unauthorized" at a 401, and "changed" after a change that this page has asked for. */
 export const calls = new EventTarget();
 
 /** A call that failed. The status is 0 if no answer came. */
 export class Problem extends Error {
-  /** @param {{status?: number, detail?: string, part?: string, errors?: Mistake[]}} problem */
-  constructor({ status = 0, detail, part, errors = [] }) {
-    super(detail ?? (status ? `The server answered with status ${status}.` : "The gateway does not answer."));
+  /** @param {{status?: number, detail?: string, part?: string, errors?: Mistake[], cause?: {code: string}}} problem */
+  constructor({ status = 0, detail, part, errors = [], cause }) {
+    super(detail ?? (status === 413 ? "A proxy before the gateway finds the request too large. It must take bodies of 1 MiB."
+      : status ? `The server answered with status ${status}.` : "The gateway does not answer."));
+    this.code = cause?.code;
     this.status = status;
     this.part = part;
     this.errors = errors;
@@ -72,15 +77,32 @@ export async function request(address, options = {}) {
 }
 
 /**
+ * Sends a large body ahead in pieces, and returns the id for the call's `?upload=`.
+ * @param {Blob} body
+ */
+async function upload(body) {
+  const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  for (let offset = 0; offset < body.size; offset += pieceBytes) {
+    const bytes = new Uint8Array(await body.slice(offset, offset + pieceBytes).arrayBuffer());
+    await call("PUT", `uploads/${id}`, { offset, data: btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join("")) });
+  }
+  return id;
+}
+
+/**
  * Makes a call with JSON both ways.
  * @param {string} method @param {string} address @param {object} [body] @param {string} [etag] @returns {Promise<any>}
  */
 export async function call(method, address, body, etag) {
+  const json = body && new Blob([JSON.stringify(body)]);
+  if (json && json.size > largestBodyBytes) {
+    return call(method, `${address}${address.includes("?") ? "&" : "?"}upload=${await upload(json)}`, undefined, etag);
+  }
   const limit = new AbortController();
   const timer = setTimeout(() => limit.abort(), method === "GET" ? 30000 : 300000);
   const headers = { ...body && { "Content-Type": "application/json" }, ...etag && { "If-Match": etag } };
   try {
-    const response = await request(address, { method, headers, body: JSON.stringify(body), signal: limit.signal, cache: "no-cache" });
+    const response = await request(address, { method, headers, body: json, signal: limit.signal, cache: "no-cache" });
     return response.status === 204 ? {} : await response.json().catch(noAnswer);
   } finally {
     clearTimeout(timer);

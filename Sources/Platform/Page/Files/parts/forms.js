@@ -101,9 +101,10 @@ export class Task {
   /** Tells the failure, unless an editor shows it at its line. */
   complaint() {
     if (!this.problem || this.problem.errors.some(error => error.line)) return null;
-    const { status, message, errors } = this.problem;
-    const more = errors.filter(error => !message.includes(error.message)).map(error => h("div", {}, `${error.field}: ${error.message}`));
-    const text = status === 412 ? "Somebody has changed this assembly meanwhile. Nothing was done; look at it and try again." : message;
+    const { code, message, errors } = this.problem;
+    // The message of a file with several mistakes only counts them.
+    const more = code === "invalid-file" && errors.length > 1 && errors.map(error => h("div", {}, `${error.field}: ${error.message}`));
+    const text = code === "changed" ? "Somebody has changed this assembly meanwhile. Nothing was done; look at it and try again." : message;
     return h("div.need.bad", { role: "alert" }, h("div", {}, text, more));
   }
 }
