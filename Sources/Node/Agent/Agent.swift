@@ -20,7 +20,8 @@ import NodeKit
 /// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportBook` and `KeptBook` about
 /// writes to the store. `NodeLoop` connects them to the store, the disk and time. `Parts` lists the extensions.
 ///
-/// `Preparer` does the slow work before a run, and `HealthMonitor` probes it afterwards.
+/// `Preparer` does the slow work before a run, and `HealthMonitor` probes it afterwards. `PreflightLoop` tries that work
+/// beforehand, while the run that is to be replaced still serves.
 ///
 /// **Promises.**
 /// - Attempt n+1 of an instance starts only when attempt n is certainly dead.
@@ -104,6 +105,7 @@ public final class Agent: Sendable {
             )
         }
         let loop = NodeLoop(context, runs: runs, inbox: inbox, standing: standing)
+        let preflights = PreflightLoop(PreflightChecks(context: context, runtimes: runtimes, parts: parts))
         let metrics = MetricsPart(loop: loop, dataDirectory: data.path)
         do {
             // Adoption comes first, because it must not depend on an answer from the store.
@@ -112,7 +114,13 @@ public final class Agent: Sendable {
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await loop.run() }
                 for part in parts { group.addTask { await part.run() } }
-                group.addTask { try await self.listenAndRegister(inbox, context, runtimes, parts + [metrics]) }
+                group.addTask { await preflights.run() }
+                group.addTask {
+                    try await self.listenAndRegister(context, runtimes, parts + [metrics]) { news in
+                        inbox.post(.news(news))
+                        preflights.receive(news)
+                    }
+                }
             }
             throw CancellationError()
         } catch {
@@ -123,14 +131,15 @@ public final class Agent: Sendable {
 
     /// Starts the agent's service, and keeps the node registered with that service's address.
     private func listenAndRegister(
-        _ inbox: AsyncInbox<NodeLoop.Message>, _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart]
+        _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart],
+        tell: @escaping @Sendable (Registrar.News) -> Void
     ) async throws {
         let service = try await listen(context, parts)
         logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
         let registrar = Registrar(
             client: context.client, configuration: configuration, data: data, claims: claims,
             describe: { await self.record(port: service.port, runtimes) },
-            logger: logger, tell: { inbox.post(.news($0)) })
+            logger: logger, tell: tell)
         let result: Result<Void, any Error>
         do { result = .success(try await registrar.run()) } catch { result = .failure(error) }
         await service.close()

@@ -56,7 +56,8 @@ final class ListenerCheck: Sendable {
 }
 
 extension SocketAddress {
-    fileprivate var bytes: [UInt8] {
+    /// The IP address in the form that ``Listener`` has.
+    var bytes: [UInt8] {
         switch self {
         case .v4(let four): withUnsafeBytes(of: four.address.sin_addr) { Array($0) }
         case .v6(let six): withUnsafeBytes(of: six.address.sin6_addr) { Array($0) }

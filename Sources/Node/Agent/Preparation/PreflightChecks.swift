@@ -1,0 +1,64 @@
+import Dispatch
+import LaunchModel
+import NIOCore
+import NodeKit
+
+/// Makes one attempt at a preflight. The quick checks come first, so that a mistake does not wait for a download.
+struct PreflightChecks: Sendable {
+    let context: NodeContext
+    let runtimes: Runtimes
+    let parts: [any AgentPart]
+
+    /// Returns nil if the node has everything that the run needs.
+    func failure(of order: Preflight, for instance: InstanceID, progress: @escaping PreparedRun.Progress) async
+        -> Preflight.Failure?
+    {
+        do { try await check(order, instance, progress) } catch {
+            let detail = Redaction(of: instance, in: context.data).hiding(error.detail, limitBytes: 900)
+            if !Task.isCancelled {
+                context.logger.warning(
+                    "a preflight has failed", metadata: ["instance": "\(instance)", "error": "\(detail)"])
+            }
+            return Preflight.Failure(error.kind, String(error.subject.prefix(200)), detail: detail)
+        }
+        return nil
+    }
+
+    private func check(_ order: Preflight, _ instance: InstanceID, _ progress: @escaping PreparedRun.Progress)
+        async throws(Preflight.Failure)
+    {
+        let component = order.component
+        // Anybody may have written the order.
+        if let complaint = component.complaint { throw .init(.node, component.name, detail: complaint.description) }
+        let runtime: any Runtime
+        do { runtime = try runtimes.of(component.kind) } catch {
+            throw .init(.node, component.kind.rawValue, detail: error.description)
+        }
+        for secret in component.secrets ?? [] {
+            do { _ = try await secret.read(context.client) } catch {
+                throw .init(.secret, secret.variable, detail: "\(error)")
+            }
+        }
+        for port in component.fixedPorts where order.ports.contains(port) {
+            guard await isTaken(port, from: instance) else { continue }
+            throw .init(
+                .port, "\(port)", detail: "port \(port) is in use by another program; stop it, or choose another port")
+        }
+        try await (runtime as? any Preflighting)?.preflight(component, progress: progress)
+        for case let part as any Preflighting in parts { try await part.preflight(component, progress: progress) }
+    }
+
+    /// Whether another program certainly listens on the port at the node's address. The old run may use a port without
+    /// declaring it, and frees it when it stops.
+    private func isTaken(_ port: Int, from instance: InstanceID) async -> Bool {
+        let host = context.configuration.advertiseHost
+        let listeners = try? await DispatchQueue.global().result {
+            let address = try? SocketAddress.makeAddressResolvingHost(host, port: port)
+            return Listener.accepting(address?.bytes ?? [0, 0, 0, 0], among: Listener.all(on: port) ?? [])
+        }
+        guard let listeners, !listeners.isEmpty else { return false }
+        guard let old = context.liveRuns.first(where: { $0.key.instance == instance })?.key else { return true }
+        guard let processes = await runtimes.of(old).processes(of: old) else { return false }
+        return (try? await DispatchQueue.global().result { processes.owners(of: listeners).contains(.other) }) ?? false
+    }
+}
