@@ -30,7 +30,8 @@ extension AssemblyPlanning {
     private mutating func mayRestart(_ holding: Holding, _ turn: inout Turn) -> Bool {
         let instance = holding.instance
         // A run that is about to be replaced need not restart as well.
-        guard holding.notes.isWithdrawn != true else { return false }
+        let awaitsQuickPreflight = progress.preflights[instance]?.values.contains { $0.result == nil } == true
+        guard holding.notes.isWithdrawn != true, !awaitsQuickPreflight else { return false }
         if roster[instance].count > 1 {
             guard turn.stuck.contains(instance), turn.rule.maxUnavailable > 0 else { return false }
             turn.stuck.remove(instance)

@@ -27,6 +27,10 @@ struct AssemblyPlanning {
         var blockers: [InstanceID: Cause] = [:]
         /// The instances that wait for their turn, with the reason.
         var waits: [InstanceID: Cause] = [:]
+        /// The preflights that this round needs, by instance and node. All others are deleted.
+        var preflights: [InstanceID: [String: Preflight]] = [:]
+        /// The instances whose turn has come and whose preflight is under way.
+        var preparations: [InstanceID: Cause] = [:]
         /// The components whose instances all run or have completed.
         var running: Set<String> = []
         /// The components that have reached the revision, as have all their prerequisites.
@@ -78,7 +82,10 @@ struct AssemblyPlanning {
         reconcile()
         let wayBack = wayBack()
         // A failed update replaces nothing more.
-        if wayBack.isOpen { (roster, directory) = before }
+        if wayBack.isOpen {
+            (roster, directory) = before
+            progress.preflights = [:]
+        }
         var outcome = runOutcome()
         describeRollout(&outcome, wayBack)
         emitHealth(&outcome)

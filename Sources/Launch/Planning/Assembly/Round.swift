@@ -16,6 +16,7 @@ struct Round {
         let view = draft.view
         var removal = Removal(draft: draft, nodes: nodes)
         var goal: Goal?
+        var preflights: [InstanceID: [String: Preflight]] = [:]
         if view.specification == nil {
             step = removal.clearLeftovers()
         } else if view.wanted?.value?.state == .destroyed || draft.old == .destroying || draft.old == .destroyed {
@@ -33,18 +34,21 @@ struct Round {
                 configuration: configuration)
             outcome = planning.plan()
             (draft, goal) = (planning.draft, planning.goal)
+            preflights = planning.progress.preflights
         }
         // The verdict on an update and its way back are one step, or a new leader would wait all over again.
         guard outcome?.read == nil else { return }
         let judge = RequestJudge(view: view, goal: goal, outcome: outcome)
         let answers = queue.edits(for: view.requests, &draft.clocks, judge: judge.verdict)
+        let orders = view.edits(toHave: preflights)
         if let outcome {
             // The answers come last, so that no request ends before its work is written.
-            draft.edits += answers
+            draft.edits += orders + answers
             step = draft.step(outcome)
-        } else if !answers.isEmpty {
+        } else if !answers.isEmpty || !orders.isEmpty {
             step = step ?? draft.emptyStep()
-            for answer in answers { step?.add(answer) }
+            // Only deletions are left here, and the next round has those that do not fit.
+            for edit in orders.prefix(1) + answers { step?.add(edit) }
         }
     }
 

@@ -11,6 +11,8 @@ public struct AssemblyView: Sendable, Hashable {
     /// The assignments, by instance and node.
     public var assignments: [InstanceID: [String: Stored<Assignment>]] = [:]
     public var reports: [InstanceID: [String: Stored<Report>]] = [:]
+    /// The preflights, by instance and node.
+    var preflights: [InstanceID: [String: Stored<Preflight>]] = [:]
     /// The directories of this assembly that each node keeps.
     public var keepers: [String: Set<KeptDirectory.ID>] = [:]
     /// The volumes, by their ids and nodes.
@@ -66,7 +68,7 @@ public struct AssemblyView: Sendable, Hashable {
     var isEmpty: Bool {
         specification == nil && wanted == nil && record == nil && steering == nil && events.isEmpty
             && assignments.isEmpty && reports.isEmpty && keepers.isEmpty && volumes.isEmpty && volumeOrders.isEmpty
-            && requests.isEmpty && history.notes.isEmpty
+            && requests.isEmpty && preflights.isEmpty && history.notes.isEmpty
     }
 }
 

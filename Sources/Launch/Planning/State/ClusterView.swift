@@ -76,12 +76,19 @@ public struct ClusterView: Sendable {
 
     /// Applies one change.
     public mutating func apply(_ key: String, _ change: Change, at modRevision: Int64) {
-        guard modRevision > (revisions[key] ?? 0), let parsed = ParsedKey(key: Array(key.utf8)) else { return }
+        let parsed = ParsedKey(key: Array(key.utf8))
+        let preflight = parsed == nil ? Preflight.ID(key: key) : nil
+        guard modRevision > (revisions[key] ?? 0), parsed != nil || preflight != nil else { return }
         revisions[key] = modRevision
         let exists = change != .delete
         func stored<Value>() -> Stored<Value>? {
             guard case .put(let json, let createRevision) = change else { return nil }
             return Stored(json: json, createRevision: createRevision, modRevision: modRevision)
+        }
+        if let preflight {
+            changeAssembly(preflight.instance.assembly) {
+                $0.preflights.set(preflight.instance, preflight.node, to: stored())
+            }
         }
         switch parsed {
         case .engineStatus: status = stored()
