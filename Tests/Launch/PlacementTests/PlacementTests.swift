@@ -77,7 +77,7 @@ import Testing
         }
         #expect(
             refusal?.description
-                == "no node can take hello.web.0: there is no node yet; start gulpd with --agent on one")
+                == "no node can take hello.web.0: there is no node yet; start gulpd with --agent on a machine")
     }
 
     @Test func zoneAndMemoryAreRespected() throws {
