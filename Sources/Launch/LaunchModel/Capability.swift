@@ -23,6 +23,11 @@ public struct Capability: Hashable, Sendable {
     public static func names(of program: Program) -> [String] { all.filter { $0.program == program }.map(\.name) }
 }
 
+extension NodeRecord {
+    /// Whether the node's agent has a capability.
+    public func has(_ capability: Capability) -> Bool { features?.contains(capability.name) ?? false }
+}
+
 extension ComponentSpecification {
     /// The fields in use that release 0.2 would drop, by their names in the file.
     public var neededCapabilities: [(field: String, capability: Capability)] {

@@ -8,6 +8,7 @@ struct Needs {
     private var labels: [(key: String, value: String)] = []
     private var users: [String] = []
     private var features: [Feature] = []
+    private var capabilities: [Capability] = []
 
     init(_ components: [ComponentSpecification]) {
         for component in components {
@@ -16,6 +17,8 @@ struct Needs {
             labels += component.requirements.labels.sorted { $0.key < $1.key }
             if let zone = component.requirements.zone { zones.append(zone) }
             if component.newerField != nil { features.append(.revisions) }
+            capabilities += component.neededCapabilities.map(\.capability).filter { $0.program == .agent }
+            if component.container?.pin != nil { capabilities.append(.pins) }
             // A container's user is the container engine's business.
             if component.kind == .container {
                 features.append(.containers)
@@ -33,6 +36,7 @@ struct Needs {
         }
         if let only = node.onlyUser, let user = users.first(where: { !only.contains($0) }) { return .user(user) }
         if let feature = features.first(where: { !node.has($0) }) { return .lacks(feature) }
+        if !capabilities.allSatisfy({ node.has($0) }) { return .hasOldAgent }
         let cores = max(0, node.capacity.millicores)
         let memory = max(0, node.capacity.memoryBytes)
         // An instance that needs no resources fits even on an overcommitted node.

@@ -13,6 +13,8 @@ enum Obstacle: Sendable, Hashable {
     case label(String)
     case user(String)
     case lacks(Feature)
+    /// The agent lacks a capability that came after release 0.2.
+    case hasOldAgent
     case cores(free: Int64, of: Int64)
     case memory(free: Int64, of: Int64)
     case port(Int, holder: InstanceID)
@@ -30,6 +32,7 @@ enum Obstacle: Sendable, Hashable {
         case .label(let label): Cause(.lacksLabel, detail: label)
         case .user(let user): Cause(.cannotRunAsUser, detail: user)
         case .lacks(let feature): Cause(feature == .containers ? .noContainerEngine : .oldAgent)
+        case .hasOldAgent: Cause(.oldAgent)
         case .cores(let free, let all): Cause(.notEnoughCpu, free: free, capacity: all)
         case .memory(let free, let all): Cause(.notEnoughMemory, free: free, capacity: all)
         case .port(let port, let holder): Cause(.portTaken, holder: holder, port: port)

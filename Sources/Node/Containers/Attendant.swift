@@ -164,10 +164,12 @@ actor Attendant {
 
     private func describeMemoryKill(_ state: ContainerState) -> String? {
         // podman 4 does not always see such a kill. The kernel counts them, but for the whole machine.
-        let isLikely = state.exitCode == 128 + SIGKILL && Kernel.memoryKills > earlierMemoryKills
-        guard let code = state.exitCode, code != 0, !isAskedToEnd, state.ranOutOfMemory || isLikely else { return nil }
+        let coincides = state.exitCode == 128 + SIGKILL && Kernel.memoryKills > earlierMemoryKills
+        guard let code = state.exitCode, code != 0, !isAskedToEnd, state.ranOutOfMemory || coincides else { return nil }
         let limit = plan.settings.hostConfig.memory
-        return "\(state.ranOutOfMemory ? "" : "most likely ")ran out of memory "
-            + "\(limit > 0 ? "(limits.memory is \(limit >> 20)MiB)" : "on its node") and ended with exit code \(code)"
+        let bound = limit > 0 ? " (limits.memory is \(limit >> 20)MiB)" : ""
+        return state.ranOutOfMemory
+            ? "ran out of memory\(bound) and ended with exit code \(code)"
+            : "ended with exit code \(code); during its run the kernel killed a process on the node for lack of memory\(bound)"
     }
 }

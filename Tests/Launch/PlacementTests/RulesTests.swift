@@ -128,6 +128,10 @@ private func together(_ name: String, _ components: String..., by: String = "nod
     var old = node("a")
     old.record?.features = nil
     #expect(refusal(assembly([box]), on: [old, node("b")]).contains("1 has an older gulpd, 1 has no container engine"))
+    box.container = ContainerSpecification(image: "site")
+    box.container?.digest = "sha256:" + String(repeating: "0", count: 64)
+    old.record?.features = [Feature.revisions.rawValue, Feature.containers.rawValue]
+    #expect(refusal(assembly([box]), on: [old]).contains("has an older gulpd"))
 }
 
 @Test(arguments: UInt64(1)...50) func rulesHoldOnRandomClusters(seed: UInt64) throws {
