@@ -63,6 +63,8 @@ def clean_environment(**extra):
     taken = ("ETCD_", "ETCDCTL_", "GULPD_", "GULPCTL_", "MEGAM_GATEWAY_")
     kept = {name: value for name, value in os.environ.items() if not name.startswith(taken)}
     kept.pop("NOTIFY_SOCKET", None)
+    # Most tests do not wait for new runs to prove themselves. A released megamd would refuse the flag.
+    kept["MEGAMD_STABLE_FOR"] = "0"
     kept.update(extra)
     return kept
 

@@ -297,10 +297,12 @@ def agent_flags(guard, lease):
 class Engine(Program):
     """A megamd."""
 
+    flags: tuple[str, ...] = ()
+
     def argv(self):
         return [
             self.site.programs.megamd, "--name", self.name, "--endpoints", ",".join(self.endpoints),
-            "--lease-ttl", f"{self.site.engine_lease}s",
+            "--lease-ttl", f"{self.site.engine_lease}s", *self.flags,
         ]  # fmt: skip
 
 

@@ -20,6 +20,8 @@ public struct EngineConfiguration: Sendable {
     public var forgetNodesAfter: Duration = .seconds(86_400)
     /// The least time between two writes about one assembly that only change the reason.
     public var reasonInterval: Duration = .seconds(5)
+    /// How long a new run must stay healthy, unless its component sets `update.stable-for`.
+    public var stableFor: Duration = .milliseconds(UpdateRule.defaultStableForMilliseconds)
     /// How many transactions may be in flight at once.
     public var maximumCommits = 8
 
@@ -35,6 +37,7 @@ public struct EngineConfiguration: Sendable {
         planner.brakeWindow = brakeWindow.milliseconds
         planner.forgetNodesAfter = forgetNodesAfter.milliseconds
         planner.reasonInterval = reasonInterval.milliseconds
+        planner.stableFor = stableFor.milliseconds
         return planner
     }
 }

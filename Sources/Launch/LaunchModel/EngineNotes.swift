@@ -15,6 +15,10 @@ extension Assignment {
         public var completion: Endpoints.Instance?
         /// The job counts as completed whatever its agent reports, because a rollback does not run it again.
         public var isExcused: Bool?
+        /// The instance completed in the revision before, so it counts as a job without `kind: job`.
+        public var isPresumedJob: Bool?
+        /// The ``Report/since`` of the healthy time that has lasted for `stable-for`.
+        public var stableSince: Timestamp?
 
         public init() {}
     }

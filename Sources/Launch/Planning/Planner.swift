@@ -23,6 +23,8 @@ public struct Planner: Sendable {
         public var forgetNodesAfter: Int64 = 86_400_000
         /// The minimum time between two writes about one assembly that change only the reason.
         public var reasonInterval: Int64 = 5_000
+        /// How long a new run must stay healthy, unless its component sets `update.stable-for`.
+        public var stableFor = UpdateRule.defaultStableForMilliseconds
         /// The instances that are replaced at once even if `max-unavailable` allows fewer. Only a dry run sets it.
         var smallestBatch = 0
 

@@ -33,6 +33,12 @@ package struct Megamd: ParsableCommand {
     var nodeGrace = "5s"
 
     @Option(
+        help: ArgumentHelp(
+            "How long a new run must stay healthy if its file sets no update.stable-for. (default: $MEGAMD_STABLE_FOR, or 10s)",
+            valueName: "duration"))
+    var stableFor: String?
+
+    @Option(
         help: ArgumentHelp("Serve /metrics and /health here. Without it no port is opened.", valueName: "host:port"))
     var metricsListen: String?
 
@@ -57,6 +63,10 @@ package struct Megamd: ParsableCommand {
         var configuration = EngineConfiguration(name: name, endpoints: parsed)
         configuration.leaseTTL = try duration("--lease-ttl", leaseTTL, .seconds(1) ... .seconds(3_600))
         configuration.nodeGrace = try duration("--node-grace", nodeGrace, .zero ... .seconds(3_600))
+        if let text = stableFor ?? ProcessInfo.processInfo.environment["MEGAMD_STABLE_FOR"] {
+            let source = stableFor == nil ? "MEGAMD_STABLE_FOR" : "--stable-for"
+            configuration.stableFor = try duration(source, text, .zero ... .seconds(3_600))
+        }
         return configuration
     }
 

@@ -283,6 +283,7 @@ extension SimulatedCluster {
         world.report(.stopped)
         world.pass(milliseconds: 2_000)
         world.report(.running)
+        world.pass(milliseconds: UpdateRule.defaultStableForMilliseconds + 100)
         #expect(
             world.assignments().map(\.value.component) == next.components && world.record("a")?.settledRevision == 2)
     }

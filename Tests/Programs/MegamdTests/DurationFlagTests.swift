@@ -7,6 +7,8 @@ import Testing
     func aDurationIsInGoSyntaxOrANumberOfSeconds(text: String, milliseconds: Int) throws {
         let engine = try Megamd.parse(["--lease-ttl", text, "--node-grace", text]).engineConfiguration()
         #expect(engine.leaseTTL == .milliseconds(milliseconds))
+        #expect(
+            try Megamd.parse(["--stable-for", text]).engineConfiguration().stableFor == .milliseconds(milliseconds))
         #expect(engine.nodeGrace == .milliseconds(milliseconds))
     }
 

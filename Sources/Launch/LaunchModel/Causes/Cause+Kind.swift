@@ -61,6 +61,10 @@ extension Cause {
         case hasFailed = "has-failed"
         case recentCrashes = "recent-crashes"
         case notHealthyInTime = "not-healthy-in-time"
+        case onTrial = "on-trial"
+        case jobRunning = "job-running"
+        case jobNotDoneInTime = "job-not-done-in-time"
+        case presumedJob = "presumed-job"
         case portUnreachable = "port-unreachable"
         case loopbackAddress = "loopback-address"
 

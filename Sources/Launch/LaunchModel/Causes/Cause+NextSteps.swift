@@ -30,7 +30,7 @@ extension Cause {
         case .foreignNode: [NextStep(.adoptNode, node: node)]
         case .cutOff: [NextStep(.restoreNode, node: node)]
         case .notReported: [NextStep(.readAgentLog, node: node)]
-        case .crashLoop, .failing, .failsCheck, .recentCrashes: logs + [update]
+        case .crashLoop, .failing, .failsCheck, .jobNotDoneInTime, .recentCrashes: logs + [update]
         case .failed, .hasFailed, .policyGivesUp: logs + [update, NextStep(.start, assembly: instance?.assembly)]
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]

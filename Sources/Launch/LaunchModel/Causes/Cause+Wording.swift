@@ -81,6 +81,10 @@ extension Cause {
         case .recentCrashes:
             "\(subject) is running, but has ended \(number == 1 ? "once" : "\(number) times") lately, last at \(when)\(details)"
         case .notHealthyInTime: "\(subject) is not healthy after \(duration)\(details)"
+        case .onTrial: "\(subject) is healthy, and must stay so for \(duration)"
+        case .jobRunning: "the job \(subject) has not completed yet\(aside)"
+        case .jobNotDoneInTime: "the job \(subject) has not completed after \(duration)\(details)\(aside)"
+        case .presumedJob: "it counts as a job because it completed before, and its restart policy is not always"
         case .portUnreachable: "\(subject) runs, but its port \(named) at \(detail ?? "")"
         case .loopbackAddress: "\(subject) is announced at \(named), which other hosts such as \(list) cannot reach"
 
@@ -247,6 +251,7 @@ extension Cause {
     private var facts: [String] { (causes ?? []).map(\.fact) }
     private var reason: String { causes?.first?.fact ?? "" }
     private var because: String { causes?.first.map { ": \($0.fact)" } ?? "" }
+    private var aside: String { causes?.first.map { " (\($0.fact))" } ?? "" }
     private var countedFacts: String { (causes ?? []).map { "\($0.count ?? 1) \($0.fact)" }.joined(separator: ", ") }
 
     private var isPlural: Bool { number > 1 }

@@ -126,7 +126,9 @@ struct Diagnosis {
             return add(.waiting, cause, steps: [NextStep(.followEvents, assembly: name)])
         }
         guard let report = holding.latest else { return add(.waiting, holding.cause(.notReported)) }
-        if report.state == .running {
+        if let job = holding.unfinishedJob {
+            add(.waiting, job, steps: [NextStep(.wait), NextStep(.readLogs, instance: holding.instance)])
+        } else if report.state == .running {
             examineCrashes(holding, report)
             examineAddress(holding, report)
         } else if let answer = report.unhealthy {

@@ -66,6 +66,7 @@ extension AssemblyPlanning {
             let isExcused = goal.isRestoring && component.restart.when != .always
             roster.change(new) {
                 $0.notes.completion = Endpoints.Instance(instance: instance, host: "")
+                if component.restart.when != .always { $0.notes.isPresumedJob = true }
                 if isExcused { $0.notes.isExcused = true }
             }
             roster.attach(to: instance) { $0.amendments.append(.removedJob(instance, isRemoved: false)) }
@@ -113,6 +114,7 @@ extension AssemblyPlanning {
         let isSame = old?.component.runsLike(component) == true
         new.notes.introduced = isSame ? old?.notes.introduced : goal.number > 1 ? goal.number : nil
         new.notes.completion = old.flatMap(directory.completion)
+        new.notes.isPresumedJob = old?.presumesJob(for: component)
         // An agent of the first release would not echo the number.
         if nodes.knowsRevisions(node) { new.assignment.revision = new.notes.introduced }
         new.assignment.bound = directory.bound(for: component, lastKnown: old?.assignment.bound)

@@ -20,10 +20,14 @@ extension AssemblyPlanning {
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.
     mutating func admit(_ holding: Holding, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
         if !holding.isServing || turn.admit(holding.instance, ignoringStuck: ignoringStuck) { return true }
+        waitForTurn(holding, turn)
+        return false
+    }
+
+    mutating func waitForTurn(_ holding: Holding, _ turn: Turn) {
         progress.waits[holding.instance] = Cause(
             .waitsForTurn, instance: holding.instance, node: holding.node, component: turn.component.name,
             count: turn.rule.maxUnavailable)
-        return false
     }
 
     /// Whether a run of `component` may start while the old run serves. A job never runs twice at once by our choice.
@@ -33,8 +37,8 @@ extension AssemblyPlanning {
 
     /// Returns why the old run must end before a run of `component` starts, if it must.
     func reasonAgainstOverlap(_ old: Holding, _ component: ComponentSpecification) -> Cause.Kind? {
-        guard old.isServing else { return old.isCompleted ? .completedBefore : .notRunning }
-        if old.component.restart.when == .never { return .jobRunsAlone }
+        guard old.isRunning else { return old.isCompleted ? .completedBefore : .notRunning }
+        if old.component.restart.when == .never || old.isJob || component.isJob == true { return .jobRunsAlone }
         guard let first = [component, old.component].first(where: \.stopsFirst) else { return nil }
         return first.hasVolumes ? .hasVolume : first.fixedPorts.isEmpty ? .stopsOnDisconnect : .hasFixedPort
     }
@@ -65,9 +69,9 @@ extension AssemblyPlanning {
     /// Ends the overlap of two assignments, once it is clear which of them stays.
     mutating func resolve(old: Holding, new: Holding, _ turn: Turn) {
         let isUpdate = new.notes.replaces == old.token
-        if let reason = objection(to: new, beside: old, turn), old.isUp || !new.isUp {
+        if let reason = objection(to: new, beside: old, turn), old.isAtWork || !new.isAtWork {
             if letGo(new) { remove(new, retiring: isUpdate, because: reason) }
-        } else if new.isUp {
+        } else if new.isAtWork && !isUnproven(new) {
             if letGo(old) { remove(old, retiring: isUpdate, because: Cause(.runsElsewhere, node: new.node)) }
         } else if new.component.onDisconnect == .stop || roster[old.instance].count > 2 {
             // The engine never assigns an instance like this, so somebody else has written to the store.
@@ -83,8 +87,10 @@ extension AssemblyPlanning {
             return Cause(.replacedByRevision, revision: goal.number)
         }
         if nodes.draining.contains(new.node) { return Cause(.nodeDrained, node: new.node) }
-        if !isOldThere, !new.isUp, remedy(for: new)?.replace == true { return Cause(.replacedByPolicy) }
-        guard old.isUp, !new.isUp, new.component.runsLike(old.component), departure(of: old) == nil else { return nil }
+        if !isOldThere, !new.isAtWork, remedy(for: new)?.replace == true { return Cause(.replacedByPolicy) }
+        guard old.isAtWork, !new.isAtWork, new.component.runsLike(old.component), departure(of: old) == nil else {
+            return nil
+        }
         let isRebinding = turn.rule.maxUnavailable == 0 && directory.needsRestart(old)
         return isRebinding ? nil : Cause(.runsElsewhere, node: old.node)
     }

@@ -72,6 +72,7 @@ extension AssemblyPlanning {
         if let leaving = roster[instance].first(where: { $0.notes.isWithdrawn == true }) {
             return leaving.cause(.lingering)
         }
-        return newest.fault ?? newest.cause(nodes.alive.contains(newest.node) ? .starting : .waitsForNode)
+        return newest.fault
+            ?? (nodes.alive.contains(newest.node) ? pendingWork(of: newest) : newest.cause(.waitsForNode))
     }
 }

@@ -5,6 +5,7 @@ import Placement
 extension AssemblyPlanning {
     mutating func reconcile() {
         keepJobsCompleted()
+        markJobs()
         placeMissing()
         for component in goal.startOrder {
             let instances = component.instances(of: name)
@@ -30,7 +31,7 @@ extension AssemblyPlanning {
     func isUpdated(_ instance: InstanceID) -> Bool {
         let held = roster[instance]
         if held.isEmpty { return goal.isExtra(instance) && progress.refusals[instance] != nil }
-        return held.allSatisfy { !goal.isOutdated($0) && (!goal.isOnTrial($0) || $0.isSatisfied) }
+        return held.allSatisfy { !goal.isOutdated($0) && (!goal.isOnTrial($0) || ($0.isSatisfied && !isUnproven($0))) }
     }
 
     /// Passes on a new generation, a person's wish to run a job again, and a policy's order to restart.
@@ -69,16 +70,18 @@ extension AssemblyPlanning {
         turn.missing = component.prerequisites.first { !progress.running.contains($0) }
         turn.awaited = turn.missing ?? component.prerequisites.first { !progress.updated.contains($0) }
         for instance in instances {
+            timeTrial(of: instance)
             let held = roster[instance]
             for holding in held where holding.wasWithdrawn {
                 turn.busy.insert(instance)
                 roster.change(holding) { $0.notes.isWithdrawn = nil }
             }
-            if held.count == 1, held[0].isUp { continue }
+            if held.count == 1, held[0].isUp, !isUnproven(held[0]) { continue }
             if held.isEmpty, isUpdated(instance) { continue }
             turn.busy.insert(instance)
             if held.last.map({ isStuck($0, turn) }) ?? true { turn.stuck.insert(instance) }
         }
+        if goal.triesNewRuns { allowExtraTrials(among: instances, &turn) }
         return turn
     }
 
@@ -86,7 +89,7 @@ extension AssemblyPlanning {
     private mutating func isStuck(_ holding: Holding, _ turn: Turn) -> Bool {
         guard nodes.alive.contains(holding.node) || holding.hasEnded else { return true }
         guard holding.assignment.run else { return turn.awaited != nil }
-        let limit = turn.rule.healthyWithinMilliseconds
+        let limit = deadlineMilliseconds(of: holding, turn)
         // The new run's time begins when the old one has ended, or should have.
         let isEarly =
             holding.awaitsOldRun
@@ -98,20 +101,20 @@ extension AssemblyPlanning {
                 .unready(
                     holding.instance, token: holding.token, introduced: holding.notes.introduced,
                     generation: holding.assignment.generation), for: limit)
-        let decidesUpdate = goal.isOnTrial(holding) && !goal.isOutdated(holding) && goal.wants(holding.instance)
-        if decidesUpdate { progress.isTimed = true }
-        let hasFailed = holding.report?.state == .failed
+        if decidesUpdate(holding) { progress.isTimed = true }
+        let hasFailed = holding.report?.state == .failed || isHopeless(holding, turn)
         guard !holding.isUp, isLate || hasFailed else { return holding.fault != nil }
         // Without a failure, the last end is that of the run that was replaced.
         let detail = holding.report.flatMap {
             $0.unhealthy ?? $0.reason ?? ($0.failures ?? 0 > 0 ? $0.lastEnd?.text : nil)
         }
-        var late = holding.cause(.notHealthyInTime, detail: detail)
+        var late = holding.cause(
+            holding.isJob ? .jobNotDoneInTime : .notHealthyInTime, detail: detail, because: holding.jobPresumption)
         late.milliseconds = limit
         let cause = hasFailed ? holding.fault ?? late : late
         progress.hasOverdue = true
         if roster[holding.instance].count > 1 { progress.blockers[holding.instance] = cause }
-        if decidesUpdate, progress.failure == nil { progress.failure = cause }
+        if decidesUpdate(holding), progress.failure == nil { progress.failure = cause }
         return true
     }
 

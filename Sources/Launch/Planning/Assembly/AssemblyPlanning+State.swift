@@ -104,7 +104,7 @@ extension AssemblyPlanning {
         switch report.state {
         case .waiting:
             return .started(holding.cause(.restarting, detail: report.lastEnd?.text ?? report.reason))
-        case .starting, .running, .completed: return .started(holding.cause(.starting))
+        case .starting, .running, .completed: return .started(pendingWork(of: holding))
         case .stopped, .failed: return .pending(holding.cause(.instanceStopped))
         }
     }

@@ -41,11 +41,14 @@ extension AssemblyPlanning {
         switch findNode(for: instance, component, only: pin) {
         case .success(let node)
         where mayPause && placement.harmsSpread(moving: instance, from: old.node, to: node, in: goal.specification):
+            if turn.hasExtraOverlap { return waitForTurn(old, turn) }
             updateInPlace(old, &turn, because: .harmsSpread)
         case .success(let node):
             let need = mayStay ? nil : unfit ?? Cause(.findsVolumes)
             let reason = Cause(.changedByRevision, revision: goal.number, because: [need])
             relocate(old, to: node, as: component, &turn, isUpdate: true, because: reason)
+        // A faster update is not worth a pause of this instance.
+        case .failure where turn.hasExtraOverlap: waitForTurn(old, turn)
         case .failure where mayPause: updateInPlace(old, &turn, because: .noSecondNode)
         case .failure(let refusal) where mayStay:
             refuseUpdate(of: old, Cause(.needsSecondNode, because: [refusal.cause]), turn)
@@ -85,6 +88,7 @@ extension AssemblyPlanning {
         new.notes = .init()
         new.notes.introduced = goal.number
         new.notes.completion = directory.completion(of: old)
+        new.notes.isPresumedJob = old.presumesJob(for: turn.component)
         roster.change(old) { $0 = new }
         var event = old.cause(.replacedInPlace, because: Cause(reason))
         event.revision = goal.number

@@ -42,6 +42,9 @@ struct Goal {
     /// Whether a failed or cancelled update is being undone.
     var isWayBack: Bool { pendingChange?.cause == .failure || pendingChange?.cause == .cancel }
 
+    /// Whether new runs must prove themselves. Scaling changes no run, and the way back has nowhere else to go.
+    var triesNewRuns: Bool { pendingChange != nil && !isWayBack }
+
     func wants(_ instance: InstanceID) -> Bool { instance.index < components[instance.component]?.count ?? 0 }
 
     /// Whether only scaling wants the instance. An update does not fail for lack of room for it.

@@ -40,11 +40,15 @@ package struct Holding: Sendable {
     package var hasEnded: Bool { isExcused || report?.isFinal == true }
 
     /// Whether the run is healthy. A new generation does not interrupt it.
-    var isServing: Bool { assignment.run && runReport?.state == .running }
+    var isRunning: Bool { assignment.run && runReport?.state == .running }
+    /// A job serves nobody before it has completed.
+    var isServing: Bool { isRunning && !isJob }
     package var isUp: Bool { isServing || isCompleted }
+    /// Whether the instance does its work or has done it, so that a second run of the same version is useless.
+    var isAtWork: Bool { isRunning || isCompleted }
 
     /// Whether the instance runs in this generation, or has completed.
-    var isSatisfied: Bool { isCompleted || (assignment.run && report?.state == .running) }
+    var isSatisfied: Bool { isCompleted || (isServing && report != nil) }
 
     /// The run may be healthy although nothing says so, as just after its node has registered again.
     var isUnreported: Bool { assignment.run && latest == nil }

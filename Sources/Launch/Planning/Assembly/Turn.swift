@@ -14,6 +14,8 @@ struct Turn {
     var busy: Set<InstanceID> = []
     /// The busy instances that are not expected back soon.
     var stuck: Set<InstanceID> = []
+    /// A run on trial beyond `max-unavailable` takes capacity beside its old run, for a short time.
+    var hasExtraOverlap = false
 
     /// Claims a share of `max-unavailable` for a healthy instance.
     ///

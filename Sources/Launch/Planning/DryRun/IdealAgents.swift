@@ -46,7 +46,7 @@ struct IdealAgents {
             report.state = .stopped
             return holding.latest?.state.isLive == true ? report : nil
         }
-        guard report.state != .running else { return report }
+        guard report.state != .running || holding.isJob else { return report }
         let key = Keys.report(holding.node, holding.instance)
         let known = holding.runReport == nil ? nil : earlier[key]
         let moment = known ?? now.uptime + holding.component.readyAfterMilliseconds
@@ -55,16 +55,11 @@ struct IdealAgents {
             report.state = .starting
             return report
         }
-        report.state = completes(holding) ? .completed : .running
+        report.state = holding.isJob ? .completed : .running
         report.since = now.wall
         report.outputs = holding.latest?.outputs ?? [:]
         report.ports = ports(of: holding)
         return report
-    }
-
-    private func completes(_ holding: Holding) -> Bool {
-        holding.component.isJob == true
-            || (holding.component.restart.when != .always && holding.notes.completion != nil)
     }
 
     /// An agent keeps the ports of an assignment. Any number will do for a new one.

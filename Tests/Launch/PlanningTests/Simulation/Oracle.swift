@@ -14,7 +14,8 @@ struct Oracle {
         var instance: InstanceID { assignment.instance }
         var component: ComponentSpecification { assignment.component }
         var isDone: Bool { report?.state == .completed || assignment.notes?.isExcused == true }
-        var serves: Bool { assignment.run && report?.state == .running }
+        var serves: Bool { assignment.run && report?.state == .running && !isJob }
+        var isJob: Bool { component.isJob == true || assignment.notes?.isPresumedJob == true }
     }
 
     /// No node or run fails, so an engine's stale view cannot excuse a broken promise of availability.
@@ -22,6 +23,8 @@ struct Oracle {
     private(set) var complaints: [String] = []
     private(set) var events: [String] = []
     private var withdrawnAt: [String: Int64] = [:]
+    /// The arguments, which identify a version, of the jobs that a rollback has counted as completed.
+    private var keptJobs: [String: Set<[String]>] = [:]
     private var completedJobs: Set<InstanceID> = []
     private var (before, after) = (SimulatedStore(), SimulatedStore())
     private var now: Int64 = 0
@@ -50,6 +53,9 @@ struct Oracle {
         completedJobs.formUnion(old.filter(\.isDone).map(\.instance))
         completedJobs = completedJobs.filter { job in all.contains { $0.instance == job } }
         guard let goal = before.goal(name), let wanted, wanted.state != .destroyed else { return }
+        if before.lastChange(name)?.restores != nil {
+            keptJobs[name, default: []].formUnion(new.filter(\.isDone).map(\.component.arguments))
+        }
         for seat in new { judge(seat, old: old, new: new, goal, wanted) }
         for seat in old where seat.serves && wanted.state == .running { judgeEnd(of: seat, old: old, new: new, goal) }
     }
@@ -109,6 +115,10 @@ struct Oracle {
                 "\(instance) is updated before \(other.instance)")
         }
         guard isGentle, !isRestoring else { return }
+        for job in goal.components where job.isJob == true && seat.component.prerequisites.contains(job.name) {
+            let done = Set(new.filter { $0.instance.component == job.name && $0.isDone }.map(\.instance))
+            require(done.count >= job.count, "\(instance) is updated before its job has completed")
+        }
         let siblings = new.filter {
             $0.instance.component == instance.component && goal.instances.contains($0.instance)
         }
@@ -121,6 +131,10 @@ struct Oracle {
     private mutating func judgeEnd(of seat: Seat, old: [Seat], new: [Seat], _ goal: AssemblySpecification) {
         let own = new.filter { $0.instance == seat.instance }
         let same = own.first { $0.token == seat.token }
+        let isProven = own.allSatisfy { $0.component.command != "lucky" || seat.component.command == "lucky" }
+        require(
+            isProven || !isGentle || same != nil || seat.component.stopsFirst || seat.component.restart.when != .always,
+            "\(seat.instance) is given up for a run that does not stay healthy")
         guard isGentle, same?.serves != true,
             same?.assignment.restart ?? seat.assignment.restart == seat.assignment.restart
         else { return }
@@ -180,11 +194,18 @@ struct Oracle {
             guard let earlier: Request = after.value(Keys.request("\(number)")) else { continue }
             require(earlier.subject != request.subject || earlier.state.isFinal, "\(key) overtakes request \(number)")
         }
-        guard request.state == .done, request.action == .update, request.reason?.hasSuffix("runs") == true else {
+        guard request.state == .done, request.action == .update, request.cause?.kind == .revisionRuns else {
             return
         }
         let revision: AssemblySpecification? = after.value(Keys.revision(request.subject, request.revision ?? 0))
-        require(revision?.components.allSatisfy { $0.command == "run" } == true, "\(key) is done, but cannot have run")
+        // The last report of a node that is cut off stands until its lease ends, which can hide a crash.
+        let possible = isGentle ? ["run"] : ["run", "lucky"]
+        // A rollback gives a job the restored command without running it.
+        let keptJobs = keptJobs[request.subject] ?? []
+        let hasRun = revision?.components.allSatisfy {
+            possible.contains($0.command) || keptJobs.contains($0.arguments)
+        }
+        require(hasRun == true, "\(key) is done, but cannot have run")
     }
 }
 

@@ -32,6 +32,7 @@ struct SeededRun {
                 part(
                     kind, count: dice.number(1...(kind == "web" ? 3 : 2)), binds: binds,
                     millicores: 100 * Int64(dice.number(0...3))))
+            if kind == "job", dice.one(in: 2) { components[components.count - 1].isJob = true }
             if kind == "web" { components[components.count - 1].update?.maxUnavailable = dice.number(0...2) }
         }
         let policy = Policy(
@@ -51,7 +52,8 @@ struct SeededRun {
         cluster.revise(name) { content in
             for index in content.components.indices where dice.one(in: 2) {
                 content.components[index].arguments = ["\(dice.next())"]
-                content.components[index].command = !dice.one(in: 6) ? "run" : dice.one(in: 2) ? "sick" : "crash"
+                let faults = ["sick", "crash", content.components[index].isJob == true ? "late" : "lucky"]
+                content.components[index].command = dice.one(in: 4) ? faults[dice.number(0...2)] : "run"
                 if dice.one(in: 3) {
                     content.components[index].requirements.resources.millicores = 100 * Int64(dice.number(0...5))
                 }

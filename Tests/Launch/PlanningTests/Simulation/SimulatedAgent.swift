@@ -18,6 +18,9 @@ struct SimulatedAgent {
         /// It is being stopped; its process still lives.
         var isStopping = false
         var isUnhealthy = false
+        var healthySince: Int64 = 0
+        /// The crashes of this version in a row.
+        var failures = 0
 
         var mustStop: Bool { assignment.component.onDisconnect == .stop }
 
@@ -202,8 +205,17 @@ struct SimulatedAgent {
                 return start(instance, &store, at: now)
             }
             run.assignment = wanted
-            if run.isLive, now >= run.until {
+            if run.state == .running, now >= run.until, ["lucky", "late"].contains(wanted.component.command) {
+                run.failures += 1
+                run.state = wanted.component.restart.when == .never ? .failed : .waiting
+                // The loop comes to rest, so that a test can wait for a quiet store.
+                run.until = run.failures < Report.troublingFailures ? now + 100 : .max
+            } else if run.isLive, now >= run.until {
                 run.isUnhealthy = wanted.component.command == "sick" || sick == instance
+                if run.state == .starting, !run.isUnhealthy {
+                    run.healthySince = now
+                    run.until = now + Self.workTime(of: wanted.component)
+                }
                 let isOver = run.state == .running && wanted.component.restart.when == .never
                 run.state =
                     run.isUnhealthy
@@ -220,6 +232,11 @@ struct SimulatedAgent {
         runs[instance] = run
     }
 
+    /// How long a run is healthy before it crashes or completes.
+    private static func workTime(of component: ComponentSpecification) -> Int64 {
+        component.command == "lucky" ? 300 : component.command == "late" ? 3_000 : component.isJob == true ? 1_000 : 0
+    }
+
     private mutating func start(_ instance: InstanceID, _ store: inout SimulatedStore, at now: Int64) {
         // The first report is written only where the assignment is, and the run begins after that.
         guard let (assignment, token) = assignments[instance], assignment.run,
@@ -233,14 +250,17 @@ struct SimulatedAgent {
         directories.insert(.init(instance, token: token))
         starts.append((["\(instance)", component.command] + component.arguments).joined(separator: " "))
         let ports = component.ports?.first.map { [$0.name: $0.number ?? 1_000 + starts.count] }
-        runs[instance] = Run(token: token, assignment: assignment, ports: ports, state: .starting, until: now + 300)
+        var run = Run(token: token, assignment: assignment, ports: ports, state: .starting, until: now + 300)
+        if let last = runs[instance], last.state == .waiting { run.failures = last.failures }
+        runs[instance] = run
     }
 
     private mutating func report(_ store: inout SimulatedStore) {
         for (instance, run) in runs.inOrder {
             let about = run.assignment
             var report = Report(
-                token: run.token, generation: about.generation, state: run.state, since: Timestamp(milliseconds: 0))
+                token: run.token, generation: about.generation, state: run.state,
+                since: Timestamp(milliseconds: run.healthySince), failures: run.failures > 0 ? run.failures : nil)
             (report.revision, report.restart, report.boundVersion) = (about.revision, about.restart, about.boundVersion)
             (report.ports, report.unhealthy) = (run.ports, run.isUnhealthy ? "status 500" : nil)
             if run.state == .failed {

@@ -151,12 +151,14 @@ extension SimulatedCluster {
 }
 
 /// Returns a component whose kind follows from its name. The command `sick` never passes its check, and `crash` fails.
+/// `lucky` crashes soon after each start that looked healthy, and `late` after more than `stable-for`.
 func part(_ name: String, count: Int = 1, binds: [String] = [], millicores: Int64 = 100) -> ComponentSpecification {
     var part = ComponentSpecification(name: name, command: "run", count: count, readyAfterMilliseconds: 300)
     part.requirements.resources.millicores = millicores
     part.update = UpdateRule()
     part.update?.lingerMilliseconds = 500
     part.update?.healthyWithinMilliseconds = 5_000
+    part.update?.stableForMilliseconds = 1_500
     part.binds =
         binds.isEmpty ? nil : binds.map { Binding(component: $0, onChange: name == "front" ? .signal : .restart) }
     switch name {

@@ -1,0 +1,103 @@
+import LaunchModel
+
+/// Decides when a new run has earned an update's trust: a service by staying healthy, and a job by completing.
+extension AssemblyPlanning {
+    /// This many instances that have passed let one more be on trial beyond `max-unavailable`. The time of an update
+    /// then grows with the logarithm of the count, and at most a fifth of the instances are such extra ones.
+    private static let passesPerExtraTrial = 4
+
+    /// Passes on that a revision has only added or removed `kind: job`, which replaces no run.
+    mutating func markJobs() {
+        for component in goal.specification.components {
+            for holding in component.instances(of: name).flatMap({ roster[$0] })
+            where holding.component.isJob != component.isJob && !goal.isOutdated(holding) {
+                roster.change(holding) { $0.assignment.component.isJob = component.isJob }
+            }
+        }
+    }
+
+    /// Whether the update under way stands or falls with this run.
+    func decidesUpdate(_ holding: Holding) -> Bool {
+        goal.isOnTrial(holding) && !goal.isOutdated(holding) && goal.wants(holding.instance)
+    }
+
+    /// Returns how long a run must still prove itself in all, counted from when it became healthy; nil if it need not.
+    func trialMilliseconds(of holding: Holding) -> Int64? {
+        guard goal.triesNewRuns, holding.isServing, let report = holding.runReport,
+            holding.notes.stableSince != report.since, decidesUpdate(holding)
+        else { return nil }
+        let usual = goal.rule(for: holding.component).stableForMilliseconds ?? configuration.stableFor
+        // A run that has crashed may owe its next start to luck, so each crash adds the time once more.
+        let crashes = min(max(0, report.crashes?.count ?? report.failures ?? 0), Report.troublingFailures)
+        return usual == 0 ? nil : usual * Int64(1 + crashes)
+    }
+
+    /// Whether a healthy run has yet to stay so for `stable-for`.
+    func isUnproven(_ holding: Holding) -> Bool { trialMilliseconds(of: holding) != nil }
+
+    /// Times the trial of an instance's newest run. A pass is noted, so that the next leader does not repeat the trial.
+    mutating func timeTrial(of instance: InstanceID) {
+        guard let holding = roster[instance].last, let required = trialMilliseconds(of: holding),
+            let since = holding.runReport?.since,
+            draft.clocks.hasHeld(.healthy(instance, token: holding.token, since: since), for: required)
+        else { return }
+        roster.change(holding) { $0.notes.stableSince = since }
+    }
+
+    /// Lets the update go on beside some healthy runs on trial, once enough others have passed.
+    func allowExtraTrials(among instances: [InstanceID], _ turn: inout Turn) {
+        let newest = instances.compactMap { roster[$0].last }
+        let passed = newest.count {
+            $0.notes.stableSince != nil && $0.isServing && decidesUpdate($0) && !isUnproven($0)
+        }
+        for holding in newest.filter(isUnproven).prefix(passed / Self.passesPerExtraTrial) {
+            let held = roster[holding.instance]
+            guard !held.contains(where: \.wasWithdrawn) else { continue }
+            turn.busy.remove(holding.instance)
+            if held.count > 1 { turn.hasExtraOverlap = true }
+        }
+    }
+
+    /// Returns the time that a run has to become healthy, or a job to complete.
+    func deadlineMilliseconds(of holding: Holding, _ turn: Turn) -> Int64 {
+        // Going back stops the job, and the default for a service would cut many a migration short.
+        holding.isJob && turn.component.update == nil
+            ? UpdateRule.defaultJobMilliseconds : turn.rule.healthyWithinMilliseconds
+    }
+
+    /// Whether a new run has crashed so often that the update need not wait for its deadline.
+    func isHopeless(_ holding: Holding, _ turn: Turn) -> Bool {
+        // A user who sets the attempts expects failures, and a missing prerequisite may be their cause.
+        holding.fault?.kind == .crashLoop && holding.component.restart.hasOwnLimit != true && turn.missing == nil
+            && goal.triesNewRuns && decidesUpdate(holding)
+    }
+
+    /// Says what a run without a fault has yet to do.
+    func pendingWork(of holding: Holding) -> Cause {
+        guard let required = trialMilliseconds(of: holding) else {
+            return holding.unfinishedJob ?? holding.cause(.starting)
+        }
+        var cause = holding.cause(.onTrial)
+        cause.milliseconds = required
+        return cause
+    }
+}
+
+extension Holding {
+    /// Whether only exit code 0 makes the instance ready.
+    var isJob: Bool { component.isJob == true || notes.isPresumedJob == true }
+
+    /// Describes a job that is running; nil for any other run.
+    package var unfinishedJob: Cause? {
+        guard isJob, isRunning else { return nil }
+        return cause(.jobRunning, because: jobPresumption)
+    }
+
+    /// Says why the instance counts as a job although its file does not say so.
+    var jobPresumption: Cause? { isJob && component.isJob != true ? Cause(.presumedJob) : nil }
+
+    /// Returns ``Assignment/Notes/isPresumedJob`` for the run of `component` that replaces this one.
+    func presumesJob(for component: ComponentSpecification) -> Bool? {
+        component.restart.when != .always && (isCompleted || notes.isPresumedJob == true) ? true : nil
+    }
+}
