@@ -244,11 +244,17 @@ addWing(
         .target(
             name: "AssemblySources",
             dependencies: [
-                "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Operations", "TOSCA", "TOSCAMapping",
+                "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Operations", "SecretHiding", "TOSCA",
+                "TOSCAMapping",
                 "TOSCAModel", "TextFile", yams,
             ]),
         .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
+        .target(name: "SecretHiding", dependencies: ["LaunchModel", logging]),
+        .testTarget(name: "SecretHidingTests", dependencies: ["LaunchModel", "SecretHiding", "SeededRandom", logging]),
+        .testTarget(
+            name: "AssemblySourcesTests",
+            dependencies: ["AssemblyFile", "AssemblySources", "Bundles", "LaunchModel", "Operations", "SeededRandom"]),
         .target(
             name: "AssemblyFile",
             dependencies: ["GoValues", "LaunchModel", "NearestName", "SizeText", "TextFile", "TimeText", yams]),
@@ -272,10 +278,11 @@ addWing(
                 "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
-        .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry"]),
+        .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry", "SecretHiding"]),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(
-            name: "Engine", dependencies: ["EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", logging]),
+            name: "Engine",
+            dependencies: ["EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", "SecretHiding", logging]),
         .testTarget(name: "BundlesTests", dependencies: ["Bundles", "SeededRandom"]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
@@ -316,7 +323,7 @@ addWing(
             dependencies: [
                 "NodeFiles", "NodeMessaging", "Prometheus", "StatusPages",
                 "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
-                "NodeKit", "Containers", "LifecycleRunner", "Telemetry", "Voters",
+                "NodeKit", "Containers", "LifecycleRunner", "SecretHiding", "Telemetry", "Voters",
             ] + nio),
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["Guard"]),
@@ -346,7 +353,8 @@ addWing(
         .target(
             name: "LiveView",
             dependencies: [
-                "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
+                "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations",
+                "SecretHiding", "Policy",
                 logging,
             ]),
         .testTarget(
@@ -357,7 +365,7 @@ addWing(
             dependencies: [
                 "TimeText", "AnalyticsClient",
                 "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream", "Feedback",
-                "LaunchModel", "LiveView", "MessageQueues", "Operations", "REST", logging,
+                "LaunchModel", "LiveView", "MessageQueues", "Operations", "SecretHiding", "REST", logging,
             ]),
 
         .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel", "NearestName", "Refusals", "TimeText"]),

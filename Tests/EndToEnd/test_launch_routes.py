@@ -231,11 +231,11 @@ def test_the_editable_file_keeps_secrets_and_bundles(world: World) -> None:
     for each in (f"/v2/assemblies/{world.vault}", path):
         file = client.ok("GET", f"{each}/file")
         assert not client.ok("PUT", each, json={"text": file["text"]})["changed"]
-    plan = client.ok("POST", "/v2/plan", json={"text": file["text"], "inputs": {"word": "b"}})
-    assert "only inputs change" in plan["warnings"][-1]
+    plan = client.ok("POST", "/v2/plan", json={"text": file["text"], "name": name, "inputs": {"word": "b"}})
+    assert [change["field"] for change in plan["changes"]] == ["inputs.word", "components.web.env.A"]
 
     def update(count: int) -> Response:
-        body = {"text": file["text"].replace("count: 1", f"count: {count}")}
+        body = {"text": file["text"] + f"\n    count: {count}"}
         return Client(client.url, client.token).put(path, json=body, headers={"If-Match": file["etag"]})
 
     with ThreadPoolExecutor() as pool:

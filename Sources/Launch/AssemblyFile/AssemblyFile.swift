@@ -66,6 +66,7 @@ public enum AssemblyFile {
         }
         var specification = AssemblySpecification(
             name: name, inputs: reader.inputs, components: try reader.components(components))
+        specification.declaredSecrets = reader.declaredSecrets.isEmpty ? nil : reader.declaredSecrets
         specification.policies = try reader.policies(fields["policies"], of: specification)
         if let complaint = specification.complaint(named: name) { throw reader.located(complaint) }
         return specification

@@ -3,6 +3,10 @@ public struct AssemblyOutline: Sendable {
     public var name: String?
     /// The declared inputs, each with its default if it has one.
     public var inputs: [String: String?]
+    /// The inputs that the file declares secret or not secret.
+    public var declaredSecrets: [String: Bool] = [:]
+    /// The inputs' descriptions, where the file has any.
+    public var descriptions: [String: String] = [:]
 
     public init(name: String?, inputs: [String: String?]) {
         self.name = name
@@ -20,7 +24,10 @@ extension AssemblyFile {
             if key == "name" { outline.name = try reader.literalText(field) }
             guard key == "inputs" else { continue }
             for (name, value) in try reader.entries(of: field) {
-                outline.inputs.updateValue(try value.isNull ? nil : reader.literalText(value), forKey: name)
+                let declaration = try reader.declaration(ofInput: value)
+                outline.inputs.updateValue(declaration.defaultValue, forKey: name)
+                outline.declaredSecrets[name] = declaration.isSecret
+                outline.descriptions[name] = declaration.description
             }
         }
         return outline

@@ -21,6 +21,7 @@ struct Field {
 final class FileReader {
     private let file: String
     private(set) var inputs: [String: String]
+    private(set) var declaredSecrets: [String: Bool] = [:]
     private var marks: [String: Mark] = [:]
     private var bytesLeft = AssemblyFile.maximumBytes
     let packFiles: AssemblyFile.FilePacker
@@ -184,14 +185,13 @@ final class FileReader {
                 throw complaint(
                     at: value.mark, value.path, "an input's name is made of letters, digits, hyphens and underscores")
             }
-            if let text = given[name] {
-                inputs[name] = text
-            } else if value.isNull {
+            let declaration = try declaration(ofInput: value)
+            guard let text = given[name] ?? declaration.defaultValue else {
                 throw complaint(
                     at: value.mark, value.path, "has no default; give it at the launch: --input \(name)=VALUE")
-            } else {
-                inputs[name] = try literalText(value)
             }
+            inputs[name] = text
+            declaredSecrets[name] = declaration.isSecret
         }
     }
 

@@ -1,5 +1,6 @@
 import Bundles
 import LaunchModel
+import Operations
 
 // # AssemblySources: from a path or an upload to a specification with its bundles
 //
@@ -10,6 +11,9 @@ import LaunchModel
 // megam names a path, and its file may use anything that the user can read. An upload comes from a stranger and is read
 // inside a server. It sees only its own `FileTree` in memory, its work is bounded by an `Allowance`, and it is read on
 // `ReadingThreads`. Scratch files have no name, so they vanish with their last reference.
+//
+// Every reading yields a `KeptFile`, which is stored with the revision. An update can read that file again with other
+// inputs, or read an edited text in its place (`EarlierRevision`).
 
 /// An assembly that was read from its file and is not stored yet.
 public struct LoadedAssembly: Sendable {
@@ -19,4 +23,15 @@ public struct LoadedAssembly: Sendable {
     /// The sender of an ``Excerpt`` says that the agents have these already.
     public var sentAhead: Set<FileBundle> = []
     public var warnings: [String] = []
+    /// The file to store with the revision.
+    public var file: KeptFile?
+    /// The path of a template within its package.
+    var templatePath: String?
+    var basis: Int?
+    var keepsChanges = false
+
+    public init(specification: AssemblySpecification) { self.specification = specification }
+
+    /// The argument for `LaunchStore.launch` and `update`.
+    public var source: RevisionSource { RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges) }
 }

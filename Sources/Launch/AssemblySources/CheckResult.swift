@@ -1,5 +1,6 @@
 import AssemblyFile
 import LaunchModel
+import SecretHiding
 import TOSCAModel
 
 /// The document of `megam check`. It has one shape for both forms of file.
@@ -53,9 +54,12 @@ public struct CheckResult: Codable, Sendable {
     mutating func describe(_ outline: AssemblyOutline, name: String?) {
         self.name = name ?? outline.name
         for (index, input) in inputs.enumerated() {
-            let isSecret = SecretInputs.isSecret(input.name) || input.type?.hasSuffix("Credential") == true
+            let value = outline.inputs[input.name] ?? nil
+            let isSecret = SecretInputs.holdsSecret(
+                input.name, value: value, declared: outline.declaredSecrets[input.name])
             inputs[index].secret = isSecret
-            inputs[index].default = isSecret ? nil : outline.inputs[input.name] ?? nil
+            inputs[index].default = isSecret ? nil : value
+            inputs[index].description = input.description ?? outline.descriptions[input.name]
         }
     }
 

@@ -45,7 +45,8 @@ extension Excerpt.Template {
 /// Notes what a reading touches.
 final class ExcerptRecorder: Sendable {
     fileprivate let template = Mutex(Excerpt.Template(root: ""))
-    let packed = Mutex<[String: PackedBundle]>([:])
+    fileprivate let packed = Mutex<[String: PackedBundle]>([:])
+    fileprivate let bundles = Mutex<[String: FileBundle]>([:])
 
     func recording(_ around: TemplateFiles) -> TemplateFiles {
         TemplateFiles(
@@ -79,25 +80,29 @@ extension SourceFile {
         let errors = lacksInputs ? source.check(name: name, inputs: inputs).errors : []
         guard errors.isEmpty else { throw SourceError(errors) }
 
-        let packed = recorder.packed.withLock { $0 }
-        var excerpt = Excerpt(fileName: shownName, content: Data(bytes), bundles: packed.mapValues(\.bundle))
-        if case .template(let root, let folder, let entry) = form {
-            var template = recorder.template.withLock { $0 }
-            (template.root, template.entry) = (root, entry)
-            template.folders = template.folders.filter { path, names in
-                !names.isEmpty || (tree == nil && Disk.isFolder("\(folder.isEmpty ? "." : folder)/\(path)"))
-            }
-            guard template.files.values.reduce(0, { $0 + $1.count }) <= Self.maximumBytes else {
-                throw SourceError(
-                    file: shownName,
-                    "a gateway takes 64 MiB of a template's files; let its scripts fetch the large ones")
-            }
-            excerpt.template = template
-            if entry == nil { excerpt.content = Data() }
+        let excerpt = excerpt(recordedBy: recorder)
+        guard (excerpt.template?.files ?? [:]).values.reduce(0, { $0 + $1.count }) <= Self.maximumBytes else {
+            throw SourceError(
+                file: shownName, "a gateway takes 64 MiB of a template's files; let its scripts fetch the large ones")
         }
         return try Excerpt.Reading(
             excerpt: excerpt, name: loaded?.specification.name ?? name ?? outline().name ?? "",
-            bundles: packed.sorted { $0.key < $1.key }.map(\.value), warnings: loaded?.warnings ?? [])
+            bundles: recorder.packed.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value),
+            warnings: loaded?.warnings ?? [])
+    }
+
+    func excerpt(recordedBy recorder: ExcerptRecorder) -> Excerpt {
+        var excerpt = Excerpt(fileName: shownName, content: Data(bytes), bundles: recorder.bundles.withLock { $0 })
+        guard case .template(let root, let folder, let entry) = form else { return excerpt }
+        var template = recorder.template.withLock { $0 }
+        (template.root, template.entry) = (root, entry)
+        template.folders = template.folders.filter { path, names in
+            if !names.isEmpty || received?.template?.folders[path] != nil { return true }
+            return tree == nil && Disk.isFolder("\(folder.isEmpty ? "." : folder)/\(path)")
+        }
+        excerpt.template = template
+        if entry == nil { excerpt.content = Data() }
+        return excerpt
     }
 
     /// Opens an excerpt as an upload. Its empty tree keeps it from the disk.
@@ -116,14 +121,19 @@ extension SourceFile {
 
     /// Returns the bundle for the value of a field `files`.
     func bundle(at path: String, among files: ComponentFiles) throws -> FileBundle {
-        guard let received else {
-            let bundle = try files.pack(path)
+        let bundle: FileBundle
+        if received == nil {
+            bundle = try files.pack(path)
             recorder?.packed.withLock { $0[path] = files.bundles.first { $0.bundle == bundle } }
-            return bundle
+        } else if let known = received?.bundles[path] {
+            bundle = known
+        } else {
+            throw BundleError(
+                isKept
+                    ? "\(path) is not among the assembly's files; run megam update FILE from its folder, or send an archive"
+                    : "megam could not find these files without the secret inputs; give those again by --input")
         }
-        guard let bundle = received.bundles[path] else {
-            throw BundleError("megam could not find these files without the secret inputs; give those again by --input")
-        }
+        recorder?.bundles.withLock { $0[path] = bundle }
         return bundle
     }
 }

@@ -29,6 +29,10 @@ public struct SourceFile: Sendable {
     var recorder: ExcerptRecorder?
     /// The excerpt that stands in for the files around it.
     var received: Excerpt?
+    /// The excerpt comes from a ``KeptFile``.
+    var isKept = false
+    /// The files of the excerpt that could not be fetched, each with the reason.
+    var unreadable: [String: String] = [:]
 
     /// The bytes of a FILE argument, which is read only once because it may be a pipe. A folder has none.
     public static func contents(of path: String, limit: Int = 4 << 20) throws -> [UInt8] {
@@ -54,8 +58,15 @@ public struct SourceFile: Sendable {
 
     /// Reads the assembly and packs its files.
     public func load(name: String?, inputs: [String: String]) throws -> LoadedAssembly {
-        var loaded = try template?.load(name: name, inputs: inputs) ?? loadAssembly(name: name, inputs: inputs)
+        var source = self
+        let recorder = recorder ?? ExcerptRecorder()
+        source.recorder = recorder
+        var loaded =
+            try source.template?.load(name: name, inputs: inputs) ?? source.loadAssembly(name: name, inputs: inputs)
         loaded.specification.givenInputs = inputs.keys.sorted()
+        do { loaded.file = try KeptFile(excerpt(recordedBy: recorder), readAs: loaded) } catch {
+            throw SourceError(error, file: shownName)
+        }
         return loaded
     }
 
@@ -66,7 +77,10 @@ public struct SourceFile: Sendable {
             ?? Disk.files(in: folder.isEmpty ? "." : folder)
         let around = recorder?.recording(found) ?? found
         let files = TemplateFiles(
-            read: { $0 == entry ? bytes : try around.read($0) }, exists: around.exists, list: around.list)
+            read: { path in
+                if let reason = unreadable[path] { throw BundleError(reason) }
+                return path == entry ? bytes : try around.read(path)
+            }, exists: around.exists, list: around.list)
         return TemplateSource(
             root: root, entry: entry, files: files, isOnDisk: tree == nil, allowance: Allowance(isUpload: isUpload),
             knownFolders: Set((received?.template?.folders ?? [:]).keys))
@@ -83,9 +97,10 @@ public struct SourceFile: Sendable {
             let read = try AssemblyFile.read(bytes, file: shownName, name: name, inputs: inputs) {
                 try bundle(at: $0, among: files)
             }
-            return LoadedAssembly(
-                specification: read, bundles: files.bundles,
-                sentAhead: received == nil ? [] : Set(read.components.compactMap(\.files)))
+            var loaded = LoadedAssembly(specification: read)
+            loaded.bundles = files.bundles
+            if received != nil { loaded.sentAhead = Set(read.components.compactMap(\.files)) }
+            return loaded
         } catch { throw SourceError([Remark(error)]) }
     }
 
@@ -137,6 +152,18 @@ extension SourceFile {
             form = .template(root: folder, folder: folder, entry: name)
         }
         self.init(bytes: bytes, shownName: shown, form: form, tree: tree, isUpload: false)
+    }
+
+    /// Whether a path holds something that ``init(path:)`` takes. A folder counts only if it is an unpacked CSAR.
+    public static func exists(at path: String) -> Bool {
+        guard Disk.isFolder(path) else { return Disk.files(in: ".").exists(path) }
+        let files = Disk.files(in: path)
+        if ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists) { return true }
+        let names = files.list("").filter { name in
+            !name.hasPrefix(".") && [".yaml", ".yml"].contains(where: name.lowercased().hasSuffix)
+        }
+        guard names.count == 1, let bytes = try? files.read(names[0]) else { return false }
+        return TOSCA.isTemplate(bytes)
     }
 
     static func isArchive(_ bytes: [UInt8], named name: String) -> Bool {

@@ -11,7 +11,9 @@ extension TemplateSource {
     var outline: AssemblyOutline {
         let topology = read(inputs: [:], requiresInputs: false).topology
         let inputs = Dictionary(topology.inputs.map { ($0.name, $0.value?.text) }) { first, _ in first }
-        return AssemblyOutline(name: name(of: topology), inputs: inputs)
+        var outline = AssemblyOutline(name: name(of: topology), inputs: inputs)
+        outline.declaredSecrets = topology.declaredSecrets ?? [:]
+        return outline
     }
 
     func load(name: String?, inputs: [String: String]) throws -> LoadedAssembly {
@@ -23,6 +25,7 @@ extension TemplateSource {
         let mapping = map(reading.topology, name: name)
         try refuse(mapping.errors)
         var loaded = LoadedAssembly(specification: mapping.specification)
+        loaded.templatePath = reading.entry
         loaded.warnings = (reading.warnings + mapping.warnings).map { shown($0).description }
         for (index, component) in mapping.specification.components.enumerated() {
             guard let entries = mapping.files[component.name] else { continue }

@@ -2,6 +2,7 @@ import AssemblyFile
 import Foundation
 import LaunchModel
 import Operations
+import SecretHiding
 
 /// A file as it comes to the gateway. Reading it touches neither the disk's files nor the network.
 public struct Upload: Codable, Sendable {
@@ -9,7 +10,7 @@ public struct Upload: Codable, Sendable {
     public static let maximumBodyBytes = SourceFile.maximumBytes / 3 * 4 + (4 << 20)
     static let usualFileName = "assembly.yaml"
 
-    /// The file, if it is text. Either this or `base64` is given.
+    /// The file, if it is text. Either this or `base64` is given, unless an update reads the kept file.
     public var text: String?
     /// The file in any encoding, or an archive.
     public var base64: String?
@@ -47,16 +48,22 @@ public struct Upload: Codable, Sendable {
         excerpt = try fields.decodeIfPresent(Excerpt.self, forKey: .excerpt)
     }
 
+    /// Whether a file is given at all.
+    public var hasFile: Bool { fileCount > 0 }
+
     /// Finds errors, warnings and the declared inputs. A required input without a value is no error.
-    public func check() async -> CheckResult {
+    ///
+    /// - Parameter earlier: the revision whose file the text replaces.
+    public func check(among earlier: EarlierRevision? = nil) async -> CheckResult {
         do {
             return try await ReadingThreads.run {
-                var source = try open()
+                var source = try open(among: earlier)
                 // A check knows no cluster, so any digest may be right.
                 source.storedBundle = { FileBundle(digest: $0, bytes: 1) }
                 var result = source.check(name: name, inputs: inputs ?? [:])
-                if let outline = try? source.outline() { result.describe(outline, name: name) }
-                return result
+                let outline = try? source.outline()
+                if let outline { result.describe(outline, name: name) }
+                return try declaredRedaction(outline).hide(in: result)
             }
         } catch { return CheckResult(file: shownName, errors: SourceError(error, file: shownName).errors) }
     }
@@ -65,34 +72,31 @@ public struct Upload: Codable, Sendable {
     ///
     /// - Throws: ``SourceError``.
     public func load() async throws -> LoadedAssembly {
-        try await ReadingThreads.run { try open().load(name: name, inputs: inputs ?? [:]) }
+        try await ReadingThreads.run { try load(open()) { try $0.load(name: name, inputs: inputs ?? [:]) } }
     }
 
-    /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
+    /// Returns the name of the assembly that the upload is meant for; nil if it names none.
+    public func assemblyName() async throws -> String? {
+        if let name { return name }
+        // The upload is opened again later, so that no unpacked archive stays in memory while the store is slow.
+        return try await ReadingThreads.run { try open().outline().name }
+    }
+
+    /// Reads the file as the next revision of its assembly. Without a file, it reads the kept one.
     ///
-    /// - Parameters:
-    ///   - reset: inputs that return to the file's default.
-    ///   - find: returns the current specification of an assembly; nil if it is not launched.
-    /// - Throws: ``SourceError``, `OperationError`, or the error of `find`.
-    public func load(
-        resetting reset: [String], earlier find: (_ name: String) async throws -> AssemblySpecification?
-    ) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
-        // The upload is opened twice, so that no unpacked archive stays in memory while the store is slow.
-        let outline = try await ReadingThreads.run { try open().outline() }
-        var earlier: AssemblySpecification?
-        if let name = name ?? outline.name { earlier = try await find(name) }
-        // A gateway's editable file leaves secrets without a value. They are kept even if they came from defaults.
-        let unseen = Redaction.withheld(among: earlier?.inputs ?? [:]).keys.filter { outline.inputs[$0] == .some(nil) }
-        earlier?.givenInputs? += unseen
-        let carried = try CarriedInputs(given: inputs ?? [:], reset: reset, outline: outline, earlier: earlier)
-        let stored = earlier?.components.compactMap(\.files) ?? []
-        var loaded = try await ReadingThreads.run {
-            var source = try open()
+    /// The parameters are those of ``SourceFile/load(name:inputs:resetting:after:isEdit:)``.
+    public func load(resetting reset: [String], after earlier: EarlierRevision?, isEdit: Bool) async throws
+        -> LoadedAssembly
+    {
+        let stored = earlier?.specification.components.compactMap(\.files) ?? []
+        let name = name ?? earlier?.specification.name
+        return try await ReadingThreads.run {
+            var source = try open(among: earlier)
             source.storedBundle = { digest in stored.first { $0.digest == digest } }
-            return try source.load(name: name, inputs: carried.values)
+            return try load(source) {
+                try $0.load(name: name, inputs: inputs ?? [:], resetting: reset, after: earlier, isEdit: isEdit)
+            }
         }
-        loaded.warnings += carried.warnings
-        return (loaded, earlier)
     }
 
     /// Decodes base64 that may be wrapped into lines or lack its padding.
@@ -103,14 +107,40 @@ public struct Upload: Codable, Sendable {
         return Data(base64Encoded: Data(digits)).map { Array($0) }
     }
 
-    /// Hides the secret inputs. Inputs beyond the limits are refused unread, so nothing can quote them.
-    package var redaction: Redaction { Redaction(inputs: excessOfInputs == nil ? inputs ?? [:] : [:]) }
+    /// The secrets that the inputs' names reveal. Inputs beyond the limits are refused unread, so nothing can quote them.
+    package var secrets: Set<String> { excessOfInputs == nil ? SecretInputs.values(among: inputs ?? [:]) : [] }
+
+    package var redaction: Redaction { Redaction(secrets: secrets) { _ in true } }
+
+    private var fileCount: Int { [text != nil, base64 != nil, excerpt != nil].count(where: \.self) }
+
+    /// Runs a reading, and takes the inputs that the file declares secret out of its errors.
+    private func load(_ source: SourceFile, _ read: (SourceFile) throws -> LoadedAssembly) throws -> LoadedAssembly {
+        let loaded: LoadedAssembly
+        do { loaded = try read(source) } catch let error as SourceError {
+            throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
+        }
+        if let excess = Self.excess(ofSecrets: SecretInputs.values(of: [loaded.specification])) {
+            throw SourceError(file: shownName, field: "inputs", excess)
+        }
+        return loaded
+    }
+
+    private func declaredRedaction(_ outline: AssemblyOutline?) throws -> Redaction {
+        let secrets = SecretInputs.values(among: inputs ?? [:], declared: outline?.declaredSecrets)
+        if let excess = Self.excess(ofSecrets: secrets) { throw SourceError(file: shownName, field: "inputs", excess) }
+        return Redaction(secrets: secrets) { _ in true }
+    }
 
     private var excessOfInputs: String? {
         let bytes = (inputs ?? [:]).reduce(0) { $0 + 64 + $1.key.utf8.count + $1.value.utf8.count }
         guard bytes <= AssemblyFile.maximumBytes else { return "the inputs pass 1 MiB; put large data into files" }
+        return Self.excess(ofSecrets: SecretInputs.values(among: inputs ?? [:]))
+    }
+
+    private static func excess(ofSecrets secrets: Set<String>) -> String? {
         // Every text of every answer is searched for each line of a secret.
-        let lines = Redaction.secrets(among: inputs ?? [:]).values.reduce(0) { $0 + 1 + $1.count(where: \.isNewline) }
+        let lines = secrets.reduce(0) { $0 + 1 + $1.count(where: \.isNewline) }
         return lines > 2_000 ? "the secret inputs pass 2,000 lines; put large data into files" : nil
     }
 
@@ -120,18 +150,21 @@ public struct Upload: Codable, Sendable {
         (1...1_024).contains(text.utf8.count) && !text.utf8.contains(0)
     }
 
-    private func open() throws -> SourceFile {
+    /// - Parameter earlier: its kept files surround a text.
+    private func open(among earlier: EarlierRevision? = nil) throws -> SourceFile {
         func require(_ holds: Bool, _ field: String, _ text: String) throws {
             guard holds else { throw SourceError(file: shownName, field: field, text) }
         }
         try require(
-            [text != nil, base64 != nil, excerpt != nil].count(where: \.self) == 1, "text",
+            fileCount == 1 || (fileCount == 0 && earlier != nil), "text",
             "give the file either as `text` or as `base64`")
         for (field, path) in [("fileName", fileName), ("entry", entry), ("name", name)] {
             try require(path.map(Self.isPath) ?? true, field, "`\(field)` has 1 to 1,024 bytes and no NUL; correct it")
         }
         if let excess = excessOfInputs { throw SourceError(file: shownName, field: "inputs", excess) }
         if let excerpt { return try SourceFile(excerpt) }
+        if let earlier, fileCount == 0 { return try earlier.open(text: earlier.requireFile().text) }
+        if let earlier, let text, earlier.accepts(text) { return try earlier.open(text: text) }
         guard let bytes = text.map({ Array($0.utf8) }) ?? base64.flatMap(Self.bytes(ofBase64:)) else {
             throw SourceError(file: shownName, field: "base64", "`base64` is not valid base64; encode the file again")
         }

@@ -86,6 +86,10 @@ public enum Keys {
     public static func revisions(_ name: String) -> String { "\(assembly(name))revisions/" }
     /// ``AssemblySpecification``: one revision, whole.
     public static func revision(_ name: String, _ number: Int) -> String { "\(revisions(name))\(number)" }
+    /// Prefix of the files that an assembly's revisions were read from. Engines and agents ignore these keys.
+    public static func sources(_ name: String) -> String { "\(assembly(name))sources/" }
+    /// The file of one revision, as its author wrote it. A revision without this key may share an earlier one's.
+    public static func source(_ name: String, _ number: Int) -> String { "\(sources(name))\(number)" }
     /// ``Ownership``.
     public static func organisation(_ name: String) -> String { "\(assembly(name))organisation" }
     /// ``Steering``.

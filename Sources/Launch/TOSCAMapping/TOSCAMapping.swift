@@ -33,6 +33,7 @@ public struct TOSCAMapping {
             files[host.name] = plans.files(of: host)
         }
         for input in topology.inputs { specification.inputs[input.name] = input.value?.text }
+        specification.declaredSecrets = topology.declaredSecrets
         specification.outputs = scripts.formulas.outputs()
         Policies(hosts: hosts, findings: findings).apply(topology.policies, to: &specification)
         findings.judgeUnused(in: topology)
@@ -47,5 +48,14 @@ public struct TOSCAMapping {
     /// Returns the assembly's name: the template's `template_name`, or else this name of its file, made valid.
     public static func name(of topology: Topology, file: String) -> String {
         Labels.label(topology.metadata["template_name"] ?? file)
+    }
+}
+
+extension Topology {
+    /// The inputs that the template declares secret or not secret; nil if there are none.
+    public var declaredSecrets: [String: Bool]? {
+        var declared: [String: Bool] = [:]
+        for input in inputs { declared[input.name] = input.isSecret }
+        return declared.isEmpty ? nil : declared
     }
 }

@@ -55,6 +55,8 @@ public struct Topology: Sendable {
         public var description: String?
         /// Whether a launch must give it: it is required and has no default.
         public var isRequired = false
+        /// The `secret` of its metadata; without that, true for a `Credential` and nil for any other type.
+        public var isSecret: Bool?
         /// The given value, else the default.
         public var value: Term?
 

@@ -1,8 +1,8 @@
 import AssemblySources
 import EventStream
 import GatewayClient
-import Operations
 import LaunchModel
+import Operations
 
 /// # ClusterAccess: one way to a cluster, with or without a gateway
 ///
@@ -30,6 +30,10 @@ public protocol Cluster: Sendable {
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched
     func plan(_ file: GivenFile) async throws -> Plan
     func update(_ file: GivenFile, warn: Warn) async throws -> Revised
+    func plan(_ inputs: GivenInputs) async throws -> Plan
+    func update(_ inputs: GivenInputs, warn: Warn) async throws -> Revised
+    /// Returns the current revision's file, as its author wrote it.
+    func keptFile(of name: String) async throws -> ShownFile
     func cancelUpdate(_ name: String) async throws -> Revised
     func rollBack(_ name: String, to number: Int?) async throws -> Revised
     func scale(_ name: String, to counts: [String: Int]) async throws -> Revised

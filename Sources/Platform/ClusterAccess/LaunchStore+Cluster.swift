@@ -4,8 +4,8 @@ import AssemblySources
 import BundleTransfer
 import EtcdClient
 import EventStream
-import Operations
 import LaunchModel
+import Operations
 
 /// The direct way. Operations has the other methods already.
 extension LaunchStore: Cluster {
@@ -20,13 +20,14 @@ extension LaunchStore: Cluster {
     public func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
         let loaded = try file.source.load(name: file.name, inputs: file.inputs)
         loaded.warnings.forEach(warn)
-        return try await launch(loaded.specification, organisation: organisation) {
+        return try await launch(loaded.specification, source: loaded.source, organisation: organisation) {
             try await BundleUpload(client).send(loaded.bundles).forEach(warn)
         }
     }
 
-    public func plan(_ file: GivenFile) async throws -> Plan {
-        let loaded = try await loadNext(file).loaded
+    public func plan(_ file: GivenFile) async throws -> Plan { try await plan(loadNext(file).loaded) }
+
+    func plan(_ loaded: LoadedAssembly) async throws -> Plan {
         var plan = try await plan(loaded.specification)
         plan.warnings = loaded.warnings + plan.warnings
         return plan
@@ -34,7 +35,11 @@ extension LaunchStore: Cluster {
 
     public func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
         let (loaded, earlier) = try await loadNext(file)
-        var revised = try await update(loaded.specification, inputsFrom: earlier) {
+        return try await update(loaded, after: earlier, warn: warn)
+    }
+
+    func update(_ loaded: LoadedAssembly, after earlier: AssemblySpecification?, warn: Warn) async throws -> Revised {
+        var revised = try await update(loaded.specification, source: loaded.source, inputsFrom: earlier) {
             try await BundleUpload(client).send(loaded.bundles).forEach(warn)
         }
         revised.warnings = loaded.warnings + revised.warnings
@@ -43,14 +48,12 @@ extension LaunchStore: Cluster {
 
     /// Reads the file with the inputs that were given earlier. `earlier` is nil if the assembly is not launched.
     private func loadNext(_ file: GivenFile) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
-        let outline = try file.source.outline()
         var earlier: AssemblySpecification?
-        if let name = file.name ?? outline.name {
+        if let name = try file.name ?? file.source.outline().name {
             earlier = try await inventory([.key(Keys.specification(name))]).specifications[name]?.value
         }
-        let inputs = try CarriedInputs(given: file.inputs, reset: file.reset, outline: outline, earlier: earlier)
-        var loaded = try file.source.load(name: file.name, inputs: inputs.values)
-        loaded.warnings += inputs.warnings
+        let loaded = try file.source.load(
+            name: file.name, inputs: file.inputs, resetting: file.reset, after: earlier.map { EarlierRevision($0) })
         return (loaded, earlier)
     }
 

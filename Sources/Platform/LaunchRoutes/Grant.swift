@@ -13,7 +13,9 @@ struct Grant: Sendable {
     let store: LaunchStore
 
     func assemblySnapshot() throws -> AssemblySnapshot {
-        guard let viewed = AssemblySnapshot(name, in: snapshot) else { throw LaunchStore.notFound(name, among: [name]).problem }
+        guard let viewed = AssemblySnapshot(name, in: snapshot) else {
+            throw LaunchStore.notFound(name, among: [name]).problem
+        }
         return viewed
     }
 }
@@ -75,15 +77,15 @@ extension Launches {
 
     /// Calls the store, and redacts the result or the error.
     ///
-    /// - Parameter inputs: the inputs of a file that is not stored yet.
+    /// - Parameter secrets: the secrets of a file that is not stored yet.
     func perform<Answer: Codable>(
-        _ grant: Grant, inputs: [String: String] = [:], _ body: (LaunchStore) async throws -> Answer
+        _ grant: Grant, secrets: Set<String> = [], _ body: (LaunchStore) async throws -> Answer
     ) async throws -> Answer {
-        let earlier = grant.snapshot.redaction(of: grant.name, inputs: inputs)
+        let earlier = grant.snapshot.redaction(of: grant.name, and: secrets)
         let answer = try await explaining(hiding: earlier) { try await body(grant.store) }
         // Somebody may have stored a new secret meanwhile. A change that is made must not fail for lack of a snapshot.
         let later = try? await view.current()
-        return try (later?.redaction(of: grant.name, inputs: inputs) ?? earlier).hide(in: answer)
+        return try (later?.redaction(of: grant.name, and: secrets) ?? earlier).hide(in: answer)
     }
 
     /// Changes the assembly that the path names.

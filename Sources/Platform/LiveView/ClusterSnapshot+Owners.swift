@@ -1,6 +1,7 @@
 import AssemblySources
 import LaunchModel
 import Operations
+import SecretHiding
 
 /// Says whose records are whose, and what must be hidden in them.
 extension ClusterSnapshot {
@@ -59,15 +60,15 @@ extension ClusterSnapshot {
 
     /// Returns the redaction for answers about an assembly.
     ///
-    /// - Parameter inputs: further inputs, which are not stored yet.
-    public func redaction(of name: String, inputs: [String: String] = [:]) -> Redaction {
+    /// - Parameter further: secrets that are not stored yet.
+    public func redaction(of name: String, and further: Set<String> = []) -> Redaction {
         var secrets: Set<String> =
             entries[name]?.revisionsMemo.value {
                 let all =
                     [inventory.specifications[name]].compactMap(\.self) + (inventory.revisions[name] ?? [:]).values
-                return Set(all.flatMap { Redaction.secrets(among: $0.value.inputs).values })
+                return SecretInputs.values(of: all.map(\.value))
             } ?? []
-        secrets.formUnion(Redaction.secrets(among: inputs).values)
+        secrets.formUnion(further)
         if entries[name] == nil { secrets.formUnion(departed[name]?.secrets ?? []) }
         let own = organisation(of: name)
         return Redaction(secrets: secrets) { [organisations = inventory.organisations] in

@@ -1,7 +1,7 @@
-import AssemblySources
 import EtcdClient
 import LaunchModel
 import Operations
+import SecretHiding
 
 /// The platform's records at one revision, with the results that were already computed from them.
 public struct ClusterSnapshot: Sendable {
@@ -104,6 +104,6 @@ public struct ClusterSnapshot: Sendable {
             }
             departed[name] = (launch, [])
         }
-        departed[name]?.secrets.formUnion(Redaction.secrets(among: specification.inputs).values)
+        departed[name]?.secrets.formUnion(SecretInputs.values(of: [specification]))
     }
 }

@@ -1,5 +1,8 @@
 import AssemblyFile
+import AssemblySources
 import LaunchModel
+import Operations
+import SecretHiding
 
 /// An assembly's current revision as a file. An update with the unchanged text changes nothing.
 public struct EditableFile: Codable, Sendable {
@@ -8,41 +11,84 @@ public struct EditableFile: Codable, Sendable {
     /// For If-Match.
     public var etag: String
     public var editable = false
+    /// true for the file as its author wrote it; false for a text that was written from the revision's values.
+    public var original = false
     public var text: String?
     public var fileName: String?
+    /// The CAMP plan that the text was translated from.
+    public var plan: String?
     /// Why there is no text.
     public var reason: String?
-    /// The ways in which the text differs from the file that was launched.
+    /// Things to know before the text is edited.
     public var notes: [String] = []
-    /// The inputs whose values are left out. They keep them unless the update gives new ones.
+    /// The inputs whose values are hidden. They keep them unless the update gives new ones.
     public var secretInputs: [String]
 
+    private init(describing specification: AssemblySpecification, version: String) {
+        name = specification.name
+        revision = specification.revisionNumber
+        etag = "\"\(version)\""
+        let filter = SecretFilter(SecretInputs.values(of: [specification]))
+        secretInputs = specification.inputs.filter { filter.hide($0.value) != $0.value }.keys.sorted()
+    }
+
+    /// Shows a revision's own file. It is for operators only, because a default or a comment may be a secret.
+    public init(_ file: KeptFile, of specification: AssemblySpecification, version: String) {
+        self.init(describing: specification, version: version)
+        editable = true
+        original = true
+        text = file.text
+        fileName = file.fileName
+        plan = file.plan
+        if plan != nil { notes.append("this file was translated from a CAMP plan") }
+        if !specification.isFromFile, specification.revision?.restores == nil {
+            notes.append("counts and policies that were set apart from the file stay, unless you change them in it")
+        }
+        let others = file.otherFiles
+        if !others.isEmpty {
+            let names = others.prefix(5).joined(separator: ", ") + (others.count > 5 ? " …" : "")
+            notes.append("these files are kept with it: \(names); to change them, upload an archive")
+        }
+    }
+
+    /// Writes a file from a revision's values, without any secret.
     public init(_ specification: AssemblySpecification, version: String) {
-        let writer = FileWriter(specification)
-        (name, revision, etag) = (specification.name, specification.revisionNumber, "\"\(version)\"")
-        secretInputs = writer.withheld.keys.sorted()
+        self.init(describing: specification, version: version)
         guard specification.outputs == nil, !specification.components.contains(where: { $0.runsLifecycle == true })
         else {
             reason =
-                "\(name) comes from a TOSCA template, which is not stored; update it with the changed template or CSAR"
+                "\(name) comes from a TOSCA template, which is not kept or is shown only to operators; "
+                + "update it with the template or CSAR"
             return
         }
-        let text = writer.text
-        guard Self.reads(text, inputs: writer.withheld, as: specification) else {
+        let file = FileWriter(specification).file()
+        guard Self.reads(file, as: specification) else {
             reason = "\(name) cannot be written as a file without changing it; update it with its own file"
             return
         }
-        (editable, self.text, fileName) = (true, text, "\(name).yaml")
-        if specification.inputs.count > secretInputs.count {
+        editable = true
+        text = file.text
+        fileName = "\(name).yaml"
+        notes.append("this text is written from the revision's values; it is not the file that was launched")
+        if !specification.inputs.isEmpty {
             notes.append("the inputs are already put into the components, so change their values there")
         }
-        if !secretInputs.isEmpty {
+        if !file.added.isEmpty {
+            let names = file.added.keys.sorted()
+            secretInputs = (secretInputs + names).sorted()
             notes.append(
-                "secret inputs keep their values unless you give new ones: \(secretInputs.joined(separator: ", "))")
+                "values that contain a secret are inputs of their own, and stay unless you give new ones: "
+                    + names.joined(separator: ", "))
         }
         if specification.components.contains(where: { $0.files != nil }) {
             notes.append("`files: bundle:…` keeps the present files; to change them, upload an archive")
         }
+    }
+
+    /// Returns the text that is written from a revision's values, and the values of the inputs that it adds.
+    public static func written(from specification: AssemblySpecification) -> (text: String, added: [String: String]) {
+        let file = FileWriter(specification).file()
+        return (file.text, file.added)
     }
 
     /// Returns a policy as a file for `megam policy set`.
@@ -51,18 +97,21 @@ public struct EditableFile: Codable, Sendable {
     }
 
     /// The text is read back, so a field that the writer does not know can never be dropped silently.
-    private static func reads(_ text: String, inputs: [String: String], as original: AssemblySpecification) -> Bool {
-        let read = try? AssemblyFile.read(Array(text.utf8), file: "", inputs: inputs) { path in
+    private static func reads(_ file: FileWriter.File, as original: AssemblySpecification) -> Bool {
+        let inputs = file.withheld.merging(file.added) { own, _ in own }
+        let read = try? AssemblyFile.read(Array(file.text.utf8), file: "", inputs: inputs) { path in
             try original.components.compactMap(\.files).first { path == "bundle:\($0.digest)" }
                 ?? AssemblyFile.refuseFiles(path)
         }
-        guard var read else { return false }
+        guard var read, read.inputs.filter({ file.added[$0.key] == nil }) == original.inputs else { return false }
+        read.inputs = original.inputs
+        read.declaredSecrets = original.declaredSecrets
         (read.revision, read.givenInputs) = (original.revision, original.givenInputs)
         // The first release did not mark a limit as the user's own, and an update ignores the mark.
         for (index, old) in zip(read.components.indices, original.components)
         where read.components[index].restart.limit == old.restart.limit {
             read.components[index].restart.hasOwnLimit = old.restart.hasOwnLimit
         }
-        return read == original
+        return read == original.withoutPins
     }
 }

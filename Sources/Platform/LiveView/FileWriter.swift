@@ -1,41 +1,80 @@
-import AssemblySources
 import LaunchModel
 import Policy
+import SecretHiding
 
-/// Writes a specification as an assembly's file. It leaves defaults out, and writes `${name}` for a secret input's value.
+/// Writes a specification's values as an assembly's file, for a revision whose own file is missing or may not be shown.
+///
+/// It cannot know where an input stood, and does not guess. A value that contains a secret becomes, as a whole, a
+/// secret input of its own. Defaults are left out.
 struct FileWriter {
     private typealias Entries = [(String, YAMLText?)]
 
+    /// A written file, with the values that its text leaves out.
+    struct File {
+        var text: String
+        /// The specification's inputs that are secret or contain a secret.
+        var withheld: [String: String]
+        /// The inputs that stand for whole values.
+        var added: [String: String]
+    }
+
     private let specification: AssemblySpecification
-    /// The secret inputs, and other inputs that contain a secret.
-    let withheld: [String: String]
+    private let filter: SecretFilter
 
     init(_ specification: AssemblySpecification) {
         self.specification = specification
-        withheld = Redaction.withheld(among: specification.inputs)
+        filter = SecretFilter(SecretInputs.values(of: [specification]))
     }
 
-    var text: String {
-        let inputs: Entries = specification.inputs.sorted { $0.key < $1.key }.map {
-            ($0.key, withheld[$0.key] == nil ? .text($0.value) : .null)
-        }
-        return document([
-            ("name", .text(specification.name)), ("inputs", group(inputs)),
+    func file() -> File {
+        var added: [String: String] = [:]
+        let sections: Entries = [
             ("components", group(specification.components.map { ($0.name, .mapping(run(of: $0) + parts(of: $0))) })),
             ("policies", named(specification.policies) { ($0.name, policy($0)) }),
-        ])
+        ]
+        let body = YAMLText.mapping(sections).resolvingValues { path, value in
+            guard filter.hide(value) != value else { return Self.escaped(value) }
+            var name = String(path.dropFirst().joined(separator: "-").map { Self.isInName($0) ? $0 : "_" })
+            while specification.inputs[name] != nil || added[name] != nil { name += "_" }
+            added[name] = value
+            return "${\(name)}"
+        }
+        let withheld = specification.inputs.filter { filter.hide($0.value) != $0.value }
+        let inputs: Entries =
+            specification.inputs.sorted { $0.key < $1.key }.map {
+                (
+                    $0.key,
+                    input(withheld[$0.key] == nil ? $0.value : nil, isSecret: specification.declaredSecrets?[$0.key])
+                )
+            } + added.keys.sorted().map { ($0, input(nil, isSecret: true)) }
+        let head = YAMLText.mapping([("name", .text(specification.name)), ("inputs", group(inputs))])
+        return File(text: document(head) + document(body), withheld: withheld, added: added)
     }
 
-    func text(of one: Policy) -> String { document([("policies", .mapping([(one.name, policy(one))]))]) }
+    func text(of one: Policy) -> String {
+        let file = YAMLText.mapping([("policies", .mapping([(one.name, policy(one))]))])
+        return document(file.resolvingValues { _, value in Self.escaped(filter.hide(value)) })
+    }
 
-    private func document(_ entries: Entries) -> String { YAMLText.mapping(entries).lines.map { $0 + "\n" }.joined() }
+    private func document(_ mapping: YAMLText) -> String { mapping.lines.map { $0 + "\n" }.joined() }
+
+    private func input(_ defaultValue: String?, isSecret: Bool?) -> YAMLText {
+        guard let isSecret else { return defaultValue.map(YAMLText.text) ?? .null }
+        return .mapping([("default", defaultValue.map(YAMLText.text)), ("secret", .text("\(isSecret)"))])
+    }
+
+    private static func escaped(_ value: String) -> String { value.replacing("${", with: "$${") }
+
+    private static func isInName(_ character: Character) -> Bool {
+        character.isASCII && (character.isLetter || character.isNumber || character == "-")
+    }
 
     // MARK: Components
 
     private func run(of own: ComponentSpecification) -> Entries {
         let usual = ComponentSpecification(name: own.name, command: "")
         let restart: Entries = [
-            ("when", choice(own.restart.when, unless: .always)),
+            ("when", own.isJob == true ? .text(own.restart.when.rawValue) : choice(own.restart.when, unless: .always)),
             (
                 "attempts",
                 number(own.restart.attempts, unless: own.restart.hasOwnLimit == true ? nil : usual.restart.attempts)
@@ -44,7 +83,7 @@ struct FileWriter {
         ]
         let place: Entries = [("zone", value(own.requirements.zone)), ("labels", values(own.requirements.labels))]
         return [
-            ("image", value(own.container?.image)),
+            ("kind", own.isJob == true ? .text("job") : nil), ("image", value(own.container?.image)),
             own.command.isEmpty ? ("arguments", list(own.arguments)) : ("command", list([own.command] + own.arguments)),
             ("count", number(own.count)), ("env", values(own.environment)),
             ("working-directory", value(own.workingDirectory)), ("user", value(own.user)), ("restart", group(restart)),
@@ -91,13 +130,14 @@ struct FileWriter {
             ("threshold", number(own.threshold, unless: usual.threshold)),
             ("grace", duration(own.graceMilliseconds, unless: usual.graceMilliseconds)),
         ]
-        return .mapping(target + times)
+        return .mapping(target + [("host", value(own.host)), ("headers", values(own.headers ?? [:]))] + times)
     }
 
     private func update(_ own: UpdateRule) -> YAMLText {
         .mapping([
             ("max-unavailable", number(own.maxUnavailable)),
             ("healthy-within", duration(own.healthyWithinMilliseconds)),
+            ("stable-for", own.stableForMilliseconds.flatMap { duration($0) }),
             ("linger", duration(own.lingerMilliseconds)),
         ])
     }
@@ -146,22 +186,7 @@ struct FileWriter {
 
     // MARK: Values
 
-    private func value(_ text: String?) -> YAMLText? {
-        guard let text else { return nil }
-        if let name = withheld.filter({ $0.value == text }).keys.min() { return .text("${\(name)}") }
-        let embedded = withheld.filter { $0.value.utf8.count >= Redaction.shortestEmbedded }
-            .sorted { ($1.value.utf8.count, $0.key) < ($0.value.utf8.count, $1.key) }
-        var pieces: [(text: String, isInput: Bool)] = [(text, false)]
-        for (name, secret) in embedded {
-            pieces = pieces.flatMap { piece -> [(text: String, isInput: Bool)] in
-                if piece.isInput { return [piece] }
-                let parts = Array(piece.text.utf8)[...].pieces(between: Array(secret.utf8))
-                return Array(
-                    parts.flatMap { [(name, true), (String(decoding: $0, as: UTF8.self), false)] }.dropFirst())
-            }
-        }
-        return .text(pieces.map { $0.isInput ? "${\($0.text)}" : $0.text.replacing("${", with: "$${") }.joined())
-    }
+    private func value(_ text: String?) -> YAMLText? { text.map(YAMLText.value) }
 
     private func values(_ texts: [String: String]) -> YAMLText? {
         group(texts.sorted { $0.key < $1.key }.map { ($0.key, value($0.value)) })

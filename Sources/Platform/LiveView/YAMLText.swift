@@ -2,6 +2,8 @@
 enum YAMLText {
     case null
     case text(String)
+    /// A text that a reader would put inputs into. ``resolvingValues(at:_:)`` turns it into `text`.
+    case value(String)
     case list([YAMLText])
     /// Entries without a value are left out.
     case mapping([(String, YAMLText?)])
@@ -12,6 +14,16 @@ enum YAMLText {
             let (key, inner) = (Self.scalar(key), value.lines)
             if case .null = value { return ["\(key):"] }
             return inner.isEmpty ? ["\(key): \(value.inline)"] : ["\(key):"] + inner.map { "  " + $0 }
+        }
+    }
+
+    /// Replaces each `value` with the text that `resolve` returns for it and for the keys that lead to it.
+    func resolvingValues(at path: [String] = [], _ resolve: ([String], String) -> String) -> YAMLText {
+        switch self {
+        case .null, .text: self
+        case .value(let text): .text(resolve(path, text))
+        case .list(let elements): .list(elements.enumerated().map { $1.resolvingValues(at: path + ["\($0)"], resolve) })
+        case .mapping: .mapping(entries.map { ($0, $1.resolvingValues(at: path + [$0], resolve)) })
         }
     }
 
@@ -28,7 +40,7 @@ enum YAMLText {
     private var inline: String {
         switch self {
         case .null: "null"
-        case .text(let text): Self.scalar(text)
+        case .text(let text), .value(let text): Self.scalar(text)
         case .list(let elements): "[\(elements.map(\.inline).joined(separator: ", "))]"
         case .mapping: "{\(entries.map { "\(Self.scalar($0)): \($1.inline)" }.joined(separator: ", "))}"
         }

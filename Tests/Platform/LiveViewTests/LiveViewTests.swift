@@ -32,9 +32,10 @@ private let everyField = """
         restart: {when: on-failure, attempts: 5, backoff: 500ms}
         on-disconnect: stop
         stop-grace: 1m30s
-        health: {http: /up, port: 80, interval: 9s, timeout: 1s, threshold: 2, grace: 0}
+        health: {http: /up, port: 80, interval: 9s, timeout: 1s, threshold: 2, grace: 0, host: h, headers: {A: b}}
         secrets: {TOKEN: {key: /app/token}}
-        update: {}
+        update: {stable-for: 3s}
+      migrate: {kind: job, command: migrate, restart: {attempts: 2}}
     policies:
       mend: {heal: {brake: 70%}}
       evenly: {spread: "label:rack"}
@@ -47,7 +48,8 @@ private func specification() throws -> AssemblySpecification { try AssemblyFile.
 
 @Test func everyFieldAndAnyTextComeBackFromTheEditableFile() throws {
     var specification = try specification()
-    #expect(EditableFile(specification, version: "").secretInputs == ["password", "pin-key", "url"])
+    let added = ["db-arguments-1", "db-arguments-2", "web-command-2", "web-env-name"]
+    #expect(EditableFile(specification, version: "").secretInputs == (added + ["password", "pin-key", "url"]).sorted())
     let pieces =
         Array(" \t\n\r'\"\\#:,-&*![]{}$%~é😀\u{85}\u{A0}\u{2028}\u{200B}\u{7F}").map(String.init) + ["${", "null", "a"]
     var random = SplitMix64(seed: 1)
@@ -59,9 +61,21 @@ private func specification() throws -> AssemblySpecification { try AssemblyFile.
         let file = try #require(EditableFile(specification, version: "").text, "\(text.debugDescription)")
         try #require(file.ranges(of: "running").count == 1)
     }
-    // A file has no way to write a dollar sign before an input.
-    specification.components[1].environment["A"] = "$running"
-    #expect(EditableFile(specification, version: "").text == nil)
+}
+
+@Test func aWrittenFileDoesNotGuessWhereAnInputStood() throws {
+    let file = """
+        name: x
+        inputs: {db-password: postgres}
+        components:
+          db: {command: serve, env: {PGDATA: /var/lib/postgresql/data, PASSWORD: "${db-password}", USER: postgres}}
+        """
+    let written = EditableFile.written(from: try AssemblyFile.read(Array(file.utf8), file: ""))
+    #expect(!written.text.contains("postgres") && !written.text.contains("${db-password}"))
+    let inputs = written.added.merging(["db-password": "unused", "db-env-PASSWORD": "Fresh-9"]) { $1 }
+    let environment = try AssemblyFile.read(Array(written.text.utf8), file: "", inputs: inputs).components[0]
+        .environment
+    #expect(environment == ["PGDATA": "/var/lib/postgresql/data", "PASSWORD": "Fresh-9", "USER": "postgres"])
 }
 
 @Test func aSecretThatIsACommonWordLeavesTheStructureWhole() throws {

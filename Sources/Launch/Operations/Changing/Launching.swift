@@ -17,7 +17,8 @@ extension LaunchStore {
     /// - Parameter organisation: nil for `default`.
     /// - Parameter prepare: runs after the checks and before the write, to send the assembly's files.
     public func launch(
-        _ specification: AssemblySpecification, organisation: String? = nil, prepare: () async throws -> Void = {}
+        _ specification: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil,
+        prepare: () async throws -> Void = {}
     ) async throws -> Launched {
         let name = specification.name
         try specification.requireSound()
@@ -38,7 +39,10 @@ extension LaunchStore {
         var submitted: TrackedRequest?
         var warnings: [String] = []
         do {
-            submitted = try await submit(request, with: launch.then(.put(Keys.revision(name, 1), json)))
+            let whole = launch.then(.put(Keys.revision(name, 1), json))
+            let result = try await submit(request, with: whole, source: source.json)
+            submitted = result?.request
+            warnings = result?.warnings ?? []
         } catch let error as OperationError where error.kind == .tooLarge {
             // The first release stored one copy, and its files must still launch. `spec` then stands for revision 1.
             submitted = try await submit(request, with: launch)

@@ -24,6 +24,7 @@ struct RevisionDraft {
     /// The stored value that it was made from, whose unknown fields it keeps.
     var origin: [UInt8]?
     var restores: Int?
+    var source = RevisionSource()
     var warnings: [String] = []
 }
 
@@ -54,27 +55,40 @@ extension LaunchStore {
             result.changed = !draft.specification.hasContent(of: assembly.specification)
             if result.changed { try await requireUpgrade(for: "a new revision of \(name)") }
             try await prepare()
-            guard result.changed else {
-                result.request = try await openRequest(of: assembly)
-                return result
-            }
             // A destroy that comes in between changes `wanted`.
             let unchanged = Transaction.if(
                 .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
                 .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1))
-            result.request = try await commit(draft, after: assembly, cause: cause, if: unchanged)
-            guard result.request != nil else { continue }
+            let newFile = try await newFile(in: draft, of: assembly)
+            guard result.changed else {
+                // A new comment makes no revision, but the next update must start from the new text.
+                if let newFile {
+                    result.warnings = await keep(newFile, of: name, revision: result.revision, if: unchanged)
+                }
+                result.request = try await openRequest(of: assembly)
+                return result
+            }
+            guard let written = try await commit(draft, newFile: newFile, after: assembly, cause: cause, if: unchanged)
+            else { continue }
+            result.request = written.request
             result.revision += 1
             result.restores = draft.restores
             result.changes = FieldChange.between(assembly.specification, draft.specification)
-            result.warnings = draft.warnings + assembly.warnings(about: draft.specification)
+            result.warnings = draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
             return result
         }
     }
 
+    /// Returns the draft's file, unless the current revision has the same.
+    private func newFile(in draft: RevisionDraft, of assembly: Assembly) async throws -> [UInt8]? {
+        guard let file = draft.source.json else { return nil }
+        return try await source(of: assembly) == file ? nil : file
+    }
+
     private func commit(
-        _ draft: RevisionDraft, after assembly: Assembly, cause: RevisionNote.Cause, if unchanged: Transaction
-    ) async throws -> TrackedRequest? {
+        _ draft: RevisionDraft, newFile: [UInt8]?, after assembly: Assembly, cause: RevisionNote.Cause,
+        if unchanged: Transaction
+    ) async throws -> (request: TrackedRequest, warnings: [String])? {
         let (name, current) = (assembly.name, assembly.specification.revisionNumber)
         guard (1..<Int.max).contains(current) else {
             throw OperationError(.refused, "\(name) has the invalid revision \(current); destroy it and launch it anew")
@@ -85,6 +99,8 @@ extension LaunchStore {
             number: current + 1, cause: cause, time: request.time, by: caller, restores: draft.restores)
         note.verified = verified
         if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
+        if draft.source.json != nil, newFile == nil { note.keepsFile = true }
+        if draft.source.keepsChanges { note.keepsChanges = true }
         var specification = draft.specification
         specification.revision = note
         let json = specification.json(keepingUnknownFieldsOf: draft.origin)
@@ -92,8 +108,10 @@ extension LaunchStore {
         if current == 1, try await client.get(.key(Keys.revision(name, 1))).first == nil {
             values.append((Keys.revision(name, 1), assembly.stored.bytes))
         }
+        let pruning = newFile == nil ? [] : try await sourcesToPrune(of: assembly)
         do {
-            return try await submit(request, with: unchanged.then(values.map { .put($0, $1) }))
+            return try await submit(
+                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile)
         } catch let error as OperationError where error.kind == .tooLarge {
             let bytes = values.reduce(0) { $0 + $1.1.count }
             throw OperationError(.tooLarge, "\(name) is not changed: \(Self.sizeComplaint(bytes: bytes))")

@@ -8,15 +8,21 @@ extension LaunchStore {
     ///   - earlier: the specification whose inputs were carried over. The update is refused if those have changed since.
     ///   - prepare: runs after the checks, to send the assembly's files; also if nothing has changed.
     public func update(
-        _ specification: AssemblySpecification, inputsFrom earlier: AssemblySpecification? = nil,
-        prepare: () async throws -> Void = {}
+        _ specification: AssemblySpecification, source: RevisionSource = RevisionSource(),
+        inputsFrom earlier: AssemblySpecification? = nil, prepare: () async throws -> Void = {}
     ) async throws -> Revised {
         try await writeRevision(of: specification.name, cause: .update, prepare: prepare) { assembly in
             if let earlier, ![earlier.inputs, specification.inputs].contains(assembly.specification.inputs) {
                 throw OperationError(
                     .refused, "the inputs of \(assembly.name) were changed meanwhile; see megam history, and try again")
             }
-            return try await draft(specification, replacing: assembly)
+            if let basis = source.basis, basis != assembly.specification.revisionNumber {
+                throw OperationError(
+                    .refused, "\(assembly.name) was changed meanwhile; see megam history, and try again")
+            }
+            var draft = try await draft(specification, replacing: assembly)
+            draft.source = source
+            return draft
         }
     }
 
@@ -35,6 +41,11 @@ extension LaunchStore {
         }
         if !current.isFromFile {
             draft.warnings = file.overrides(current, lastFromFile: try await history(of: assembly).lastFromFile)
+        }
+        let changes = FieldChange.between(current, draft.specification)
+        let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }
+        if hasNewValue, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) {
+            draft.warnings.append("only inputs change, and the file does not use them; nothing that runs is affected")
         }
         return draft
     }

@@ -17,7 +17,8 @@ public struct FieldChange: Codable, Hashable, Sendable {
         let policies = between(
             old.policies ?? [], new.policies ?? [], in: "policies", name: \.name, fields: { flatten($0) },
             summary: { "for \($0.components.joined(separator: ", "))" })
-        return between(old.inputs, new.inputs, in: "inputs") + components + policies
+        return between(old.inputs, new.inputs, in: "inputs")
+            + between(old.secretFields, new.secretFields, in: "inputs") + components + policies
             + between(old.outputTerms, new.outputTerms, in: "outputs")
     }
 
@@ -48,6 +49,12 @@ public struct FieldChange: Codable, Hashable, Sendable {
         let orders = [old, new].map { $0.map(name).joined(separator: ", ") }
         return changes.isEmpty && orders[0] != orders[1]
             ? [FieldChange(field: parent, old: orders[0], new: orders[1])] : changes
+    }
+}
+
+extension AssemblySpecification {
+    fileprivate var secretFields: [String: String] {
+        Dictionary(uniqueKeysWithValues: (declaredSecrets ?? [:]).map { ("\($0.key).secret", "\($0.value)") })
     }
 }
 

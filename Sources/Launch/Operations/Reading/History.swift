@@ -66,15 +66,23 @@ public struct History: Sendable {
         ancestry.first { status(of: $0.number) == .replaced && !$0.specification.hasContent(of: current) }?.number
     }
 
-    /// The newest ancestor that came from a file, or else the oldest that is left. Commands made all changes since.
+    /// The counts and policies as the file has them. Commands made all differences from the current revision.
     var lastFromFile: AssemblySpecification {
         let line = ancestry.map(\.specification)
-        return line.first(where: \.isFromFile) ?? line.last ?? current
+        guard !line.isEmpty else { return current }
+        let start = line.firstIndex(where: \.isFromFile) ?? line.count - 1
+        var file = line[start]
+        // An update that kept the commands' changes has taken from the file only what it changed itself.
+        for index in (0..<start).reversed() where line[index].revision?.keepsChanges == true {
+            file = line[index].keepingChanges(from: line[index + 1], to: file)
+        }
+        return file
     }
 }
 
 extension AssemblySpecification {
-    var isFromFile: Bool { [nil, .launch, .update].contains(revision?.cause) }
+    /// Whether the revision has the counts and policies of its file.
+    public var isFromFile: Bool { [nil, .launch, .update].contains(revision?.cause) && revision?.keepsChanges != true }
 }
 
 extension LaunchStore {

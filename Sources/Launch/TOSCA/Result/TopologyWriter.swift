@@ -87,6 +87,10 @@ final class TopologyWriter {
         input.type = definition.schema.element?.text
         input.description = definition.element["description"]?.text
         input.isRequired = definition.isRequired && definition.value == nil
+        let schemas = [definition.schema, definition.schema.flattened.parts[.entry]]
+        let isCredential = schemas.contains { $0?.dataType?.isA("tosca.datatypes.Credential") == true }
+        let declared = definition.element["metadata"]?["secret"]?.text.flatMap(Primitive.boolean)
+        input.isSecret = declared ?? (isCredential ? true : nil)
         input.value = evaluator.value(of: slot).flatMap { $0 == .null || $0 == .unknown(.input(name)) ? nil : $0 }
         return input
     }

@@ -13,10 +13,13 @@ struct PlanFile {
     private let source: SourceFile
     /// nil if the plan brings an assembly's file, whose errors have their own lines.
     private let translation: Translation?
+    /// The plan as its author wrote it.
+    private let text: String?
 
     init(_ bytes: [UInt8]) throws {
         let package = try PlanPackage(bytes)
         let root = try PlanValue.parse(package.plan)
+        text = try? KeptFile.text(of: package.plan)
         let version = try root.required("camp_version", example: CAMP.version)
         guard try version.text() == CAMP.version else { throw version.complaint("must be \(CAMP.version)") }
         let fields = try root.fields(
@@ -59,8 +62,13 @@ struct PlanFile {
     }
 
     func load(name: String, inputs: [String: String]) throws -> LoadedAssembly {
-        do { return try source.load(name: name, inputs: inputs) } catch let error as SourceError {
-            throw located(error.errors)
+        do {
+            var loaded = try source.load(name: name, inputs: inputs)
+            if translation != nil { loaded.file?.plan = text }
+            return loaded
+        } catch let error as SourceError {
+            throw located(
+                try Redaction(inputs: inputs, declared: try? source.outline().declaredSecrets).hide(in: error.errors))
         }
     }
 

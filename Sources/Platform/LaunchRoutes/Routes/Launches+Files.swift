@@ -1,9 +1,11 @@
 import AssemblySources
+import BundleTransfer
 import LaunchModel
 import LiveView
 import MessageQueues
 import Operations
 import REST
+import SecretHiding
 
 extension Upload: Exemplified {
     public static var examples: [String] { [#"{"text": "name: shop\ncomponents:\n  web:\n    command: sleep 600\n"}"#] }
@@ -21,12 +23,15 @@ extension Launches {
         static var examples: [String] { Upload.examples }
         var upload: Upload
         var resetInputs: [String]?
+        /// The text is an edit of the kept file. If nil, only the unchanged text counts as one.
+        var edited: Bool?
 
-        private enum CodingKeys: CodingKey { case resetInputs }
+        private enum CodingKeys: CodingKey { case resetInputs, edited }
 
         init(from decoder: any Decoder) throws {
-            resetInputs = try decoder.container(keyedBy: CodingKeys.self).decodeIfPresent(
-                [String].self, forKey: .resetInputs)
+            let fields = try decoder.container(keyedBy: CodingKeys.self)
+            resetInputs = try fields.decodeIfPresent([String].self, forKey: .resetInputs)
+            edited = try fields.decodeIfPresent(Bool.self, forKey: .edited)
             upload = try Upload(from: decoder)
         }
     }
@@ -34,7 +39,7 @@ extension Launches {
     var fileRoutes: [Route] {
         let access = Route.Access.role(.operator)
         let routes: [Route] = [
-            .json(.post, "/v2/check", "Checks a file, and lists its inputs.", body: Upload.self, handler: check)
+            .json(.post, "/v2/check", "Checks a file, and lists its inputs.", body: NextFile.self, handler: check)
                 .unaudited(),
             .json(
                 .post, "/v2/plan", "Shows what a launch or an update would do.", access: access, body: NextFile.self,
@@ -46,7 +51,8 @@ extension Launches {
             .json(
                 .put, "/v2/assemblies/{name}", "Updates an assembly.", access: access, parameters: [Parameters.name],
                 body: NextFile.self, handler: update
-            ).conditional(),
+            ).conditional()
+                .described("Without a file, it reads the kept one with the given `inputs`."),
         ]
         return routes.map { $0.limitingBody(to: Upload.maximumBodyBytes) }
     }
@@ -59,7 +65,9 @@ extension Launches {
         try requireNotForeign(specification.name, to: caller, in: await snapshot())
         return try await explaining(hiding: Redaction([specification])) {
             var warnings = loaded.warnings
-            var launched = try await store(as: caller).launch(specification, organisation: organisation) {
+            var launched = try await store(as: caller).launch(
+                specification, source: loaded.source, organisation: organisation
+            ) {
                 try await requireNoForeignData(specification.name, for: organisation, caller)
                 warnings += try await deliverFiles(of: loaded)
             }
@@ -126,9 +134,16 @@ extension Launches {
         return Problem(409, text, errors: [Problem.Detail(field: "name", message: text)])
     }
 
-    private func check(_ call: Call, _ upload: Upload) async throws -> CheckResult {
-        let result = await upload.check()
-        return try await ReadingThreads.run { try upload.redaction.hide(in: result) }
+    private func check(_ call: Call, _ file: NextFile) async throws -> CheckResult {
+        guard file.edited == true else { return await file.upload.check() }
+        guard let name = file.upload.name else {
+            throw Problem.invalid("name", "an edited file needs its assembly's name")
+        }
+        let grant = try await grant(.operator, on: name, to: call.caller)
+        let earlier = try await explaining {
+            try await EarlierRevision(grant.assemblySnapshot().assembly, in: grant.store)
+        }
+        return await file.upload.check(among: earlier)
     }
 
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
@@ -142,9 +157,9 @@ extension Launches {
 
     private func plan(_ call: Call, _ file: NextFile) async throws -> Plan {
         let (loaded, grant) = try await load(file) { try await grantPlan(of: $0, to: call.caller) }
-        return try await perform(grant, inputs: loaded.specification.inputs) { store in
+        return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var plan = try await store.plan(loaded.specification)
-            plan.warnings = loaded.warnings + plan.warnings + Self.warnings(aboutIdle: plan.changes)
+            plan.warnings = loaded.warnings + plan.warnings
             return plan
         }
     }
@@ -160,14 +175,14 @@ extension Launches {
         var file = file
         file.upload.name = grant.name
         let (loaded, _) = try await load(file) { _ in grant }
-        return try await perform(grant, inputs: loaded.specification.inputs) { store in
+        return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var warnings = loaded.warnings
             var revised = try await store.update(
-                loaded.specification, inputsFrom: grant.assemblySnapshot().assembly.specification
+                loaded.specification, source: loaded.source, inputsFrom: grant.assemblySnapshot().assembly.specification
             ) {
                 warnings += try await deliverFiles(of: loaded)
             }
-            revised.warnings = warnings + revised.warnings + Self.warnings(aboutIdle: revised.changes)
+            revised.warnings = warnings + revised.warnings
             call.audit(detail: revised.changed ? "revision \(revised.revision)" : "no change")
             return revised
         }
@@ -177,24 +192,56 @@ extension Launches {
     private func load(_ file: NextFile, grantFor: (_ name: String) async throws -> Grant) async throws -> (
         LoadedAssembly, Grant
     ) {
-        let (upload, given) = (file.upload, file.upload.inputs ?? [:])
+        let upload = file.upload
+        guard upload.hasFile || upload.inputs != nil || file.resetInputs != nil else {
+            throw Problem.invalid("text", "give the file as `text` or as `base64`, or give `inputs` for the kept file")
+        }
         var grant: Grant?
         do {
-            let (loaded, _) = try await upload.load(resetting: file.resetInputs ?? []) { name in
-                grant = try await grantFor(name)
-                return grant?.snapshot.inventory.specifications[name]?.value
-            }
+            if let name = try await upload.assemblyName() { grant = try await grantFor(name) }
+            let loaded = try await load(file, for: grant)
             if let grant { return (loaded, grant) }
             return (loaded, try await grantFor(loaded.specification.name))
         } catch {
-            let redaction = grant.map { $0.snapshot.redaction(of: $0.name, inputs: given) } ?? upload.redaction
+            let redaction = grant.map { $0.snapshot.redaction(of: $0.name, and: upload.secrets) } ?? upload.redaction
             return try await explaining(hiding: redaction) { throw error }
         }
     }
 
-    /// The editable file has its inputs substituted, so a person may change an input and expect an effect.
-    private static func warnings(aboutIdle changes: [FieldChange]) -> [String] {
-        guard !changes.isEmpty, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) else { return [] }
-        return ["only inputs change, and no component of this file uses them; change the values in the components"]
+    private func load(_ file: NextFile, for grant: Grant?) async throws -> LoadedAssembly {
+        let (upload, reset) = (file.upload, file.resetInputs ?? [])
+        guard let grant, let assembly = Assembly(grant.name, in: grant.snapshot.inventory) else {
+            if let grant, !upload.hasFile {
+                throw Problem.notFound("there is no assembly \(grant.name); give a file to plan its launch")
+            }
+            return try await upload.load(resetting: reset, after: nil, isEdit: false)
+        }
+        // An archive and an excerpt bring all their files.
+        guard upload.text != nil || !upload.hasFile else {
+            return try await upload.load(
+                resetting: reset, after: EarlierRevision(assembly.specification), isEdit: false)
+        }
+        var earlier = try await EarlierRevision(assembly, in: grant.store)
+        if let text = upload.text {
+            let written = EditableFile.written(from: assembly.specification)
+            earlier.addedInputs = written.added
+            if text == written.text, text != earlier.file?.text, reset.isEmpty {
+                let given = upload.inputs ?? [:]
+                if given.isEmpty { return LoadedAssembly(specification: assembly.specification.withoutPins) }
+                try Self.refuseIdle(given, of: assembly.specification)
+            }
+        }
+        await earlier.fetchPackedFiles(BundleDownload(client).fetch)
+        let isEdit = !upload.hasFile || file.edited ?? (upload.text == earlier.file?.text)
+        return try await upload.load(resetting: reset, after: earlier, isEdit: isEdit)
+    }
+
+    /// A file that was written from values uses none of the revision's inputs. A new password must not seem to work.
+    private static func refuseIdle(_ given: [String: String], of specification: AssemblySpecification) throws {
+        guard let name = given.keys.sorted().first(where: { specification.inputs[$0] != nil }) else { return }
+        throw Problem.invalid(
+            "inputs",
+            "this text is written from values and does not use the input \(name); "
+                + "change the values in its components, or update with the assembly's own file")
     }
 }

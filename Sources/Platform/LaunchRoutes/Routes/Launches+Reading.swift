@@ -1,8 +1,8 @@
 import AssemblySources
 import EtcdClient
-import Operations
 import LaunchModel
 import LiveView
+import Operations
 import REST
 
 extension Launches {
@@ -27,7 +27,7 @@ extension Launches {
                 handler: list),
             .json(.get, one, "Shows an assembly and its instances.", parameters: [name], handler: show),
             .json(
-                .get, "\(one)/file", "Writes the current revision as a file to edit.", parameters: [name], handler: file
+                .get, "\(one)/file", "Shows the current revision's file, to edit it.", parameters: [name], handler: file
             ),
             .json(
                 .get, "\(one)/why", "Explains whatever is not as wanted.", parameters: [name, Self.probe], handler: why),
@@ -85,8 +85,14 @@ extension Launches {
     }
 
     private func file(_ call: Call) async throws -> EditableFile {
-        let viewed = try await assemblySnapshot(call)
+        let grant = try await grant(.viewer, on: call[Parameters.name], to: call.caller)
+        let viewed = try grant.assemblySnapshot()
         call.setVersion(viewed.version)
+        if call.caller.may(.operator, in: grant.organisation),
+            let file = try await explaining({ try await EarlierRevision(viewed.assembly, in: grant.store).file })
+        {
+            return EditableFile(file, of: viewed.assembly.specification, version: viewed.version)
+        }
         return viewed.entry.revisionsMemo.value {
             EditableFile(viewed.assembly.specification, version: viewed.version)
         }

@@ -24,7 +24,7 @@
  * @typedef {{field: string, old?: string, new?: string}} Change
  * @typedef {{instance: string, action: string, from?: string, to?: string, reason?: string}} Step
  * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[]}} Plan
- * @typedef {{revision: number, etag: string, text?: string, fileName?: string, reason?: string, notes: string[]}} CurrentFile
+ * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[]}} CurrentFile
  *
  * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string}} Note

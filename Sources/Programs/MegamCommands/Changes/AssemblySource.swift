@@ -2,7 +2,7 @@ import ArgumentParser
 import AssemblySources
 import ClusterAccess
 
-/// FILE, `--name` and `--input`, for every command that takes a file.
+/// FILE, `--name` and the inputs, for the commands that need a file.
 struct AssemblySource: ParsableArguments {
     @Argument(help: "The assembly's file; - reads standard input.")
     var file: String
@@ -10,23 +10,58 @@ struct AssemblySource: ParsableArguments {
     @Option(help: "The assembly's name, in place of the file's.")
     var name: String?
 
+    @OptionGroup var inputs: InputOptions
+
+    func validate() throws { try inputs.validate(besides: file) }
+
+    func open() throws -> GivenFile {
+        let source = try SourceFile(path: file)
+        return try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: [])
+    }
+
+    var shownName: String { Words.file(file) }
+}
+
+/// `--input` and `--inputs`.
+struct InputOptions: ParsableArguments {
     @Option(
         name: .customLong("input"),
         help: ArgumentHelp("A value for one of the file's inputs; may be given several times.", valueName: "name=value")
     )
-    var inputs: [String] = []
+    var pairs: [String] = []
 
-    func validate() throws { _ = try givenInputs() }
+    @Option(
+        name: .customLong("inputs"),
+        help: ArgumentHelp(
+            "A YAML, JSON or .env file with values for inputs; - reads standard input. Later files and --input win.",
+            valueName: "file"))
+    var files: [String] = []
 
-    func open(resetting reset: [String] = []) throws -> GivenFile {
-        try GivenFile(SourceFile(path: file), name: name, inputs: givenInputs(), reset: reset)
+    var isEmpty: Bool { pairs.isEmpty && files.isEmpty }
+
+    /// - Parameter file: the command's FILE argument.
+    func validate(besides file: String?) throws {
+        _ = try pairValues()
+        guard (files + [file ?? ""]).count(where: { $0 == "-" }) <= 1 else {
+            throw ValidationError("standard input can be read only once; give - for one file only")
+        }
     }
 
-    var shownName: String { Words.file(file) }
+    func values(for source: SourceFile) throws -> [String: String] {
+        // A file without an outline has errors, which its reading will report.
+        try values(for: files.isEmpty ? [] : (try? source.outline()).map { Array($0.inputs.keys) } ?? [])
+    }
 
-    func givenInputs() throws -> [String: String] {
+    /// - Parameter names: the declared inputs, to which the files' names are matched.
+    func values(for names: [String]) throws -> [String: String] {
+        var values: [String: String] = [:]
+        for path in files { values.merge(try InputsFile(path: path).values(for: names)) { _, later in later } }
+        return values.merging(try pairValues()) { _, pair in pair }
+    }
+
+    private func pairValues() throws -> [String: String] {
         var given: [String: String] = [:]
-        for input in inputs {
+        for input in pairs {
             guard let equals = input.firstIndex(of: "="), equals != input.startIndex else {
                 throw ValidationError("--input \(input): write it as NAME=VALUE")
             }

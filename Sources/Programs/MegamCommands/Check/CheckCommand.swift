@@ -21,7 +21,8 @@ struct CheckCommand: ParsableCommand {
     func run(on console: any Console) throws {
         let result: CheckResult
         do {
-            result = try SourceFile(path: source.file).check(name: source.name, inputs: source.givenInputs())
+            let file = try SourceFile(path: source.file)
+            result = try file.check(name: source.name, inputs: source.inputs.values(for: file))
         } catch let error as SourceError {
             result = CheckResult(file: source.shownName, errors: error.errors)
         }

@@ -5,6 +5,7 @@ import Operations
 struct PlanCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan", abstract: "Show what launching or updating with a file would do, instance by instance.",
+        usage: "megam plan <file> [<options>]\nmegam plan <name> --input <name=value> [<options>]",
         discussion:
             "It changes nothing. The nodes are the likely ones; the engine chooses when it acts.\n\n\(CommandStatus.help)"
     )
@@ -13,7 +14,11 @@ struct PlanCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let plan = try await session.cluster.plan(next.open())
+        let plan =
+            switch try await next.open(in: session) {
+            case .file(let file): try await session.cluster.plan(file)
+            case .inputs(let inputs): try await session.cluster.plan(inputs)
+            }
         try session.print(plan) {
             var table = Table("INSTANCE", "ACTION", "NODE", "FIELDS")
             for step in plan.instances {

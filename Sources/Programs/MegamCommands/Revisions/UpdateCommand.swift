@@ -1,28 +1,68 @@
 import ArgumentParser
+import AssemblySources
 import ClusterAccess
 import LaunchModel
 import Operations
 
-/// A file that stands for the next revision of its assembly.
+/// The next revision of an assembly: a file, or the assembly's name for its kept file.
 struct UpdateSource: ParsableArguments {
-    @OptionGroup var source: AssemblySource
+    enum Next {
+        case file(GivenFile)
+        case inputs(GivenInputs)
+    }
+
+    @Argument(
+        help: ArgumentHelp(
+            "The assembly's file; - reads standard input. Or the assembly's name, to use the file that it keeps.",
+            valueName: "file"))
+    var subject: String?
+
+    @Option(help: "The assembly's name, in place of the file's.")
+    var name: String?
+
+    @OptionGroup var inputs: InputOptions
 
     @Option(
         help: ArgumentHelp(
             "An input that returns to the file's default; may be given several times.", valueName: "name"))
     var resetInput: [String] = []
 
-    func open() throws -> GivenFile { try source.open(resetting: resetInput) }
+    func validate() throws {
+        guard subject != nil || name != nil else {
+            throw ValidationError("Missing expected argument '<file>'; give a file or an assembly's name")
+        }
+        if subject == nil, let complaint = name.flatMap(Names.complaint(about:)) {
+            throw ValidationError("--name: \(complaint)")
+        }
+        try inputs.validate(besides: subject)
+    }
+
+    func open(in session: Session) async throws -> Next {
+        if let subject, name != nil || Names.complaint(about: subject) != nil || SourceFile.exists(at: subject) {
+            let source = try SourceFile(path: subject)
+            return .file(try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: resetInput))
+        }
+        let name = subject ?? name ?? ""
+        let known = inputs.files.isEmpty ? [] : Array(try await session.cluster.specification(of: name).inputs.keys)
+        return .inputs(GivenInputs(name: name, inputs: try inputs.values(for: known), reset: resetInput))
+    }
 }
 
 struct UpdateCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "update", abstract: "Roll an assembly over to its changed file.",
-        usage: "megam update <file> [<options>]\nmegam update --cancel <name> [<options>]",
+        commandName: "update", abstract: "Roll an assembly over to its changed file, or to new inputs.",
+        usage: """
+            megam update <file> [<options>]
+            megam update <name> --input <name=value> [<options>]
+            megam update --cancel <name> [<options>]
+            """,
         discussion: """
             Inputs that were given earlier keep their values. If nothing has changed, nothing is written, and --wait \
             follows the update under way. If new runs do not become healthy in time, the engine goes back, and --wait \
             ends with 3.
+
+            With a name, the file that the assembly keeps is read again, and the changes of megam scale and megam \
+            policy stay. If a file has the same name, give only --name.
 
             \(CommandStatus.help)
             """)
@@ -37,15 +77,18 @@ struct UpdateCommand: StoreCommand {
 
     func validate() throws {
         guard cancel else { return }
-        let source = next.source
-        guard Names.complaint(about: source.file) == nil, source.name == nil, source.inputs.isEmpty,
+        guard Names.complaint(about: next.subject ?? "") == nil, next.name == nil, next.inputs.isEmpty,
             next.resetInput.isEmpty
         else { throw ValidationError("--cancel takes only the assembly's name: megam update --cancel NAME") }
     }
 
     func run(in session: Session) async throws {
-        if cancel { return try await session.finish(session.cluster.cancelUpdate(next.source.file), waiting) }
-        let revised = try await session.cluster.update(next.open()) { session.warn([$0]) }
+        if cancel { return try await session.finish(session.cluster.cancelUpdate(next.subject ?? ""), waiting) }
+        let revised =
+            switch try await next.open(in: session) {
+            case .file(let file): try await session.cluster.update(file) { session.warn([$0]) }
+            case .inputs(let inputs): try await session.cluster.update(inputs) { session.warn([$0]) }
+            }
         try await session.finish(revised, waiting)
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterAccess
 import LaunchModel
 import Operations
 
@@ -9,9 +10,16 @@ struct ShowCommand: StoreCommand {
     @Argument(help: "The assembly.")
     var name: String
 
+    @Flag(help: "Print the current revision's file, as its author wrote it.")
+    var file = false
+
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
+        if file {
+            let kept = try await session.cluster.keptFile(of: name)
+            return try session.print(kept) { kept.text }
+        }
         let detail = try await session.cluster.show(name)
         try session.print(detail) { detail.text(within: session.console.width) }
     }

@@ -40,12 +40,16 @@ async function readFile(file) {
 }
 
 export class Source {
-  /** @param {AbortSignal} signal @param {Values} draft Holds the fields of an Upload. @param {() => void} changed */
-  constructor(signal, draft, changed) {
+  /**
+   * @param {AbortSignal} signal @param {Values} draft Holds the fields of an Upload. @param {() => void} changed
+   * @param {string} [assembly] The assembly whose file is edited.
+   */
+  constructor(signal, draft, changed, assembly) {
     this.draft = draft;
+    this.assembly = assembly;
     this.isDragging = false;
     /** @type {Loaded<Check | undefined>} */
-    this.check = new Resource(signal, async () => this.isEmpty ? undefined : call("POST", "check", this.upload), 0);
+    this.check = new Resource(signal, async () => this.isEmpty ? undefined : call("POST", "check", this.request), 0);
     const checkSoon = debounced(signal, () => this.check.refresh());
     this.changed = () => {
       changed();
@@ -64,6 +68,11 @@ export class Source {
   get upload() {
     const { text, base64, fileName, entry } = this.draft;
     return { ...base64 ? { base64, entry: entry || undefined } : { text }, fileName: fileName || undefined };
+  }
+
+  /** The upload as the gateway needs it. An edited text is read among the files that its assembly keeps. */
+  get request() {
+    return this.assembly && !this.draft.base64 ? { ...this.upload, name: this.assembly, edited: true } : this.upload;
   }
 
   /** @param {Upload} upload */

@@ -20,18 +20,13 @@ import { askToKeep } from "./catalogue.js";
  */
 const drafts = new Map();
 
-/**
- * The last file that this tab has sent, by person and launch. The gateway can write no TOSCA, and none of a file's comments.
- * @type {Map<string, {revision: number, upload: Upload}>}
- */
-const sent = new Map();
-
 /** The form of a launch, or of an update of `current`. */
 class Proposal {
   /** @param {AbortSignal} signal @param {Upload} file @param {string[]} organisations @param {Assembly} [current] */
   constructor(signal, file, organisations, current) {
     this.signal = signal;
     this.current = current;
+    this.file = file;
     this.organisations = organisations;
     this.key = JSON.stringify([session.value?.email, current?.launch ?? [file, organisations]]);
     /**
@@ -49,7 +44,7 @@ class Proposal {
       this.edits++;
       this.plan = this.task.problem = undefined;
     };
-    this.source = new Source(signal, this.draft, this.edited);
+    this.source = new Source(signal, this.draft, this.edited, current?.name);
   }
 
   /**
@@ -61,6 +56,11 @@ class Proposal {
     return specification?.givenInputs?.includes(input) ? specification.inputs[input] : undefined;
   }
 
+  /** @param {string} input */
+  hadInput(input) {
+    return this.current?.specification.inputs[input] !== undefined;
+  }
+
   get body() {
     const { draft } = this;
     const check = this.source.check.value;
@@ -68,7 +68,7 @@ class Proposal {
       .filter(([name]) => !check?.valid || check.inputs.some(input => input.name === name));
     const resetInputs = typed.filter(([name, value]) => value === "" && this.given(name) !== undefined).map(([name]) => name);
     return {
-      ...this.source.upload, name: draft.name.trim() || undefined, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
+      ...this.source.request, name: draft.name.trim() || undefined, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
       ...this.current ? { resetInputs } : { organisation: draft.organisation },
     };
   }
@@ -79,7 +79,8 @@ class Proposal {
     /** @type {Plan} */
     const plan = await call("POST", "plan", this.body);
     if (plan.revision && !this.current) throw new Problem({ detail: `${plan.name} exists already. Give this one another name.` });
-    if (!plan.changed) throw new Problem({ detail: "This changes nothing. Edit the file or an input." });
+    const isSameFile = !this.draft.base64 && this.draft.text === this.file.text;
+    if (!plan.changed && isSameFile) throw new Problem({ detail: "This changes nothing. Edit the file or an input." });
     if (edits === this.edits) this.plan = plan;
   }
 
@@ -90,9 +91,9 @@ class Proposal {
       ? change("PUT", path`assemblies/${name}`, this.body, versionOf({ ...this.current, revision }))
       : change("POST", "assemblies", this.body)).finally(() => this.plan = undefined);
     drafts.delete(this.key);
-    sent.set(`${session.value?.email} ${answer.launch}`, { revision: answer.revision ?? 1, upload: this.source.upload });
     const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
-    tell(this.current ? `${name} rolls over to revision ${answer.revision}.` : `${name} is launched.`, { warnings: unseen });
+    const updated = answer.changed ? `${name} rolls over to revision ${answer.revision}.` : `The file of ${name} is saved.`;
+    tell(this.current ? updated : `${name} is launched.`, { warnings: unseen });
     if (!this.signal.aborted) location.hash = assemblyLink(name);
   }
 
@@ -100,9 +101,11 @@ class Proposal {
   drawInput({ name, description, missing, secret, default: fallback }) {
     const given = this.given(name);
     const binding = bind(this.draft, `input:${name}`, this.edited);
-    const isKept = given !== undefined && binding.value === undefined;
+    // The gateway hides a part of some values, such as the password in a URL. The rest must not be sent back as the value.
+    const isHidden = secret || given?.includes("(secret)");
+    const isKept = given === undefined ? isHidden && this.hadInput(name) : binding.value === undefined;
     return field(name, `input:${name}`, {
-      ...binding, ...secret ? { type: "password", autocomplete: "new-password" } : { value: binding.value ?? given },
+      ...binding, ...isHidden ? { type: "password", autocomplete: "new-password" } : { value: binding.value ?? given },
       required: missing && !this.current, placeholder: isKept ? "stays as it is" : fallback ?? (missing && "required"),
     }, description);
   }
@@ -110,9 +113,9 @@ class Proposal {
   draw() {
     const { draft, task, plan, source, current, organisations } = this;
     const check = source.check.value;
-    // The gateway's file has the values of inputs filled in, so a field for one would change nothing.
-    const isUsed = (/** @type {Input} */ { name }) => check?.form !== "assembly" || draft.base64 || draft.text.includes(`\${${name}`);
-    const inputs = check?.inputs.filter(input => input.missing || isUsed(input)) ?? [];
+    // A file that the gateway wrote from values uses none of the old inputs, so a field for one would change nothing.
+    const isUsed = (/** @type {Input} */ { name }) => check?.form !== "assembly" || draft.base64 || draft.text.includes(`\${${name}}`);
+    const inputs = check?.inputs.filter(input => isUsed(input) || input.missing && !this.hadInput(input.name)) ?? [];
     const newest = current && rowOf(current.name)?.revision;
     return task.form(() => this.plan ? this.carryOut(this.plan) : this.foresee(),
       newest && newest > Number(draft.revision)
@@ -122,9 +125,10 @@ class Proposal {
           !current && field("Name", "title", { ...bind(draft, "name", this.edited), placeholder: check?.name ?? "as in the file" }),
           organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation", this.edited)),
           inputs.length ? inputs.map(input => this.drawInput(input)) : aside("If the file uses inputs, they appear here."))),
-        h("div", { "aria-live": "polite" }, plan && drawPlan(plan)),
+        h("div", { "aria-live": "polite" },
+          plan && (plan.changed ? drawPlan(plan) : aside("Only the file's text changes. Everything runs on as it is."))),
         task.complaint(),
-        row(task.submitButton(!plan ? "Show plan" : current ? "Update" : "Launch"),
+        row(task.submitButton(!plan ? "Show plan" : !plan.changed ? "Save file" : current ? "Update" : "Launch"),
           current ? h("a.button", { href: assemblyLink(current.name), onclick: () => drafts.delete(this.key) }, "Cancel")
             : check?.valid
               && button("Keep in catalogue…", () => askToKeep(source.upload, draft.name || check.name, draft.organisation))))));
@@ -154,16 +158,16 @@ export function updateView({ signal, name }) {
   const start = new Resource(signal, async () => {
     /** @type {[Assembly, CurrentFile]} */
     const [assembly, file] = await Promise.all([get(path`assemblies/${name}`), get(path`assemblies/${name}/file`)]);
-    const own = sent.get(`${session.value?.email} ${assembly.launch}`);
-    const [upload, notes] = own && (own.revision === assembly.revision || !file.text)
-      ? [own.upload, [`This is the file that you sent for revision ${own.revision}.`]]
-      : [{ text: file.text ?? "", fileName: file.fileName }, file.reason ? [file.reason] : file.notes];
-    return { assembly, notes, proposal: new Proposal(signal, upload, [], assembly) };
+    return { assembly, file, proposal: new Proposal(signal, { text: file.text ?? "", fileName: file.fileName }, [], assembly) };
   }, 0);
   return () => [
     head(`Update ${name}`, "Edit the file, or paste or drop a new one. You see the plan before anything changes."),
-    loaded(start, "the file", ({ assembly, notes, proposal }) => may("operator", assembly.organisation)
-      ? [notes.map(note => h("p.need.busy", {}, note)), proposal.draw()]
+    loaded(start, "the file", ({ assembly, file, proposal }) => may("operator", assembly.organisation)
+      ? [
+        (file.reason ? [file.reason] : file.notes).map(note => h("p.need.busy", {}, note)),
+        file.plan && h("details", {}, h("summary", {}, "The CAMP plan"), h("pre.sheet.padded", {}, file.plan)),
+        proposal.draw(),
+      ]
       : empty(notAllowed)),
   ];
 }

@@ -1,0 +1,156 @@
+import AssemblyFile
+import Bundles
+import Foundation
+import LaunchModel
+import Operations
+import SecretHiding
+import TOSCA
+
+/// The revision that an update starts from.
+public struct EarlierRevision: Sendable {
+    public let specification: AssemblySpecification
+    /// nil if the revision has none, or the update does not need it.
+    public let file: KeptFile?
+    /// Values for inputs that a gateway has added to the file that it wrote from this revision's values.
+    public var addedInputs: [String: String] = [:]
+    private var packedFiles: [String: Data] = [:]
+    /// Why some packed files are missing.
+    private var fetchFailure: String?
+
+    public init(_ specification: AssemblySpecification, file: KeptFile? = nil) {
+        self.specification = specification
+        self.file = file
+    }
+
+    /// Reads the current revision's file from the store.
+    public init(_ assembly: Assembly, in store: LaunchStore) async throws {
+        self.init(
+            assembly.specification, file: try await store.source(of: assembly).flatMap { try? KeptFile(json: $0) })
+    }
+
+    /// Returns the kept file.
+    public func requireFile() throws(OperationError) -> KeptFile {
+        if let file { return file }
+        throw OperationError(
+            .refused,
+            "the file of revision \(specification.revisionNumber) of \(specification.name) is not kept; "
+                + "give it once with megam update FILE")
+    }
+
+    /// Gets a template's large artifacts out of the revision's bundles. A failure counts only if an artifact is read.
+    public mutating func fetchPackedFiles(_ fetch: (FileBundle) async throws -> PackedBundle) async {
+        let wanted = Dictionary(grouping: file?.package?.packed ?? [:], by: \.value).mapValues { $0.map(\.key) }
+        let count = file?.package?.packed.count ?? 0
+        for bundle in Set(specification.components.compactMap(\.files)) where packedFiles.count < count {
+            do {
+                for packed in try await fetch(bundle).files() {
+                    guard let paths = wanted[Data(packed.digest)] else { continue }
+                    let content = try Data(packed.read())
+                    for path in paths { packedFiles[path] = content }
+                }
+            } catch { fetchFailure = "\(error)" }
+        }
+    }
+
+    /// Reads the kept file with other inputs. Counts and policies that commands have set stay.
+    ///
+    /// - Throws: ``SourceError`` or `OperationError`.
+    public func load(inputs: [String: String], resetting reset: [String]) throws -> LoadedAssembly {
+        let source = try open(text: requireFile().text)
+        return try source.load(name: specification.name, inputs: inputs, resetting: reset, after: self, isEdit: true)
+    }
+
+    /// Whether a text is of the kept file's form, so that it can take that file's place.
+    func accepts(_ text: String) -> Bool {
+        guard let file, text.utf8.count <= TOSCA.maximumFileBytes else { return false }
+        return TOSCA.isTemplate(Array(text.utf8)) == (file.package != nil)
+    }
+
+    /// Opens a text among the files that are kept with the revision.
+    func open(text: String) throws -> SourceFile {
+        let file = try requireFile()
+        var excerpt = file.excerpt(text: text, packedFiles: packedFiles)
+        for bundle in specification.components.compactMap(\.files) {
+            excerpt.bundles["bundle:\(bundle.digest)"] = bundle
+        }
+        var source = try SourceFile(excerpt)
+        source.isKept = true
+        let advice = "\(fetchFailure ?? "the nodes do not have it"); update with the template itself"
+        for path in (file.package?.packed ?? [:]).keys where packedFiles[path] == nil {
+            source.unreadable[path] = advice
+        }
+        return source
+    }
+
+    /// Returns the specification with every input marked as given whose value a file's default would not bring back.
+    fileprivate func carrying(into outline: AssemblyOutline, from source: SourceFile) throws -> AssemblySpecification {
+        var earlier = specification
+        if source.isUpload {
+            // A file that a gateway wrote leaves secrets without a value, even those that came from defaults.
+            let filter = SecretFilter(SecretInputs.values(of: [earlier]))
+            let unseen = earlier.inputs.filter {
+                filter.hide($0.value) != $0.value && outline.inputs[$0.key] == .some(nil)
+            }
+            earlier.givenInputs? += unseen.keys
+        }
+        guard source.isKept, let file else { return earlier }
+        // An update that changed nothing may have replaced the file, and given an old default as an input.
+        let defaults = try open(text: file.text).outline().inputs
+        let differing = specification.inputs.filter { name, value in
+            // A template's default may be computed from other inputs.
+            file.package == nil ? defaults[name] != value : defaults[name] == .some(nil)
+        }
+        earlier.givenInputs = (earlier.givenInputs ?? []) + differing.keys
+        return earlier
+    }
+
+    /// Reads the kept file as the revision did, to learn what commands have changed since.
+    fileprivate func asWritten() throws -> AssemblySpecification {
+        guard !specification.isFromFile, let file else { return specification }
+        let source = try open(text: file.text)
+        let outline = try source.outline()
+        let earlier = try carrying(into: outline, from: source)
+        let inputs = try CarriedInputs(given: [:], reset: [], outline: outline, earlier: earlier).values
+        return try source.load(name: specification.name, inputs: inputs).specification
+    }
+}
+
+extension SourceFile {
+    /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
+    ///
+    /// - Parameters:
+    ///   - reset: inputs that return to the file's default.
+    ///   - earlier: nil if the assembly is not launched.
+    ///   - isEdit: counts and policies that commands have set stay, unless this file differs there from the kept one.
+    /// - Throws: ``SourceError`` or `OperationError`.
+    public func load(
+        name: String?, inputs: [String: String], resetting reset: [String], after earlier: EarlierRevision?,
+        isEdit: Bool = false
+    ) throws -> LoadedAssembly {
+        let outline = try outline()
+        let added = (earlier?.addedInputs ?? [:]).filter { outline.inputs[$0.key] == .some(nil) }
+        let carried = try CarriedInputs(
+            given: inputs.merging(added) { given, _ in given }, reset: reset, outline: outline,
+            earlier: earlier?.carrying(into: outline, from: self))
+        var loaded = try load(name: name, inputs: carried.values)
+        guard isKept, let earlier, let kept = earlier.file else {
+            loaded.warnings += carried.warnings
+            return loaded
+        }
+        loaded.basis = earlier.specification.revisionNumber
+        if loaded.file?.text == kept.text {
+            loaded.file = kept
+        } else {
+            loaded.warnings += carried.warnings
+        }
+        if isEdit {
+            let merged = try loaded.specification.keepingChanges(from: earlier.asWritten(), to: earlier.specification)
+            loaded.keepsChanges = merged != loaded.specification
+            loaded.specification = merged
+        } else if let others = loaded.file?.otherFiles, !others.isEmpty {
+            let names = others.prefix(5).joined(separator: ", ") + (others.count > 5 ? " …" : "")
+            loaded.warnings.append("these files stay as they are: \(names); send an archive to change them")
+        }
+        return loaded
+    }
+}

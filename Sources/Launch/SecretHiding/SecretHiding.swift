@@ -1,0 +1,10 @@
+// # SecretHiding: which inputs are secret, and texts without them
+//
+//   declaration in the file ──┐
+//                             ├─ SecretInputs ──▶ secret values ──▶ SecretFilter ──▶ text with "(secret)"
+//   otherwise SecretNames ────┘
+//
+// Inputs are substituted before an assembly is stored, so a secret is found by its value. Hiding applies to answers and
+// logs. It never changes a specification or what runs.
+//
+// The module is pure. The gateway, the analytics, the engine and the agent use it.
