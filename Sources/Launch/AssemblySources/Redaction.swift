@@ -13,15 +13,16 @@ public struct Redaction: Sendable {
     private static let structuralFields: Set<Substring> = Set(
         """
         action assembly cause component components dependsOn digest directory field fields form formerState from id \
-        instance instances kind name network node onChange onDisconnect organisation part policy position pull removedJobs \
+        holder instance instances kind name names network node onChange onDisconnect organisation part policy position pull removedJobs \
         severity source state status stream subject to tone topic when
         """.split(separator: " "))
     /// Users choose the keys within these fields.
     private static let freeFields: Set = ["inputs", "environment", "outputs", "labels", "bound", "hindrances"]
-    private static let portPhrase = " on port "
+    /// The key of ``Cause/holder``.
+    private static let holderField = "holder"
 
     private let filter: SecretFilter
-    private let mayName: @Sendable (_ assembly: String) -> Bool
+    let mayName: @Sendable (_ assembly: String) -> Bool
 
     package init(secrets: Set<String>, mayName: @escaping @Sendable (_ assembly: String) -> Bool) {
         filter = SecretFilter(secrets)
@@ -41,11 +42,8 @@ public struct Redaction: Sendable {
     /// Whether there is no secret to hide.
     public var isEmpty: Bool { filter.values.isEmpty }
 
-    /// Redacts a value, a sentence or a line of a log.
-    public func hide(_ text: String) -> String {
-        let hidden = filter.hide(text)
-        return Self.mentionsPort(Array(text.utf8)) ? hidingPortHolders(in: hidden) : hidden
-    }
+    /// Redacts a value or a line of a log.
+    public func hide(_ text: String) -> String { filter.hide(text) }
 
     /// Redacts a line whose rest is still to come. It drops an end that may be the beginning of a secret.
     public func hideUnfinished(_ text: String) -> String { filter.hideUnfinished(text) }
@@ -53,35 +51,45 @@ public struct Redaction: Sendable {
     /// Redacts every text in an answer, so that fields that are added later are covered too.
     public func hide<Answer: Codable>(in answer: Answer) throws -> Answer {
         let json = Array(try JSONEncoder().encode(answer))
-        guard !isEmpty || Self.mentionsPort(json) else { return answer }
-        return try JSONDecoder().decode(Answer.self, from: Data(hide(try JSONTree(json: json)).json))
+        let marks = ["\"\(Self.holderField)\"", ReleasedSentences.portPhrase]
+        guard !isEmpty || marks.contains(where: { json[...].pieces(between: Array($0.utf8)).count > 1 }) else {
+            return answer
+        }
+        let tree = try JSONTree(json: json)
+        return try JSONDecoder().decode(Answer.self, from: Data(hide(tree, strangers: strangers(in: tree)).json))
     }
 
-    private func hide(_ tree: JSONTree, field: String = "", isFree: Bool = false) -> JSONTree {
+    /// Returns the holders in an answer's causes that the reader may not see.
+    private func strangers(in tree: JSONTree) -> Set<String> {
         switch tree {
-        case .text(let text) where isFree || !Self.structuralFields.contains(field[...]):
-            let hidden = hide(text)
-            return hidden == text || (!isFree && Timestamp(rfc3339: text) != nil) ? tree : .text(hidden)
-        case .array(let elements): return .array(elements.map { hide($0, field: field, isFree: isFree) })
-        case .object(var fields):
-            let isFree = isFree || Self.freeFields.contains(field)
-            for (key, value) in fields { fields[key] = hide(value, field: key, isFree: isFree) }
-            return .object(fields)
-        default: return tree
+        case .array(let elements): return elements.reduce(into: []) { $0.formUnion(strangers(in: $1)) }
+        case .object(let fields):
+            return fields.reduce(into: []) { found, field in
+                if field.key == Self.holderField, case .text(let name) = field.value, let holder = InstanceID(name) {
+                    if !mayName(holder.assembly) { found.insert(name) }
+                } else if !Self.freeFields.contains(field.key) {
+                    found.formUnion(strangers(in: field.value))
+                }
+            }
+        default: return []
         }
     }
 
-    private static func mentionsPort(_ bytes: [UInt8]) -> Bool {
-        bytes[...].pieces(between: Array(portPhrase.utf8)).count > 1
-    }
-
-    /// Placement says `has shop.web.0 on port 80`. No other sentence of one assembly names another.
-    private func hidingPortHolders(in text: String) -> String {
-        text.components(separatedBy: Self.portPhrase).map { piece in
-            guard let word = piece.split(separator: " ").last, piece.hasSuffix("has \(word)"),
-                let holder = InstanceID(word), !mayName(holder.assembly)
-            else { return piece }
-            return piece.dropLast(word.count) + "another instance"
-        }.joined(separator: Self.portPhrase)
+    private func hide(_ tree: JSONTree, field: String = "", isFree: Bool = false, strangers: Set<String>) -> JSONTree {
+        switch tree {
+        case .text(let text) where isFree || !Self.structuralFields.contains(field[...]):
+            let hidden = hide(text, strangers: strangers)
+            return hidden == text || (!isFree && Timestamp(rfc3339: text) != nil) ? tree : .text(hidden)
+        case .array(let elements):
+            return .array(elements.map { hide($0, field: field, isFree: isFree, strangers: strangers) })
+        case .object(var fields):
+            let isFree = isFree || Self.freeFields.contains(field)
+            if !isFree, case .text(let name)? = fields[Self.holderField], strangers.contains(name) {
+                fields[Self.holderField] = nil
+            }
+            for (key, value) in fields { fields[key] = hide(value, field: key, isFree: isFree, strangers: strangers) }
+            return .object(fields)
+        default: return tree
+        }
     }
 }

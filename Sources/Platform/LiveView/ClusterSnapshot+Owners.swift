@@ -51,7 +51,8 @@ extension ClusterSnapshot {
                 guard scope.includes(owner(of: name, at: request.position)) else { return nil }
                 var shown = request
                 if request.value.state != .done, let reason = request.value.reason {
-                    shown.value.reason = hide(reason, of: name, at: request.position)
+                    (shown.value.reason, shown.value.cause) = hide(
+                        reason, because: request.value.cause, of: name, at: request.position)
                 }
                 return shown
             }
@@ -76,12 +77,48 @@ extension ClusterSnapshot {
         }
     }
 
-    /// Redacts a sentence that was written at a revision, or withholds it if that launch's secrets are not known.
-    public func hide(_ sentence: String, of name: String, at revision: Int64) -> String {
-        if let entry = entries[name], entry.launch <= revision { return redaction(of: name).hide(sentence) }
-        guard let (launch, secrets) = departed[name], launch <= revision else {
-            return "(not shown, because it may quote a secret of the destroyed assembly)"
+    /// Redacts an event that was written at a revision.
+    public func hide(_ event: AssemblyEvent, of name: String, at revision: Int64) -> AssemblyEvent {
+        var event = event
+        (event.text, event.cause) = hide(event.text, because: event.cause, of: name, at: revision)
+        return event
+    }
+
+    /// Redacts the record of the launch at a revision.
+    public func hide(_ record: AssemblyRecord, of name: String, at revision: Int64) -> AssemblyRecord {
+        var shown = record
+        shown.notes = nil
+        (shown.cause, shown.rolloutCause, shown.blockers) = (nil, nil, record.hindrances.map { _ in [:] })
+        if let reason = record.reason {
+            (shown.reason, shown.cause) = hide(reason, because: record.cause, of: name, at: revision)
         }
-        return Redaction(secrets: secrets) { $0 == name }.hide(sentence)
+        if let rollout = record.rollout {
+            (shown.rollout, shown.rolloutCause) = hide(rollout, because: record.rolloutCause, of: name, at: revision)
+        }
+        for (instance, text) in record.hindrances ?? [:] {
+            let hidden = hide(text, because: record.blockers?[instance], of: name, at: revision)
+            shown.hindrances?[instance] = hidden.sentence
+            shown.blockers?[instance] = hidden.cause
+        }
+        return shown
+    }
+
+    /// Redacts a sentence that was written at a revision, or withholds it if that launch's secrets are not known.
+    private func hide(_ sentence: String, because cause: Cause?, of name: String, at revision: Int64)
+        -> (sentence: String, cause: Cause?)
+    {
+        if let entry = entries[name], entry.launch <= revision {
+            return redaction(of: name).hide(sentence, because: cause)
+        }
+        guard let (launch, secrets) = departed[name], launch <= revision else {
+            let bare = cause?.map { ($0.detail, $0.lastLines, $0.text, $0.holder) = (nil, nil, nil, nil) }
+            return ("(not shown, because it may quote a secret of the destroyed assembly)", bare)
+        }
+        return Redaction(secrets: secrets) { $0 == name }.hide(sentence, because: cause)
+    }
+
+    /// Redacts a sentence without a cause.
+    public func hide(_ sentence: String, of name: String, at revision: Int64) -> String {
+        hide(sentence, because: nil, of: name, at: revision).sentence
     }
 }

@@ -72,7 +72,7 @@ extension Launches {
                     return nil
                 }
                 var entry = entry
-                entry.event.text = snapshot.hide(entry.event.text, of: entry.assembly, at: entry.position.revision)
+                entry.event = snapshot.hide(entry.event, of: entry.assembly, at: entry.position.revision)
                 return entry
             }
             if !scope.includes(name.flatMap(snapshot.organisation)) {
