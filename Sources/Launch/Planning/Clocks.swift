@@ -14,6 +14,8 @@ struct Clocks: Sendable {
         case ending(InstanceID, token: Int64)
         /// A revision finds no node for an instance.
         case unplaced(InstanceID, revision: Int)
+        /// A node has not passed the preflight for an instance's revision.
+        case unprepared(InstanceID, revision: Int)
         /// An agent of the first release has no run of an instance.
         case halted(InstanceID)
     }

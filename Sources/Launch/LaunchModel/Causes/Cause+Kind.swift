@@ -123,6 +123,18 @@ extension Cause {
         case lingering
         case oldRunEnding = "old-run-ending"
 
+        // Preflights, and the things that they find missing
+        case preparing
+        case preflightFailed = "preflight-failed"
+        case preflightTimedOut = "preflight-timed-out"
+        case imageUnavailable = "image-unavailable"
+        case filesUnavailable = "files-unavailable"
+        case secretUnavailable = "secret-unavailable"
+        case portInUse = "port-in-use"
+        case userUnavailable = "user-unavailable"
+        case programUnavailable = "program-unavailable"
+        case directoryUnavailable = "directory-unavailable"
+
         // Blockers
         case noNodeFits = "no-node-fits"
         case notPlaced = "not-placed"

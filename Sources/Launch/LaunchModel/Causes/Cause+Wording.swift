@@ -146,6 +146,15 @@ extension Cause {
         case .lingering: "\(subject) lingers while its clients follow"
         case .oldRunEnding: "the old run of \(who) is ending"
 
+        // Preflights. The agent's words name the missing thing and the remedy.
+        case .preparing: "\(place) prepares the next run of \(who)\(details)"
+        case .preflightFailed: "\(place) cannot prepare the next run of \(who)\(because)"
+        case .preflightTimedOut:
+            "\(place) has not prepared the next run of \(who) after \(duration) (update.healthy-within)\(details)"
+        case .imageUnavailable, .filesUnavailable, .secretUnavailable, .portInUse, .userUnavailable,
+            .programUnavailable, .directoryUnavailable:
+            detail ?? "its agent gives no reason"
+
         // Blockers
         case .noNodeFits:
             "no node can take \(who): "

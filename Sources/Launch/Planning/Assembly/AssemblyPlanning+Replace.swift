@@ -51,7 +51,11 @@ extension AssemblyPlanning {
         let overlaps = mayOverlap(old, component)
         // A new version must prove itself before more instances get it. Any other overlap costs nothing.
         let isSafe = overlaps && (old.component.runsLike(component) || goal.isRestoring)
-        guard admit(old, &turn, ignoringStuck: isSafe), overlaps || letGo(old) else { return }
+        let isAdmitted =
+            isSafe
+            ? admit(old, &turn, ignoringStuck: true)
+            : admit(old, &turn, ignoringStuck: false, toRun: component, on: node)
+        guard isAdmitted, overlaps || letGo(old) else { return }
         let new = create(old.instance, component, on: node, after: old)
         if overlaps {
             roster.change(new) {

@@ -68,6 +68,7 @@ extension AssemblyPlanning {
             return ending.map { Cause(.oldRunEnding, instance: $0) }
         }
         if let reason = progress.refusals[instance] ?? progress.waits[instance] { return reason }
+        if let preparation = progress.preparations[instance] { return preparation }
         guard let newest = roster[instance].last else { return Cause(.unplaced, instance: instance) }
         if let leaving = roster[instance].first(where: { $0.notes.isWithdrawn == true }) {
             return leaving.cause(.lingering)

@@ -77,7 +77,7 @@ extension AssemblyPlanning {
     }
 
     private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn, because reason: Cause.Kind) {
-        guard admit(old, &turn, ignoringStuck: false), letGo(old) else { return }
+        guard admit(old, &turn, ignoringStuck: false, toRun: turn.component, on: old.node), letGo(old) else { return }
         var new = old
         if nodes.knowsRevisions(old.node) {
             new.assignment.revision = max(goal.number, (old.assignment.revision ?? 1).following)

@@ -22,6 +22,14 @@ struct IdealAgents {
                     changes.append((Keys.report(node, instance), .delete))
                 }
             }
+            for (instance, orders) in assembly.preflights {
+                for (node, stored) in orders {
+                    guard var order = stored.value, order.result?.hasPassed != true else { continue }
+                    order.result = Preflight.Result()
+                    order.result?.hasPassed = true
+                    changes.append((Preflight.ID(instance, on: node).key, .put(order.json, createRevision: 1)))
+                }
+            }
             for holding in assembly.assignments.keys.flatMap(assembly.holdings) where view.alive[holding.node] != nil {
                 guard let report = nextReport(on: holding, earlier, now), report != holding.latest else { continue }
                 changes.append((Keys.report(holding.node, holding.instance), .put(report.json, createRevision: 1)))

@@ -108,6 +108,9 @@ struct Oracle {
             let home = own.first?.node ?? before.newestData(of: instance) ?? seat.node
             require(home == seat.node, "\(instance) leaves its data on \(home)")
         }
+        if wanted.state == .running {
+            judgePreflight(of: seat, replacing: own, new: new, isTrial: isChange && !isRestoring)
+        }
         guard isChange, own.contains(where: \.serves) else { return }
         for other in new where seat.component.prerequisites.contains(other.instance.component) {
             require(
@@ -125,6 +128,18 @@ struct Oracle {
         let hit = siblings.filter { !$0.serves && !$0.isDone && $0.component.runsLike(seat.component) }
         require(
             hit.count <= max(1, seat.component.update?.maxUnavailable ?? 1), "\(instance) goes beyond max-unavailable")
+    }
+
+    /// A healthy run makes way only after a passed preflight, and a new version starts beside it only after one.
+    private mutating func judgePreflight(of seat: Seat, replacing own: [Seat], new: [Seat], isTrial: Bool) {
+        guard own.count == 1, let old = own.first, old.serves,
+            isTrial || !new.contains(where: { $0.instance == old.instance && $0.token == old.token && $0.serves }),
+            before.value(Keys.node(seat.node), NodeRecord.self)?.has(Capability.preflights) == true
+        else { return }
+        let order: Preflight? = before.value(Preflight.ID(seat.instance, on: seat.node).key)
+        require(
+            order?.result?.hasPassed == true && order?.component.runsLike(seat.component) == true,
+            "\(seat.instance) is replaced without a preflight")
     }
 
     /// Judges the end of a healthy run, if the transaction ends it.

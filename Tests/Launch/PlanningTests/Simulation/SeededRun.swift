@@ -14,6 +14,7 @@ struct SeededRun {
     static func failure(seed: UInt64) -> String? {
         var run = SeededRun(cluster: SimulatedCluster(seed: seed), dice: Dice(seed: ~seed))
         run.cluster.oracle.isGentle = seed % 2 == 1
+        if seed.isMultiple(of: 3) { run.cluster.agents[1].downgrade(&run.cluster.store) }
         for _ in 0..<900 where run.cluster.oracle.complaints.isEmpty {
             run.actAsUser()
             run.causeFault()
@@ -52,8 +53,8 @@ struct SeededRun {
         cluster.revise(name) { content in
             for index in content.components.indices where dice.one(in: 2) {
                 content.components[index].arguments = ["\(dice.next())"]
-                let faults = ["sick", "crash", content.components[index].isJob == true ? "late" : "lucky"]
-                content.components[index].command = dice.one(in: 4) ? faults[dice.number(0...2)] : "run"
+                let faults = ["sick", "crash", "absent", content.components[index].isJob == true ? "late" : "lucky"]
+                content.components[index].command = dice.one(in: 4) ? faults[dice.number(0...3)] : "run"
                 if dice.one(in: 3) {
                     content.components[index].requirements.resources.millicores = 100 * Int64(dice.number(0...5))
                 }

@@ -75,7 +75,7 @@ struct SimulatedAgent {
         self.name = name
         record = NodeRecord(
             name: name, address: name, agentAddress: "", capacity: Resources(millicores: millicores), version: "1")
-        record.features = [Feature.revisions.rawValue]
+        record.features = [Feature.revisions.rawValue] + Capability.names(of: .agent)
         lease = "\(name)-0"
     }
 
@@ -93,6 +93,12 @@ struct SimulatedAgent {
     }
 
     mutating func comeBack() { link = .up }
+
+    /// Becomes an agent of release 0.2, which knows no preflights.
+    mutating func downgrade(_ store: inout SimulatedStore) {
+        record.features = [Feature.revisions.rawValue]
+        store.put(Keys.node(name), record)
+    }
 
     /// Comes back with room for everything.
     mutating func enlarge(_ store: inout SimulatedStore) {
@@ -211,7 +217,7 @@ struct SimulatedAgent {
                 // The loop comes to rest, so that a test can wait for a quiet store.
                 run.until = run.failures < Report.troublingFailures ? now + 100 : .max
             } else if run.isLive, now >= run.until {
-                run.isUnhealthy = wanted.component.command == "sick" || sick == instance
+                run.isUnhealthy = ["sick", "absent"].contains(wanted.component.command) || sick == instance
                 if run.state == .starting, !run.isUnhealthy {
                     run.healthySince = now
                     run.until = now + Self.workTime(of: wanted.component)

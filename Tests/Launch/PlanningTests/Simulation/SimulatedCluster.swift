@@ -9,6 +9,7 @@ struct SimulatedCluster {
     var agents: [SimulatedAgent]
     /// The last one leads; those before it do not know that they lead no longer.
     var engines: [SimulatedEngine] = []
+    var preflights = SimulatedPreflights()
     var oracle = Oracle()
     var now: Int64 = 0
     /// Nothing lags and nothing is lost.
@@ -32,6 +33,7 @@ struct SimulatedCluster {
         for index in agents.indices {
             agents[index].tick(&store, &dice, at: now, lags: !isCalm, breaks: !isCalm && !oracle.isGentle)
         }
+        preflights.tick(&store, &dice, agents: agents, isFlaky: !isCalm)
         var oracle = oracle
         for index in engines.indices {
             engines[index].tick(&store, &dice, at: now, isCalm: isCalm) { [now] in

@@ -1,0 +1,98 @@
+import LaunchModel
+
+/// Has a node try what a new run needs before the old run is touched. docs/decisions/041-preflights.md has the reasons.
+extension AssemblyPlanning {
+    private enum Verdict { case passed, pending, failed }
+
+    /// The least time for a preflight. `healthy-within` may be shorter, because it was chosen for a start alone.
+    private static let shortestPreflightMilliseconds: Int64 = 10_000
+
+    /// Returns whether it is an instance's turn and `node` is ready for its next run. Until then the old run keeps its
+    /// address.
+    mutating func admit(
+        _ old: Holding, _ turn: inout Turn, ignoringStuck: Bool, toRun component: ComponentSpecification,
+        on node: String
+    ) -> Bool {
+        var claimed = turn
+        guard admit(old, &claimed, ignoringStuck: ignoringStuck) else { return false }
+        let verdict = needsPreflight(old, on: node) ? preflight(old, component, on: node, turn) : .passed
+        // A failed preflight gives up its share of `max-unavailable`, or a drain would wait behind it for ever.
+        if verdict != .failed { turn = claimed }
+        if verdict == .pending, node != old.node {
+            // The next instance of this round should choose its node as if this one were there already.
+            var next = Holding(node: node, assignment: old.assignment)
+            next.assignment.component = component
+            placement.occupy(next.claim)
+        }
+        return verdict == .passed
+    }
+
+    /// A run that is out of service for a moment is protected too. A run that the update itself has brought is not.
+    private func needsPreflight(_ old: Holding, on node: String) -> Bool {
+        guard goal.wanted.state == .running, nodes.records[node]?.value?.has(Capability.preflights) == true
+        else { return false }
+        let isLive = old.assignment.run && old.latest?.state.isLive == true
+        return old.isRunning || (isLive && goal.isOutdated(old) && !goal.isOnTrial(old))
+    }
+
+    private mutating func preflight(_ old: Holding, _ component: ComponentSpecification, on node: String, _ turn: Turn)
+        -> Verdict
+    {
+        let instance = old.instance
+        // Passes on other nodes are kept, so that a choice that wavers between two nodes comes to an end.
+        var orders = (view.preflights[instance] ?? [:]).compactMapValues(\.value).filter {
+            $0.value.replaces == old.token && $0.value.component.runsLike(component)
+                && ($0.key == node || $0.value.result?.hasPassed == true)
+        }
+        let order =
+            orders[node]
+            ?? Preflight(replaces: old.token, component: component, ports: portsToCheck(of: component, on: node))
+        orders[node] = order
+        progress.preflights[instance] = orders
+        if order.result?.hasPassed == true { return .passed }
+
+        let decidesUpdate = goal.isUpdating && goal.isOutdated(old)
+        if let failure = order.result?.lastingFailure {
+            let cause = Cause(.preflightFailed, instance: instance, node: node, because: [failure.cause])
+            progress.blockers[instance] = cause
+            if decidesUpdate, progress.failure == nil { progress.failure = cause }
+            return .failed
+        }
+        let step = order.result?.failure?.detail ?? order.result?.step
+        progress.preparations[instance] = Cause(.preparing, instance: instance, node: node, detail: step)
+        guard decidesUpdate else { return .pending }
+        progress.isTimed = true
+        let limit = max(turn.rule.healthyWithinMilliseconds, Self.shortestPreflightMilliseconds)
+        if draft.clocks.hasHeld(.unprepared(instance, revision: goal.number), for: limit), progress.failure == nil {
+            progress.failure = Cause(
+                .preflightTimedOut, instance: instance, node: node, milliseconds: limit, detail: step)
+        }
+        return .pending
+    }
+
+    /// Leaves out the ports of the assembly's own runs at that address. Placement has found that those runs make way.
+    private func portsToCheck(of component: ComponentSpecification, on node: String) -> [Int] {
+        guard !component.fixedPorts.isEmpty else { return [] }
+        let neighbours = view.reports.values.joined().filter { nodes.address($0.key) == nodes.address(node) }
+        let held = Set(neighbours.compactMap(\.value.value).filter(\.state.isLive).compactMap(\.ports?.values).joined())
+        return component.fixedPorts.filter { !held.contains($0) }
+    }
+}
+
+extension Preflight.Failure {
+    fileprivate var cause: Cause {
+        let causeKind: Cause.Kind =
+            switch kind {
+            case .image: .imageUnavailable
+            case .files: .filesUnavailable
+            case .secret: .secretUnavailable
+            case .port: .portInUse
+            case .user: .userUnavailable
+            case .program: .programUnavailable
+            case .directory: .directoryUnavailable
+            default: .other
+            }
+        // The subject is foreign text that may hold a secret input, and only `detail` is redacted.
+        return Cause(causeKind, port: kind == .port ? Int(subject) : nil, detail: detail)
+    }
+}
