@@ -6,13 +6,16 @@ extension Inventory {
     static let engineRanges: [KeyRange] = [.prefix(Keys.engineElection + "/"), .key(Keys.engineStatus)]
 
     /// Names the leading engine, if it is of the first release.
-    var oldEngine: Cause? {
+    var oldEngine: Cause? { leader(lacking: Feature.revisions.rawValue).map { Cause(.oldEngine, name: $0) } }
+
+    /// Returns the name of the leading engine, if it does not list a feature.
+    fileprivate func leader(lacking feature: String) -> String? {
         // The status outlasts its writer, so it counts only if the present leader wrote it.
         guard let leader = engineLeader, let status = engineStatus, status.modRevision > leader.createRevision,
             leader.value.elementsEqual(status.value.leader.utf8),
-            status.value.features?.contains(Feature.revisions.rawValue) != true
+            status.value.features?.contains(feature) != true
         else { return nil }
-        return Cause(.oldEngine, name: status.value.leader)
+        return status.value.leader
     }
 
     var oldEngineComplaint: String? { oldEngine?.fact }
@@ -49,6 +52,39 @@ extension LaunchStore {
                 "\(subject) needs a newer gulpd on \(old.joined(separator: ", ")); upgrade gulpd there, and megamd after it"
         }
         return cluster.oldEngine.map { "\(subject) needs a newer megamd: \($0.sentence)" }
+    }
+
+    /// Returns why a live agent or the leading engine would drop one of the specification's fields, if one would.
+    func capabilityComplaint(about specification: AssemblySpecification) async throws -> String? {
+        var seen: Set<Capability> = []
+        let needs = specification.components.flatMap { component in
+            component.neededCapabilities.filter { seen.insert($0.capability).inserted }.map {
+                (field: "components.\(component.name).\($0.field)", capability: $0.capability)
+            }
+        }
+        guard !needs.isEmpty else { return nil }
+        let cluster = try await inventory([.prefix(Keys.nodes)] + Inventory.engineRanges)
+        for (field, capability) in needs {
+            switch capability.program {
+            case .engine:
+                guard let leader = cluster.leader(lacking: capability.name) else { continue }
+                return "\(field) needs a newer megamd than \(leader), which leads; \(Inventory.oldEngineAdvice)"
+            case .agent:
+                var old = cluster.nodes.filter { $0.value.value.features?.contains(capability.name) != true }.map(\.key)
+                if old.isEmpty { continue }
+                let presences = try await inventory([.prefix(Keys.agents)]).presences
+                old.removeAll { presences[$0] == nil }
+                if old.isEmpty { continue }
+                return "\(field) needs a newer gulpd on \(old.sorted().joined(separator: ", ")); upgrade gulpd there"
+            }
+        }
+        return nil
+    }
+
+    func requireCapabilities(for specification: AssemblySpecification) async throws {
+        if let complaint = try await capabilityComplaint(about: specification) {
+            throw OperationError(.refused, complaint)
+        }
     }
 
     func requireUpgrade(for subject: String) async throws {

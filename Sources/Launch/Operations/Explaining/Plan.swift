@@ -62,6 +62,7 @@ extension LaunchStore {
             novelty = plan.changed ? "a new revision of \(file.name)" : nil
         }
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
+        if let complaint = try await capabilityComplaint(about: goal) { plan.warnings.append(complaint) }
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed)
         plan.instances = forecast.fates.map { Plan.Step($0, as: goal.component($0.instance.component), dryRun) }
