@@ -328,7 +328,7 @@ addWing(
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["Guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),
-        .testTarget(name: "AgentTests", dependencies: ["Agent", "TestSupport"] + nio),
+        .testTarget(name: "AgentTests", dependencies: ["Agent", "SeededRandom", "TestSupport"] + nio),
     ])
 
 addWing(
