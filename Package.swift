@@ -279,6 +279,7 @@ addWing(
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry", "SecretHiding"]),
+        .testTarget(name: "OperationsTests", dependencies: ["Operations"]),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(
             name: "Engine",

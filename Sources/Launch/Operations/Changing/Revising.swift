@@ -26,6 +26,8 @@ struct RevisionDraft {
     var restores: Int?
     var source = RevisionSource()
     var warnings: [String] = []
+    /// Warnings about images. They count also if nothing changes, because a moved tag may have gone unseen.
+    var pinWarnings: [String] = []
 }
 
 extension LaunchStore {
@@ -52,6 +54,7 @@ extension LaunchStore {
             let draft = try await makeDraft(assembly)
             try draft.specification.requireSound(named: name)
             var result = Revised(name: name, launch: assembly.launch, revision: assembly.specification.revisionNumber)
+            result.warnings = draft.pinWarnings
             result.changed = !draft.specification.hasContent(of: assembly.specification)
             if result.changed { try await requireUpgrade(for: "a new revision of \(name)") }
             try await prepare()
@@ -63,7 +66,7 @@ extension LaunchStore {
             guard result.changed else {
                 // A new comment makes no revision, but the next update must start from the new text.
                 if let newFile {
-                    result.warnings = await keep(newFile, of: name, revision: result.revision, if: unchanged)
+                    result.warnings += await keep(newFile, of: name, revision: result.revision, if: unchanged)
                 }
                 result.request = try await openRequest(of: assembly)
                 return result
@@ -74,7 +77,7 @@ extension LaunchStore {
             result.revision += 1
             result.restores = draft.restores
             result.changes = FieldChange.between(assembly.specification, draft.specification)
-            result.warnings = draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
+            result.warnings += draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
             return result
         }
     }

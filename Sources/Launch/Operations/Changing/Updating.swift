@@ -42,6 +42,7 @@ extension LaunchStore {
         if !current.isFromFile {
             draft.warnings = file.overrides(current, lastFromFile: try await history(of: assembly).lastFromFile)
         }
+        draft.pinWarnings = try await pinImages(of: &draft.specification, replacing: current)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }
         if hasNewValue, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) {
@@ -80,6 +81,7 @@ extension LaunchStore {
             }
             var draft = try history.restoring(target)
             if history.status(of: target) == .failed { draft.warnings.append("revision \(target) has failed before") }
+            draft.warnings += draft.specification.rollbackWarnings(replacing: assembly.specification)
             return draft
         }
     }

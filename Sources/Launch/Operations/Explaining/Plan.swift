@@ -58,14 +58,18 @@ extension LaunchStore {
             plan.changed = !draft.specification.hasContent(of: assembly.specification)
             plan.changes = FieldChange.between(assembly.specification, draft.specification)
             if plan.changed { plan.warnings = draft.warnings + assembly.warnings(about: draft.specification) }
+            plan.warnings += draft.pinWarnings
             if let rollout = assembly.record?.rollout { plan.warnings.append("an update is under way: \(rollout)") }
             novelty = plan.changed ? "a new revision of \(file.name)" : nil
+        } else {
+            plan.warnings = try await pinImages(of: &goal, replacing: nil)
         }
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
         if let complaint = try await capabilityComplaint(about: goal) { plan.warnings.append(complaint) }
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed)
         plan.instances = forecast.fates.map { Plan.Step($0, as: goal.component($0.instance.component), dryRun) }
+        plan.warnings += try await preflightWarnings(about: goal, plan.instances, in: inventory)
         if forecast.isApproximate {
             plan.warnings.append("the plan replaces several instances at once, so the engine may choose other nodes")
         }

@@ -20,6 +20,8 @@ public struct History: Sendable {
         public var note: RevisionNote?
         /// The differences from the revision before it.
         public var changes: [FieldChange]
+        /// The image of each container, with its pinned build; nil without containers.
+        public var images: [String: String]?
     }
 
     let current: AssemblySpecification
@@ -35,7 +37,8 @@ public struct History: Sendable {
         revisions.sorted { $0.key < $1.key }.map { number, stored in
             Entry(
                 revision: number, status: status(of: number), note: stored.value.revision,
-                changes: revisions[number - 1].map { FieldChange.between($0.value, stored.value) } ?? [])
+                changes: revisions[number - 1].map { FieldChange.between($0.value, stored.value) } ?? [],
+                images: stored.value.images)
         }
     }
 
@@ -81,6 +84,12 @@ public struct History: Sendable {
 }
 
 extension AssemblySpecification {
+    fileprivate var images: [String: String]? {
+        let pairs = components.compactMap { component in component.container.map { (component.name, $0.imageAndBuild) }
+        }
+        return pairs.isEmpty ? nil : Dictionary(pairs) { first, _ in first }
+    }
+
     /// Whether the revision has the counts and policies of its file.
     public var isFromFile: Bool { [nil, .launch, .update].contains(revision?.cause) && revision?.keepsChanges != true }
 }

@@ -17,12 +17,16 @@ struct HistoryCommand: StoreCommand {
         try session.print(entries) {
             let authors = AuthorColumn(hasVerified: entries.contains { $0.note?.verified == true })
             var table = Table("REVISION", "STATUS", "TIME", "CAUSE", authors.title)
+            var shown: [String: String] = [:]
             for entry in entries {
+                let images = (entry.images ?? [:]).filter { shown[$0.key] != $0.value }.sorted { $0.key < $1.key }
+                shown = entry.images ?? [:]
                 let note = entry.note
                 table.add(
                     "\(entry.revision)", entry.status.rawValue, note.map { Words.time($0.time) } ?? "-",
                     note?.summary ?? "launch", authors.cell(note?.by, isVerified: note?.verified),
-                    notes: (note?.reason.map { ["reason: \($0)"] } ?? []) + entry.changes.map(\.line))
+                    notes: (note?.reason.map { ["reason: \($0)"] } ?? []) + entry.changes.map(\.line)
+                        + images.map { "image of \($0.key): \($0.value)" })
             }
             return table.text(within: session.console.width)
         }

@@ -59,13 +59,17 @@ extension AssemblyDetail {
             let words = [component.container?.image, component.command.isEmpty ? nil : component.command]
             let command = (words.compactMap(\.self) + component.arguments).joined(separator: " ")
             let policy = specification.scalingPolicy(of: component.name)
+            let notes = [
+                component.container.flatMap { $0.pin == nil ? nil : "image: \($0.imageAndBuild)" },
+                policy.map { "count chosen by policy \($0.name)" },
+            ]
             table.add(
                 component.name, "\(counts[component.name] ?? component.count)",
                 resources.millicores == 0 ? "-" : Words.cores(resources.millicores),
                 resources.memoryBytes == 0 ? "-" : Words.bytes(resources.memoryBytes),
                 component.restart.when.rawValue, component.onDisconnect.rawValue,
                 component.prerequisites.isEmpty ? "-" : component.prerequisites.joined(separator: ","),
-                Words.shortened(command, to: 50), notes: policy.map { ["count chosen by policy \($0.name)"] } ?? [])
+                Words.shortened(command, to: 50), notes: notes.compactMap(\.self))
         }
         return table.text(within: width)
     }

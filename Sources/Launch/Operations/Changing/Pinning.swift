@@ -1,0 +1,94 @@
+import EtcdClient
+import GRPC
+import LaunchModel
+import NIOCore
+import NIOPosix
+
+/// Pins a file's images to the builds that their tags name now. The agents look them up, because only they have the
+/// logins and the local images.
+extension LaunchStore {
+    /// A sample of nodes shows whether they agree on a local build, and spares the registry.
+    private static let mostNodesAsked = 8
+    private static let mostImagesAtOnce = 8
+
+    /// Sets the pins, and returns warnings. A node or registry that does not answer causes a warning and no error.
+    func pinImages(of specification: inout AssemblySpecification, replacing current: AssemblySpecification?)
+        async throws -> [String]
+    {
+        specification = specification.withoutPins
+        var seen: Set<ImageUse> = []
+        let uses = specification.components.compactMap { ImageUse($0) }.filter { seen.insert($0).inserted }
+        guard !uses.isEmpty else { return [] }
+        let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents), .key(Keys.engineStatus)])
+        let survey = ImageSurvey(cluster, file: specification, current: current)
+        var choices: [ImageUse: PinChoice] = [:]
+        for start in stride(from: 0, to: uses.count, by: Self.mostImagesAtOnce) {
+            await withTaskGroup(of: (ImageUse, PinChoice).self) { group in
+                for use in uses[start...].prefix(Self.mostImagesAtOnce) {
+                    group.addTask { (use, await survey.choice(for: use, askingAtMost: Self.mostNodesAsked)) }
+                }
+                for await (use, choice) in group { choices[use] = choice }
+            }
+        }
+        try Task.checkCancellation()
+        return uses.compactMap { choices[$0]?.apply(to: &specification, $0, replacing: current) }
+    }
+}
+
+/// Asks the nodes that can run an image.
+private struct ImageSurvey: Sendable {
+    private let file: AssemblySpecification
+    private let current: AssemblySpecification?
+    /// The live nodes with a container engine. Those that have instances of the assembly come first.
+    private let nodes: [NodeRecord]
+    private let hasOldEngine: Bool
+
+    init(_ cluster: Inventory, file: AssemblySpecification, current: AssemblySpecification?) {
+        self.file = file
+        self.current = current
+        let used = Set(cluster.assignments.keys.filter { $0.instance.assembly == file.name }.map(\.node))
+        let live = cluster.nodes.filter { cluster.presences[$0.key] != nil && $0.value.value.has(.containers) }
+        nodes = live.values.map(\.value).sorted {
+            (used.contains($0.name) ? 0 : 1, $0.name) < (used.contains($1.name) ? 0 : 1, $1.name)
+        }
+        let features = cluster.engineStatus.map { $0.value.features ?? [] }
+        hasOldEngine = features?.contains(Capability.pinsInEngine.name) == false
+    }
+
+    func choice(for use: ImageUse, askingAtMost limit: Int) async -> PinChoice {
+        let wishes = file.components.filter { ImageUse($0) == use }.map(\.requirements)
+        let fitting = nodes.filter { node in
+            wishes.contains { wish in
+                wish.zone ?? node.zone == node.zone && wish.labels.allSatisfy { node.labels[$0.key] == $0.value }
+            }
+        }
+        if hasOldEngine { return PinChoice(unasked: "megamd is too old for that; upgrade it") }
+        if let old = fitting.first(where: { !$0.has(Capability.pins) }) {
+            return PinChoice(unasked: "gulpd on \(old.name) is too old for that; upgrade it")
+        }
+        let lookup = ImageLookup(
+            image: use.image, mayPull: use.mayPull, assembly: file.name,
+            components: current?.components.filter { ImageUse($0) == use }.map(\.name) ?? [])
+        return await withTaskGroup(of: (String, ImageLookup.Answer).self) { group in
+            for node in fitting.prefix(limit) { group.addTask { (node.name, await Self.ask(node, lookup)) } }
+            var answers: [String: ImageLookup.Answer] = [:]
+            for await (node, answer) in group { answers[node] = answer }
+            return PinChoice(answers)
+        }
+    }
+
+    private static func ask(_ node: NodeRecord, _ lookup: ImageLookup) async -> ImageLookup.Answer {
+        do {
+            let endpoint = try EtcdEndpoint(node.agentAddress)
+            let client = try await RPCClient.connect(
+                group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
+                timeout: .seconds(3))
+            defer { Task { await client.close() } }
+            let json = try await client.unary(path: ImageLookup.method, message: lookup.json, timeout: .seconds(15))
+            return try ImageLookup.Answer(json: json)
+        } catch {
+            let cause = (error as? RPCError)?.message ?? "\(error)"
+            return ImageLookup.Answer(reason: "the agent at \(node.agentAddress) gives no answer (\(cause))")
+        }
+    }
+}

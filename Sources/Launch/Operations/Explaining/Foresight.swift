@@ -1,0 +1,41 @@
+import EtcdClient
+import LaunchModel
+
+extension LaunchStore {
+    /// Returns warnings for a plan about preflights that will fail or will not take place, as far as the store shows it.
+    /// The plan's steps show a fixed port that another instance holds, and the pinning warns of images.
+    func preflightWarnings(about file: AssemblySpecification, _ steps: [Plan.Step], in cluster: Inventory) async throws
+        -> [String]
+    {
+        var warnings = try await missingSecrets(of: file)
+        let stopping = steps.filter { $0.action == .replaceInPlace || $0.action == .move }.compactMap(\.to)
+        let old = Set(stopping).filter { cluster.nodes[$0]?.value.has(Capability.preflights) == false }.sorted()
+        if !old.isEmpty {
+            warnings.append(
+                "an older gulpd on \(old.joined(separator: ", ")) prepares a new run only after the old one has stopped; "
+                    + "upgrade it first")
+        }
+        return warnings
+    }
+
+    private func missingSecrets(of file: AssemblySpecification) async throws -> [String] {
+        let secrets = file.components.flatMap { component in
+            (component.secrets ?? []).filter { $0.source == .key }.map { (component: component.name, secret: $0) }
+        }
+        var keysOnly = GetOptions()
+        keysOnly.keysOnly = true
+        var warnings: [String] = []
+        // A transaction has at most 128 operations.
+        for start in stride(from: 0, to: secrets.count, by: 100) {
+            let batch = secrets[start...].prefix(100)
+            let read = try await client.commit(
+                Transaction().then(batch.map { .get(.key($0.secret.location), options: keysOnly) }))
+            for (index, use) in batch.enumerated() where read.get(index)?.first == nil {
+                warnings.append(
+                    "\(use.component) cannot start without its secret \(use.secret.variable): the key "
+                        + "\(use.secret.location) is not in the store")
+            }
+        }
+        return warnings
+    }
+}

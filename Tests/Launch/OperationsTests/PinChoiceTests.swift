@@ -1,0 +1,46 @@
+import LaunchModel
+import Testing
+
+@testable import Operations
+
+@Suite struct PinChoiceTests {
+    private static let a = "sha256:" + String(repeating: "a", count: 64)
+    private static let b = "sha256:" + String(repeating: "b", count: 64)
+
+    private func file(digest: String? = nil, image: String = "site:1") -> AssemblySpecification {
+        var web = ComponentSpecification(name: "web", kind: .container, command: "")
+        web.container = ContainerSpecification(image: image)
+        web.container?.digest = digest
+        return AssemblySpecification(name: "a", components: [web])
+    }
+
+    /// Returns the pin, with a star if there is a warning.
+    private func pin(_ answers: ImageLookup.Answer..., replacing current: AssemblySpecification? = nil) throws -> String
+    {
+        var next = file()
+        let use = try #require(ImageUse(next.components[0]))
+        let choice = PinChoice(Dictionary(uniqueKeysWithValues: answers.enumerated().map { ("n\($0)", $1) }))
+        let warning = choice.apply(to: &next, use, replacing: current)
+        return (next.components[0].container?.pin ?? "none") + (warning == nil ? "" : "*")
+    }
+
+    @Test func anIdIsPinnedOnlyIfTheNodesAgree() throws {
+        #expect(try pin(.init(reason: "not loaded", isMissing: true), .init(imageId: Self.a)) == Self.a)
+        #expect(try pin(.init(imageId: Self.a), .init(imageId: Self.b)) == "none*")
+        #expect(try pin(.init(digest: Self.a), .init(imageId: Self.b), replacing: file(digest: Self.a)) == "none*")
+        #expect(try pin(.init(digest: Self.a), .init(digest: Self.b)) == Self.a)
+    }
+
+    @Test func withoutAnAnswerOnlyThePinOfTheSameTagStays() throws {
+        #expect(try pin(.init(reason: "down"), replacing: file(digest: Self.a)) == Self.a + "*")
+        #expect(try pin(.init(reason: "down"), replacing: file(digest: Self.a, image: "site:0")) == "none*")
+        #expect(try pin(.init(digest: "sha256:../x")) == "none*")
+    }
+
+    @Test func anUnpinnedComponentIsPinnedOnlyForAnotherBuild() throws {
+        var answer = ImageLookup.Answer(digest: Self.a)
+        #expect(try pin(answer, replacing: file()) == "none")
+        answer.runsOtherBuild = true
+        #expect(try pin(answer, replacing: file()) == Self.a)
+    }
+}
