@@ -197,7 +197,9 @@ extension WithStore {
         try await withStore { store in
             try await store.newNode("n1")
             let big = "requirements: {cores: 0.75}"
-            try await store.check("plan FILE", web("b", "count: 2, \(big)"), says: "web.0 add n1", "web.1 blocked")
+            try await store.check(
+                "plan FILE", web("b", "count: 2, \(big)"),
+                says: "web.0 blocked - a launch places all instances or none", "web.1 blocked")
             try await store.check("launch FILE", web("b", big), writes: 1)
             try await store.runAll(on: "n1")
             for (file, words) in [
@@ -231,7 +233,7 @@ extension WithStore {
             for node in ["n1", "n2"] { try await store.client.delete(.key(Keys.alive(node))) }
             let brake = EngineStatus.Brake(since: .now, reason: "all seem dead", nodes: ["n1", "n2"])
             try await store.put(Keys.engineStatus, EngineStatus(leader: "e1", since: .now, brake: brake))
-            try await store.check("why a", says: "all seem dead", "its node is lost", "n2 is lost")
+            try await store.check("why a", says: "all seem dead", "its node is lost", "(lost: n1, n2)")
             try await store.check("nodes forget n2", writes: 1)
             #expect(try await store.client.get(.prefix(Keys.drains)).count == 0)
         }

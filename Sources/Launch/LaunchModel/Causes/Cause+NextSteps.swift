@@ -10,6 +10,9 @@ extension Cause {
         // These report progress or a finished change, so the advice for their reasons would mislead.
         case .rollout, .retrying, .notAllRunning, .moved, .startedBeside, .unassigned, .replacedInPlace, .unfitNode:
             []
+        // The failed revision is gone, so a start would not try it again.
+        case .updateFailed, .lastUpdateFailed, .goingBack, .wentBack:
+            (causes ?? []).flatMap(\.nextSteps).filter { $0.action != .start }
         case .ownNodeUnfit: (causes ?? []).dropFirst().flatMap(\.nextSteps)
         default: (causes ?? []).flatMap(\.nextSteps)
         }

@@ -48,7 +48,7 @@ extension Cause {
         // The engine and the nodes
         case .brake:
             "\(number) of \(whole) nodes seem dead; nothing is moved until half of them are there, or those that are gone for good are forgotten"
-        case .brakeHolds: "nothing is moved since \(when)\(because)"
+        case .brakeHolds: "nothing is moved since \(when) (lost: \(list))\(because)"
         case .noEngine: "no megamd leads, so nothing is placed, moved or updated"
         case .oldEngine: "the leading megamd, \(named), is an older one that only launches, starts, stops and destroys"
         case .noNodes: "there is no node yet"
@@ -67,9 +67,9 @@ extension Cause {
         case .starting: "\(subject) is starting" + (time.map { " since \($0)" } ?? "") + details + because
         case .checkPending: "its check has not passed yet"
         case .notUpLongEnough: "it must be up for \(duration)"
-        case .restarting: "\(subject) has ended\(detail.map { " (\($0))" } ?? "") and is started again"
+        case .restarting: "\(subject) \(detail ?? "has ended"), and is started again"
         case .instanceStopped: "\(subject) is stopped"
-        case .ended: "\(subject) has ended (\(detail ?? ""))"
+        case .ended: "\(subject) \(detail ?? "has ended")"
         case .failed: "\(subject) failed: \(detail ?? "its agent gives no reason")"
         case .unhealthy: "\(subject) is unhealthy\(details)"
         case .failsCheck:

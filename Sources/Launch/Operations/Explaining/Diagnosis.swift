@@ -204,8 +204,8 @@ extension Inventory {
         let old = oldEngine.map { Explanation.Finding(.engine, $0) }
         let brake = engineStatus?.value.brake.map { brake in
             let reason = Cause.of(brake.reason, stored: brake.cause)
-            let steps = brake.nodes.prefix(10).map { NextStep(.restoreNode, node: $0) } + [NextStep(.forgetNode)]
-            return Explanation.Finding(.brake, Cause(.brakeHolds, time: brake.since, because: [reason]), steps: steps)
+            let cause = Cause(.brakeHolds, names: brake.nodes, time: brake.since, because: [reason])
+            return Explanation.Finding(.brake, cause, steps: [NextStep(.restoreNode), NextStep(.forgetNode)])
         }
         return [old, brake].compactMap(\.self)
     }
