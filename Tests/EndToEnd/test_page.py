@@ -253,7 +253,9 @@ def test_a_dropped_csar_goes_through_the_catalogue(page: Browser, tmp_path: Path
     page.see("javascript:", "td")
     assert not page.count("[href^=javascript]")
     page.press("Update…")
-    page.see("right.csar")
+    page.see("these files are kept with it: create.sh")
+    page.see("A valid TOSCA template")
+    assert page.value("File") == TEMPLATE
     page.confirm("Catalogue", "Remove… packed", "Remove")
     page.see_no("packed", "main")
 
@@ -469,6 +471,25 @@ def test_a_pasted_tosca_template_is_there_for_its_update(page: Browser) -> None:
     page.see("running · 1 of 1")
     page.press("Update…")
     assert page.value("File") == template
+
+
+def test_update_shows_the_launched_file_with_working_inputs(page: Browser, platform: Platform) -> None:
+    text = "# Ask Ann first.\n" + GREETER.replace("inputs:", "inputs:\n  motto: {secret: true, description: Said at each start}")
+    text = text.replace('"${word}"', '"${word} ${motto}"')
+    platform.admin.ok("POST", "/v2/assemblies", json={"text": text, "inputs": {"motto": "Onward"}})
+    platform.admin.ok("POST", "/v2/assemblies/greeter/scale", json={"counts": {"web": 2}})
+    page.go("#/assemblies/greeter/update")
+    page.see("Said at each start")
+    assert page.value("File") == text and page.count("[type=password][placeholder='stays as it is']") == 1
+    page.fill("File", text := text.replace("Ann", "Bob"))
+    page.press("Show plan", "Save file", "Update…")
+    page.fill("word", "Ahoy")
+    assert page.value("File") == text
+    page.press("Show plan")
+    page.see("Ahoy (secret)", ".changes")
+    page.press("Update")
+    page.see("says Ahoy (secret)", ".log")
+    page.see("2 of 2 instances")
 
 
 class FileServer(Service):

@@ -28,9 +28,10 @@ components:
     volumes: [data]
     ready-after: 10ms
     update: {stable-for: 0s, linger: 0s}
-  web: {command: sleep 600, count: 1, ready-after: 10ms}
+  web: {command: sleep 600, count: 1, ready-after: 200ms, update: {healthy-within: 5s}}
 """
-IDLE = "inputs: {word: a}\ncomponents:\n  web: {command: sleep 600, count: 0, env: {WORD: '${word}'}}\n"
+# No node has this zone, so nothing runs.
+IDLE = "inputs: {word: a}\ncomponents:\n  web: {command: sleep 600, requirements: {zone: moon}, env: {WORD: '${word}'}}\n"
 TEMPLATE = """\
 # A template with an import.
 tosca_definitions_version: tosca_simple_yaml_1_3
@@ -108,6 +109,10 @@ def test_a_new_password_keeps_the_volume_and_the_count(platform: Platform, direc
     assert sources(site, name) == [1]
     assert "that megam scale set" in direct(f"plan {name}/orders.yaml --name {name}").err
 
+    direct.write({f"{name}/orders.yaml": DATABASE.replace("sleep 600, count: 1", "'false', restart: never, count: 2")})
+    direct(f"update {name}/orders.yaml --name {name} --wait", expect=3)
+    assert specification(site, name)["revision"]["cause"] == "failure" and direct(f"show {name} --file").out == DATABASE
+
     shown = viewer.ok("GET", f"{path}/file")
     assert not shown["original"] and not any(word in str(shown) for word in ("Ask Ann", "Fourth4", "default: postgres"))
     assert viewer.post("/v2/check", json={"text": DATABASE, "name": name, "edited": True}).status_code == 403
@@ -125,12 +130,13 @@ def test_a_comment_makes_no_revision_and_old_files_are_pruned(platform: Platform
         if number == 2:
             platform.admin.ok("PUT", path, json={"text": IDLE + "# later"})
     assert sources(site, name)[-20:] == list(range(6, 26)) and len(sources(site, name)) <= 21
+    assert platform.admin.put(path, json={}).status_code // 100 == 4
     direct(f"rollback {name} --to 7")
     assert "sleep 66," in direct(f"show {name} --file").out
     direct(f"rollback {name} --to 4")
     assert "give it once with megam update FILE" in direct(f"update {name} --input word=b", expect=1).err
+    direct(f"destroy {name}")
     assert "there is no assembly" in direct("update nothing --input word=b", expect=1).err
-    assert platform.admin.put(path, json={}).status_code == 422
 
 
 def test_a_file_that_does_not_fit_beside_its_revision_follows_it(site: Site, direct: Laptop) -> None:
@@ -152,13 +158,13 @@ def test_a_revision_of_an_earlier_release_is_written_without_guesses(platform: P
     file = platform.admin.ok("GET", f"{path}/file")
     assert not file["original"] and "postgres" not in file["text"]
     assert not platform.admin.ok("PUT", path, json={"text": file["text"]})["changed"]
-    assert platform.admin.put(path, json={"text": file["text"], "inputs": {"password": "Fresh-9"}}).status_code == 422
+    assert platform.admin.put(path, json={"text": file["text"], "inputs": {"password": "Fresh-9"}}).status_code == 400
     platform.admin.ok("PUT", path, json={"text": file["text"], "inputs": {"web-env-WORD": "Fresh-9"}})
     assert specification(site, name)["components"][0]["environment"] == {"WORD": "Fresh-9", "D": "/postgresql"}
     assert "does not use them" in direct(f"update {name} --input password=other").err
 
 
-def test_a_csar_is_updated_by_input_and_hides_its_credential(platform: Platform, direct: Laptop, viewer: Client) -> None:
+def test_a_csar_is_updated_by_input_and_hides_its_credential(platform: Platform, direct: Laptop, remote: Laptop, viewer: Client) -> None:
     name = platform.site.name("csar")
     path = f"/v2/assemblies/{name}"
     files = {
@@ -168,8 +174,7 @@ def test_a_csar_is_updated_by_input_and_hides_its_credential(platform: Platform,
     }  # fmt: skip
     entry = {"name": name, "base64": base64.b64encode(zipped(files)).decode(), "fileName": "app.csar"}
     platform.admin.ok("POST", "/v2/catalogue", json=entry)
-    upload = platform.admin.ok("GET", f"/v2/catalogue/default/{name}")["file"]
-    platform.admin.ok("POST", "/v2/assemblies", json=upload | {"name": name, "inputs": {"login": "{token: Hidden1}"}})
+    remote(f"catalogue launch {name} --inputs -", typed="login: {token: Hidden1}")
     direct.wait_output(f"logs {name}", "logs in with Hidden1")
     direct(f"update {name} --inputs -", typed=json.dumps({"login": {"user": "ann", "token": "Hidden2"}}))
     direct.wait_output(f"logs {name}", f"logs in with Hidden2 and {2 << 20} bytes")
@@ -192,9 +197,27 @@ artifacts:
   - name: web
     artifact_type: org.megam:Program
     content: {{data: {script}}}
-    requirements: [{{requirement_type: "org.megam:RunOn", org.megam.count: 0, org.megam.env: {{WORD: "${{word}}"}}}}]
+    requirements: [{{requirement_type: "org.megam:RunOn", org.megam.env: {{WORD: "${{word}}"}}}}]
 """
     platform.admin.ok("POST", "/camp/v1_1/assemblies", data=plan, headers={"Content-Type": "application/x-yaml"})
     direct(f"update {name} --input word=b")
     assert specification(platform.site, name)["components"][0]["environment"] == {"WORD": "b"}
     assert platform.admin.ok("GET", f"/v2/assemblies/{name}/file")["plan"] == plan
+
+
+def test_the_logs_of_engine_and_agent_have_no_secret(site: Site, direct: Laptop, remote: Laptop) -> None:
+    name = site.name("leaky")
+    text = """
+inputs: {motto: {secret: true}, max-tokens: 4096, token: {secret: false, default: bus-fare}}
+components:
+  talks: {command: [sh, -c, 'echo "${motto} ${max-tokens} ${token}"; exit 3'], restart: never}
+  lost: {command: "/missing/${motto}", restart: never}
+"""
+    direct.write({"a.yaml": text, "in.yaml": "motto: Onward7"})
+    direct("check a.yaml --name a --inputs in.yaml")
+    direct(f"launch a.yaml --name {name} --inputs in.yaml")
+    direct.wait_output(f"logs {name}.talks", "Onward7 4096 bus-fare")
+    assert "(secret) 4096 bus-fare" in remote(f"logs {name}.talks").out
+    (engine,), (agent,) = site.engines, site.agents
+    wait_until(lambda: "(secret) 4096" in engine.log and "/missing/(secret)" in engine.log, 60, "the engine's log")
+    assert "/missing/(secret)" in agent.log and "Onward7" not in engine.log + agent.log

@@ -3,6 +3,7 @@ import LaunchModel
 import Logging
 import Planning
 import Retry
+import SecretHiding
 
 /// Does the work of an elected engine: it reads, watches, plans and commits until it loses the leadership or is
 /// cancelled.
@@ -12,6 +13,7 @@ actor LeaderLoop {
     private let maximumCommits: Int
     private let counters: CounterBoard
     private let logger: Logger
+    private let secrets = LogSecrets()
     private let start = ContinuousClock.now
 
     private var view = ClusterView()
@@ -102,6 +104,7 @@ actor LeaderLoop {
                 continue
             }
             for kv in page.kvs {
+                secrets.add(key: kv.key, value: kv.value)
                 fresh.apply(kv.keyText, .put(kv.value, createRevision: kv.createRevision), at: kv.modRevision)
             }
             if options.revision == 0 { options.revision = page.header.revision }
@@ -135,6 +138,7 @@ actor LeaderLoop {
         for event in events {
             let change: ClusterView.Change =
                 event.kind == .delete ? .delete : .put(event.kv.value, createRevision: event.kv.createRevision)
+            secrets.add(key: event.kv.key, value: event.kv.value)
             view.apply(event.kv.keyText, change, at: event.kv.modRevision)
         }
         if let last = events.last { view.advance(to: last.kv.modRevision) }
@@ -244,7 +248,10 @@ actor LeaderLoop {
                 "subject": "\(step.subject)", "revision": "\(result.header.revision)", "puts": "\(step.puts.count)",
                 "deletes": "\(step.deletes.count)",
             ])
-        for text in step.story { logger.info("\(text)", metadata: ["subject": "\(step.subject)"]) }
+        for text in step.story {
+            let shown = if case .assembly(let name) = step.subject { secrets.hide(text, of: name) } else { text }
+            logger.info("\(shown)", metadata: ["subject": "\(step.subject)"])
+        }
         // Apply the step at once, because the next step must know which room this one has used.
         view.apply(step, at: result.header.revision)
     }

@@ -6,6 +6,7 @@ public struct SecretFilter: Sendable {
     public static let mark = "(secret)"
     /// A shorter secret is hidden only where it is a whole value. Inside sentences it would match by chance.
     public static let shortestEmbedded = 4
+    private static let ellipsis = Array("…".utf8)
 
     public let values: Set<String>
     /// The longest first, so that a secret that contains another is hidden whole.
@@ -27,20 +28,35 @@ public struct SecretFilter: Sendable {
     /// Redacts a value, a sentence or a line of a log.
     public func hide(_ text: String) -> String {
         if values.contains(text) { return Self.mark }
+        if patterns.isEmpty { return text }
         var pieces = [Array(text.utf8)[...]]
         for pattern in patterns { pieces = pieces.flatMap { $0.pieces(between: pattern) } }
-        guard pieces.count > 1 else { return text }
-        return String(decoding: Array(pieces.joined(separator: Self.mark.utf8)), as: UTF8.self)
+        let hidden = Array(pieces.map(hidingCutSecrets).joined(separator: Self.mark.utf8))
+        return String(decoding: hidden, as: UTF8.self)
+    }
+
+    /// Agents and engines shorten long texts with an ellipsis, which may fall into a secret.
+    private func hidingCutSecrets(in bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+        var pieces = bytes.pieces(between: Self.ellipsis)
+        guard pieces.count > 1 else { return bytes }
+        for (index, piece) in pieces.dropLast().enumerated() {
+            let start = startOfUnfinishedSecret(in: piece)
+            if piece.endIndex - start >= Self.shortestEmbedded { pieces[index] = piece[..<start] + Self.mark.utf8 }
+        }
+        return ArraySlice(pieces.joined(separator: Self.ellipsis))
+    }
+
+    /// Returns where the longest end begins that is the beginning of a secret; the end index if there is none.
+    private func startOfUnfinishedSecret(in bytes: ArraySlice<UInt8>) -> Int {
+        patterns.compactMap { pattern in
+            bytes.indices.suffix(pattern.count - 1).first { pattern.starts(with: bytes[$0...]) }
+        }.min() ?? bytes.endIndex
     }
 
     /// Redacts a text whose rest is still to come. It drops an end that may be the beginning of a secret.
     public func hideUnfinished(_ text: String) -> String {
         let bytes = Array(text.utf8)
-        var end = bytes.count
-        for pattern in patterns {
-            let starts = max(0, bytes.count - pattern.count + 1)..<bytes.count
-            if let start = starts.first(where: { pattern.starts(with: bytes[$0...]) }) { end = min(end, start) }
-        }
+        var end = startOfUnfinishedSecret(in: bytes[...])
         // The cut must not split a whole secret, whose first part would then show.
         while let start = startOfSecret(across: end, in: bytes) { end = start }
         return end == 0 ? "" : hide(String(decoding: bytes[..<end], as: UTF8.self))

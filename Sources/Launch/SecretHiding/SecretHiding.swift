@@ -7,4 +7,4 @@
 // Inputs are substituted before an assembly is stored, so a secret is found by its value. Hiding applies to answers and
 // logs. It never changes a specification or what runs.
 //
-// The module is pure. The gateway, the analytics, the engine and the agent use it.
+// The gateway and the analytics redact with a `SecretFilter`. The engine and the agents use `LogSecrets` for their logs.

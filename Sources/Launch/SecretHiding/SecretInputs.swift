@@ -39,6 +39,16 @@ public enum SecretInputs {
         return found
     }
 
+    /// Returns those of an assembly's secrets that a component's node gets to see anyway; nil if there are none.
+    public static func values(_ secrets: Set<String>, in component: ComponentSpecification) -> [String]? {
+        if secrets.isEmpty { return nil }
+        // The inputs of a template's scripts are packed with its files, so the component does not show them.
+        if component.runsLifecycle == true { return secrets.sorted() }
+        let json = component.json[...]
+        let found = secrets.filter { json.pieces(between: Array(JSONTree.text($0).json.dropFirst().dropLast())).count > 1 }
+        return found.isEmpty ? nil : found.sorted()
+    }
+
     private static func values(in value: String, named name: String, declared: Bool?) -> [String] {
         guard !value.isEmpty, declared != false else { return [] }
         let isSecret = declared ?? SecretNames.isSecret(name, value: value)

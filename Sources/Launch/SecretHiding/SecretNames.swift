@@ -49,10 +49,10 @@ enum SecretNames {
 
     private static func isSecretWord(at index: Int, in words: [String]) -> Bool {
         let word = words[index]
-        if stems.contains(where: { word.contains($0) }) { return !harmlessStems.contains { word.contains($0) } }
+        if stems.contains(where: word.includes) { return !harmlessStems.contains(where: word.includes) }
         if endings.contains(where: word.hasSuffix) { return !harmlessWords.contains(word) }
         if word == "key" || word == "keys" { return index == 0 || !plainKeyKinds.contains(words[index - 1]) }
-        return keyKinds.contains { word.contains($0 + "key") }
+        return word.includes("key") && keyKinds.contains { word.includes($0 + "key") }
     }
 
     private static func isQuantity(_ value: String) -> Bool { value.first?.isNumber == true && value.utf8.count <= 12 }
@@ -63,17 +63,28 @@ enum SecretNames {
 
     /// Splits `DB_PASSWORD`, `db-password2` and `DBPassword` into `db` and `password`.
     private static func split(_ name: String) -> [String] {
-        let letters = Array(name)
-        var spaced = ""
-        for (index, letter) in letters.enumerated() {
-            let followsLowercase = index > 0 && letters[index - 1].isLowercase
-            let precedesLowercase = index + 1 < letters.count && letters[index + 1].isLowercase
-            if letter.isUppercase, followsLowercase || precedesLowercase { spaced += " " }
-            spaced += letter.lowercased()
+        let (upper, lower) = (UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "a")...UInt8(ascii: "z"))
+        let bytes = Array(name.utf8)
+        var spaced: [UInt8] = []
+        for (index, byte) in bytes.enumerated() {
+            guard upper.contains(byte) else {
+                spaced.append(lower.contains(byte) ? byte : 0)
+                continue
+            }
+            let followsLowercase = index > 0 && lower.contains(bytes[index - 1])
+            let precedesLowercase = index + 1 < bytes.count && lower.contains(bytes[index + 1])
+            if followsLowercase || precedesLowercase { spaced.append(0) }
+            spaced.append(byte | 0x20)
         }
-        // `passWord` is one word.
-        return spaced.replacing("pass word", with: "password").split { !$0.isLetter }.map(String.init)
+        return spaced.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
     }
 
     private static func words(_ text: String) -> Set<String> { Set(text.split(separator: " ").map(String.init)) }
+}
+
+extension String {
+    /// Compares bytes. `contains` compares characters, which is too slow for the thousands of names that an upload may have.
+    fileprivate func includes(_ part: String) -> Bool {
+        utf8.count >= part.utf8.count && utf8.indices.contains { utf8[$0...].starts(with: part.utf8) }
+    }
 }

@@ -2,6 +2,7 @@ import EtcdClient
 import LaunchModel
 import Logging
 import NodeKit
+import SecretHiding
 
 /// # Agent: the components on one node
 ///
@@ -48,6 +49,7 @@ public final class Agent: Sendable {
     private let data: DataDirectory
     private let claims: ClaimFile
     private let logger: Logger
+    private let secrets = LogSecrets()
 
     /// The pause between two attempts to listen.
     private static let listenInterval: Duration = .seconds(2)
@@ -58,7 +60,7 @@ public final class Agent: Sendable {
     public init(_ configuration: AgentConfiguration, logger: Logger) throws {
         try configuration.validate()
         self.configuration = configuration
-        var logger = logger
+        var logger = secrets.redacting(logger)
         logger[metadataKey: "node"] = "\(configuration.nodeName)"
         self.logger = logger
         data = try DataDirectory(configuration.dataDirectory)
@@ -109,14 +111,17 @@ public final class Agent: Sendable {
         let metrics = MetricsPart(loop: loop, dataDirectory: data.path)
         do {
             // Adoption comes first, because it must not depend on an answer from the store.
+            let found = try await runs.findInstances()
+            for assignment in found.compactMap(\.assignment) { secrets.add(assignment) }
             await loop.adopt(
-                try await runs.findInstances(), kept: data.movedAway(), volumes: try await runs.findVolumes())
+                found, kept: data.movedAway(), volumes: try await runs.findVolumes())
             try await withThrowingDiscardingTaskGroup { group in
                 group.addTask { await loop.run() }
                 for part in parts { group.addTask { await part.run() } }
                 group.addTask { await preflights.run() }
                 group.addTask {
                     try await self.listenAndRegister(context, runtimes, parts + [metrics]) { news in
+                        self.noteSecrets(in: news)
                         inbox.post(.news(news))
                         preflights.receive(news)
                     }
@@ -126,6 +131,14 @@ public final class Agent: Sendable {
         } catch {
             await runs.close()
             throw error
+        }
+    }
+
+    private func noteSecrets(in news: Registrar.News) {
+        switch news {
+        case .all(_, let wishes, _), .changes(_, let wishes, _):
+            for case .assigned(_, let assignment) in wishes.values { secrets.add(assignment) }
+        default: break
         }
     }
 

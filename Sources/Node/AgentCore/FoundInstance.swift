@@ -27,6 +27,9 @@ package struct FoundInstance: Hashable, Sendable {
     /// False if the instance certainly has no working directory.
     var mayHaveData: Bool
 
+    /// The assignment as the earlier agent last saw it.
+    package var assignment: Assignment? { record?.assignment }
+
     /// The ports that the instance holds.
     package var ports: [String: Int] { record?.kept == nil ? record?.ports ?? [:] : [:] }
 

@@ -42,7 +42,7 @@ public struct EditableFile: Codable, Sendable {
         plan = file.plan
         if plan != nil { notes.append("this file was translated from a CAMP plan") }
         if !specification.isFromFile, specification.revision?.restores == nil {
-            notes.append("counts and policies that were set apart from the file stay, unless you change them in it")
+            notes.append("counts or policies may differ from this file; they stay as they are unless you edit them here")
         }
         let others = file.otherFiles
         if !others.isEmpty {

@@ -1,4 +1,5 @@
 import LaunchModel
+import SecretHiding
 
 /// An assembly's assignments as they will be after this step. Planning changes them freely, and ``edits`` derives one
 /// atomic edit for each instance that differs from the store.
@@ -67,9 +68,12 @@ struct Roster {
         attach(to: holding.instance) { $0.emit(cause, holding.node) }
     }
 
-    var edits: [Edit] { strays.inOrder.map(\.value) + order.compactMap(edit) }
+    var edits: [Edit] {
+        let secrets = order.isEmpty ? [] : SecretInputs.values(of: [view.specification?.value].compactMap(\.self))
+        return strays.inOrder.map(\.value) + order.compactMap { edit(of: $0, secrets: secrets) }
+    }
 
-    private func edit(of instance: InstanceID) -> Edit? {
+    private func edit(of instance: InstanceID, secrets: Set<String>) -> Edit? {
         var edit = extras[instance] ?? Edit(instance)
         let (before, after) = (stored[instance] ?? [], self[instance])
         var endsRun = false
@@ -81,7 +85,11 @@ struct Roster {
             let old = before.first { $0.node == new.node }
             guard old?.assignment != new.assignment else { continue }
             let key = Keys.assignment(new.node, instance)
-            let value = view.assignments[instance]?[new.node]?.rewritten(new.assignment) ?? new.assignment.json
+            var assignment = new.assignment
+            if old?.component != new.component {
+                assignment.secretValues = SecretInputs.values(secrets, in: new.component)
+            }
+            let value = view.assignments[instance]?[new.node]?.rewritten(assignment) ?? assignment.json
             edit.compares.append(.init(key: key, modRevision: new.modRevision))
             edit.puts.append(.init(key: key, value: value))
             guard old?.component != new.component else { continue }

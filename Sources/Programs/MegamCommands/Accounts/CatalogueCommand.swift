@@ -65,18 +65,14 @@ struct CatalogueCommand: ParsableCommand {
 
         @Argument(help: "ORGANISATION/NAME, or NAME in the organisation default.") var entry: String
         @Option(help: "The assembly's name (default: that of the entry).") var name: String?
-        @Option(help: "NAME=VALUE; may be repeated.") var input: [String] = []
+        @OptionGroup var given: InputOptions
         @OptionGroup var global: GlobalOptions
 
+        func validate() throws { try given.validate(besides: nil) }
+
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
-            var inputs: [String: String] = [:]
-            for pair in input {
-                guard let sign = pair.firstIndex(of: "=") else {
-                    throw CommandFailure(.usage, "write --input NAME=VALUE")
-                }
-                inputs[String(pair[..<sign])] = String(pair[sign...].dropFirst())
-            }
             let found: CatalogueEntry = try await gateway.get(path(of: entry))
+            let inputs = try given.values(for: found.inputs.map(\.name))
             var upload = found.file ?? Upload()
             (upload.name, upload.organisation, upload.inputs) = (name ?? found.name, found.organisation, inputs)
             let launched: Launched = try await gateway.send(.post, ["assemblies"], body: upload)
