@@ -45,7 +45,9 @@ public enum SecretInputs {
         // The inputs of a template's scripts are packed with its files, so the component does not show them.
         if component.runsLifecycle == true { return secrets.sorted() }
         let json = component.json[...]
-        let found = secrets.filter { json.pieces(between: Array(JSONTree.text($0).json.dropFirst().dropLast())).count > 1 }
+        let found = secrets.filter {
+            json.pieces(between: Array(JSONTree.text($0).json.dropFirst().dropLast())).count > 1
+        }
         return found.isEmpty ? nil : found.sorted()
     }
 

@@ -42,7 +42,8 @@ public struct EditableFile: Codable, Sendable {
         plan = file.plan
         if plan != nil { notes.append("this file was translated from a CAMP plan") }
         if !specification.isFromFile, specification.revision?.restores == nil {
-            notes.append("counts or policies may differ from this file; they stay as they are unless you edit them here")
+            notes.append(
+                "counts or policies may differ from this file; they stay as they are unless you edit them here")
         }
         let others = file.otherFiles
         if !others.isEmpty {

@@ -102,7 +102,9 @@ func aPasswordWithinAValueIsHidden(value: String, shown: String) {
         let value = (0..<Int.random(in: 1...9, using: &random)).compactMap { _ in pieces.randomElement(using: &random) }
             .joined()
         #expect(!SecretInputs.values(among: ["url": value, value: "x"]).contains(""))
-        #expect(value.filter { !$0.isWhitespace } == "[]" || filter(["a": value], declared: ["a": true]).hide(value) == SecretFilter.mark)
+        #expect(
+            value.filter { !$0.isWhitespace } == "[]"
+                || filter(["a": value], declared: ["a": true]).hide(value) == SecretFilter.mark)
     }
 }
 
@@ -125,5 +127,6 @@ func aPasswordWithinAValueIsHidden(value: String, shown: String) {
         secrets.add(key: Array(Keys.revision("a", number + 1).utf8), value: revision.json)
         #expect(secrets.hide(password, of: "a") == "(secret)")
     }
-    #expect(secrets.hide("first1 second2", of: "a") == "(secret) (secret)" && secrets.hide("first1", of: "b") == "first1")
+    #expect(
+        secrets.hide("first1 second2", of: "a") == "(secret) (secret)" && secrets.hide("first1", of: "b") == "first1")
 }
