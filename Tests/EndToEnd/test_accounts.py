@@ -468,7 +468,7 @@ def test_sessions_read_the_cluster_while_postgres_is_frozen_or_dead(platform: Pl
     postgres.start()
     client.ok("POST", "/v2/keys", json={"name": "back"})
     assert is_in(late.url, client.token) and late.stop() == 0
-    assert "the database is away" in late.log_text() and "hunter2" not in late.log_text()
+    assert "the database is unreachable" in late.log_text() and "hunter2" not in late.log_text()
     for mistaken in (late.database.replace("2@", "2%@"), late.database + "?unknown=1"):
         assert "hunter2" not in run(program("megam-gateway"), "login-link", "--database", mistaken, expect=2)
 

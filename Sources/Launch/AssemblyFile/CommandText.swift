@@ -12,7 +12,7 @@ struct CommandText {
         return try reader.words()
     }
 
-    /// A word as it is read. ``ShellSyntax`` judges the characters that stand in it without quotes.
+    /// A word as it is read. ``ShellSyntax`` judges its unquoted characters.
     struct Word {
         struct Character {
             var scalar: Unicode.Scalar

@@ -4,7 +4,7 @@ import TOSCAModel
 import TextFile
 
 /// Refuses shapes of YAML that cost far more than their size. Yams goes a thousand levels deep and hashes a nested key
-/// anew at each, and the readers copy a key into the path of every value below it.
+/// again at each, and the readers copy a key into the path of every value below it.
 package enum YAMLBounds {
     private static let maximumDepth = 24
     private static let maximumKeyBytes = 512

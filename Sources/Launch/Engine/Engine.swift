@@ -6,9 +6,9 @@ import Synchronization
 
 /// # Engine: launches become assignments
 ///
-/// Of any number of engines one leads. It watches everything under `/megam/`, gives each instance of each assembly a node
-/// that has room, follows what the agents report, moves instances off nodes whose lease has expired, and drives each
-/// assembly through its states, with an event for each change.
+/// One engine leads, however many run. It watches everything under `/megam/`, gives each instance of each assembly a
+/// node that has room, follows what the agents report, moves instances off nodes whose lease has expired, and drives
+/// each assembly through its states, with an event for each change.
 ///
 /// ```
 ///               read at a revision, watch from the next

@@ -4,7 +4,7 @@ import Planning
 public struct Leading: Sendable {
     let loop: LeaderLoop
 
-    /// Returns the engine's view of the store; nil while the engine reads it anew.
+    /// Returns the engine's view of the store; nil while the engine reads it again.
     ///
     /// The view is copied on write, so a caller should not keep it between its rounds.
     public func snapshot() async -> ClusterView? { await loop.snapshot }

@@ -55,7 +55,7 @@ public struct HostMachine: Sendable {
     public internal(set) var problem: String?
     /// The title of the script whose failure ends the run.
     public private(set) var failedScript: String?
-    /// Whether every node has started and has its first links. It stays true while a node is configured anew.
+    /// Whether every node has started and has its first links. It stays true while a node is configured again.
     public private(set) var isReady = false
 
     let plan: HostPlan

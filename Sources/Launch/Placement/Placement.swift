@@ -139,7 +139,7 @@ public struct Placement: Sendable {
         return crowding(old).lexicographicallyPrecedes(crowding(new))
     }
 
-    /// An instance does not stand in its own way, because its old run stops before the new one starts.
+    /// An instance does not conflict with itself, because its old run stops before the new one starts.
     private func takenPort(of ports: [Int], at address: String, for instance: InstanceID) -> Obstacle? {
         for port in ports {
             guard let holder = holders[address]?[port]?.keys.filter({ $0 != instance }).min() else { continue }

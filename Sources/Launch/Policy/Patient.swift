@@ -7,7 +7,7 @@ struct Patient: Sendable {
     /// The agent, too, forgets failures after a minute of running.
     private static let steadyMilliseconds: Int64 = 60_000
 
-    /// The observations start anew when one of these changes.
+    /// The observations start again when one of these changes.
     private struct Treatment: Equatable {
         var token: Int64
         var generation: Int

@@ -9,9 +9,9 @@ import LaunchModel
 ///
 /// The module is pure. PolicyManager runs it in the leading engine, and ``Replay`` runs it on recorded feedback.
 ///
-/// A pilot steers one revision of one assembly. Everything that it has done stands in the `Steering` that it returns, so it
+/// A pilot steers one revision of one assembly. Everything that it has done is in the `Steering` that it returns, so it
 /// need not know whether that was written. It remembers only since when it has seen a condition. A new pilot starts
-/// these times anew, which can delay a step but never repeat one.
+/// these times again, which can delay a step but never repeat one.
 public struct Pilot: Sendable {
     /// Decisions wait while the planner has this many to copy to the events, so that the record stays small.
     static let mostUncopied = 32

@@ -6,7 +6,7 @@ import LaunchModel
 /// Scaling sees the recorded total of its metric, spread evenly over the instances that it would have had. Healing sees
 /// the recorded health checks, as if no remedy had changed them.
 public struct Replay {
-    /// The longest recording that is replayed. Of a longer one, the end is taken.
+    /// The longest recording that is replayed. A longer one is cut to its end.
     public static let longestMilliseconds: Int64 = 31 * 86_400_000
     /// After its last frame, a node's instances count as unmeasured for this long, and then as gone.
     private static let silenceMilliseconds: Int64 = 60_000

@@ -7,8 +7,8 @@ import TOSCAModel
 /// Each host with all that it hosts becomes one component, whose files hold its scripts, its artifacts and a
 /// `HostPlan`. A container application becomes a container. So the engine needs to know nothing of TOSCA.
 ///
-/// Whatever cannot be honoured is an error, and whatever has no effect is a warning. All of them are found in one pass.
-/// The module does no I/O beyond the reader of files that is handed in.
+/// A setting that cannot be honoured is an error, and one without effect is a warning. All of them are found in one
+/// pass. The module does no I/O beyond the reader of files that is handed in.
 public struct TOSCAMapping {
     /// Returns a file of the template's package, or all files below a folder, by their paths from the package's root.
     public typealias FileReader = (_ path: String) throws -> [BundleEntry]

@@ -70,7 +70,7 @@ public indirect enum Term: Hashable, Sendable, Codable {
         }
     }
 
-    /// All that must be known to evaluate the term. It is empty for a value.
+    /// The values that are needed to evaluate the term. It is empty for a value.
     public var unknowns: [Unknown] {
         var found: [Unknown] = []
         var waiting = [self]

@@ -143,12 +143,13 @@ public struct Topology: Sendable {
 
     /// A file that belongs to a node or an operation.
     public struct Artifact: Sendable {
-        /// The path from the package's root, which begins with `..` if it lies outside. A remote one is as written.
+        /// The path from the package's root, which begins with `..` if the file is outside it. A remote one is as
+        /// written.
         public var file: String
         public var position: SourcePosition
         /// As written, else by the file's ending (`tosca.artifacts.Implementation.Bash`), else `tosca.artifacts.File`.
         public var type = Ancestry()
-        /// Whether `file` is a URL or lies in a repository.
+        /// Whether `file` is a URL or is in a repository.
         public var isRemote = false
         /// Whether a local file is not there. That is a warning for the reader, and `file` is then as written.
         public var isMissing = false

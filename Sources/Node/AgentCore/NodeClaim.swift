@@ -17,7 +17,7 @@ package struct NodeClaim: Record {
     /// Whether the agent needs a person's word to take the node when it is free.
     ///
     /// A duplicate at a new address is a clone. Its volumes are stale, and it would lock the original out after every
-    /// reboot. A duplicate at its own address is the original, whose node was taken while it was away.
+    /// reboot. A duplicate at its own address is the original, whose node was taken while it was unreachable.
     ///
     /// - Parameter hasData: the directory has instances or volumes.
     package func needsAdoption(as node: String, at address: String, hasData: Bool) -> Bool {

@@ -33,7 +33,7 @@ extension InstanceMachine {
         let preparation = Preparation(
             key: key, component: component, ports: record?.ports ?? [:], volumes: keys,
             newVolumes: store.isConfirmed ? keys.filter(volumes.isUnknown) : [])
-        // A volume that is made anew must reach the store again before a run uses it.
+        // A volume that is made again must reach the store again before a run uses it.
         if !preparation.newVolumes.isEmpty { record?.volumes = [] }
         return [state.prepare(preparation)]
     }

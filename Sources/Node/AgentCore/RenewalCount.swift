@@ -16,7 +16,7 @@ package struct RenewalCount: Sendable {
         defer { last = (remaining, term) }
         guard let last else { return }
         if term != last.term {
-            // A new leader starts the time of every lease anew.
+            // A new leader starts the time of every lease again.
             renewals = 0
         } else if remaining > last.remaining {
             renewals += 1

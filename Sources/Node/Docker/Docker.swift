@@ -20,7 +20,7 @@ package enum DockerError: Error, Hashable, CustomStringConvertible {
                 + "--agent-container-engine"
         case .refused(_, let message): message
         case .badLogins(let path, let reason):
-            "\(path) \(reason); correct it, or write it anew with `docker login` or `podman login`"
+            "\(path) \(reason); correct it, or write it again with `docker login` or `podman login`"
         }
     }
 }

@@ -222,7 +222,7 @@ struct GuardProcess: ~Copyable {
         _ = cguard_timer_set(graceTimer.number, end.nanoseconds)
     }
 
-    /// Looks at the deadline as it is now, and kills the child or sets the timer anew.
+    /// Looks at the deadline as it is now, and kills the child or sets the timer again.
     private mutating func judgeDeadline(_ pid: pid_t) {
         // If the file is unreadable, the last known deadline stays.
         if let present = try? run.deadline() { deadline = present }

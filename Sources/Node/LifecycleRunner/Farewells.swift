@@ -8,7 +8,7 @@ import NodeKit
 import RunModel
 import Synchronization
 
-/// The agent's part: runs the `delete` operations of an instance that has left for good.
+/// The agent's part: runs the `delete` operations of an instance that has left permanently.
 ///
 /// The instance may have been stopped long before, so this is a run of its own, with the user and the variables of the
 /// last one. It has a guard, so the next agent waits for it if this one is killed.

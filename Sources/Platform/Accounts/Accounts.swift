@@ -1,7 +1,7 @@
 // Accounts keeps people, organisations, credentials, the catalogue and the audit in SQL, and serves their routes.
 //
 // It also tells the server who is calling. A read is checked against the `GrantCache`, so it costs no query and goes on
-// while the database is away. A change is always checked against the database, and is recorded before it runs.
+// while the database is unreachable. A change is always checked against the database, and is recorded before it runs.
 // Gateways share nothing but the database. docs/decisions/029-accounts.md has the reasons.
 
 import AccountModel
@@ -20,10 +20,10 @@ public final class Accounts: Sendable {
     let cache = Mutex(GrantCache())
     /// The uses of keys that are not written yet: the time by the digest.
     let keyUses = Mutex<[String: Int64]>([:])
-    /// The reason why the database is away; nil while it answers.
+    /// The reason why the database is unreachable; nil while it answers.
     let outage = Mutex<String?>(nil)
 
-    /// Makes the accounts without connecting, so a gateway can start while its database is away.
+    /// Makes the accounts without connecting, so a gateway can start while its database is unreachable.
     public init(at location: Location, logger: Logger) {
         database = Database(location, migrations: .accounts)
         self.logger = logger

@@ -81,7 +81,7 @@ extension Accounts {
         guard outage.withLock({ exchange(&$0, with: reason) }) != reason else { return }
         if let reason {
             logger.warning(
-                "the database is away", metadata: ["database": "\(database.location)", "error": "\(reason)"])
+                "the database is unreachable", metadata: ["database": "\(database.location)", "error": "\(reason)"])
         } else {
             logger.info("the database is back", metadata: ["database": "\(database.location)"])
         }

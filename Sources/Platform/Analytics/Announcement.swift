@@ -10,7 +10,7 @@ struct Announcement {
     let status: Status
 
     /// Runs `work` while no other analytics is known to be announced, also through an outage of the store. It starts
-    /// the work anew with each lease, because the store may be a restored one.
+    /// the work again with each lease, because the store may be a restored one.
     func hold(while work: @escaping @Sendable () async -> Void) async {
         var working: Task<Void, Never>?
         func stopWork() async {

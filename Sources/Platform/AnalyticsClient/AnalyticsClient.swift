@@ -10,8 +10,8 @@ import WebClient
 
 /// # AnalyticsClient: asks the cluster's megam-analytics
 ///
-/// The client finds the analytics by its record in the store. While the store is away it uses the last record that it
-/// read, so that logs can be searched during an outage. Its calls throw ``AnalyticsError`` or `QueryError`.
+/// The client finds the analytics by its record in the store. While the store is unreachable it uses the last record
+/// that it read, so that logs can be searched during an outage. Its calls throw ``AnalyticsError`` or `QueryError`.
 public final class AnalyticsClient: Sendable {
     private static let mostAnswerBytes = 64 << 20
     private static let mostMeans = 500_000

@@ -4,7 +4,8 @@ import LaunchModel
 ///
 /// It has the questions and answers of megam-analytics, and the rules for levels, words, gaps, means and retention.
 ///
-/// The record tells gateways and megam where the analytics listens. It stays in the store while the analytics is away.
+/// The record tells gateways and megam where the analytics listens. It stays in the store while the analytics is
+/// unreachable.
 public struct AnalyticsRecord: Record {
     /// The record's key.
     public static let key = "/megam/analytics/record"

@@ -46,7 +46,7 @@ public actor LiveView {
 
     /// Returns a snapshot with every write that was acknowledged before the call.
     ///
-    /// - Throws: `EtcdError` if the store is away.
+    /// - Throws: `EtcdError` if the store is unreachable.
     public func current() async throws -> ClusterSnapshot {
         guard !hasEnded else { throw EtcdError(.unavailable, "the gateway is stopping") }
         return try await withCheckedThrowingContinuation {

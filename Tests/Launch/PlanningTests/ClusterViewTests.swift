@@ -19,7 +19,7 @@ import Testing
         view.apply(step, at: 8)
         #expect(wanted(view) == .stopped)
         #expect(view.assemblies["a"]?.wanted?.createRevision == 5 && view.assemblies["a"]?.wanted?.modRevision == 8)
-        // What came before it, and it itself, are told later.
+        // The watch later delivers the earlier changes, and this one.
         view.apply(key, put(.destroyed), at: 7)
         view.apply(key, .delete, at: 6)
         #expect(wanted(view) == .stopped)

@@ -22,7 +22,7 @@ import Testing
         #expect(world.orders == ["n1: hello", "n2: hello"])
         world.obey()
         #expect(world.store.keys(Keys.assembly("hello")).isEmpty)
-        // The one that is lost has its order for when it is back, whatever is launched meanwhile.
+        // The lost node keeps its order until it is back, even across a new launch.
         #expect(world.orders == ["n2: hello"])
         world.launch("hello", component())
         #expect(world.orders == ["n2: hello"])

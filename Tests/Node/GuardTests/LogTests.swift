@@ -4,7 +4,7 @@ import Testing
 
 @testable import Guard
 
-/// What a child writes, from its pipes to a reader.
+/// Follows a child's output from its pipes to a reader.
 @Suite(.serialized, .ownThread) struct LogTests {
     @Test func bothOutputsAreKeptLineByLineWithTheirTimes() async throws {
         let scene = try Scene()

@@ -80,7 +80,7 @@ extension LaunchStore {
             try await RoleChanges(client).dismiss(member, among: planner.members)
         } catch let failure as RoleChanges.Failure {
             throw OperationError(
-                .refused, "\(failure); then repeat this, or call it off by megam nodes adopt \(planner.node)")
+                .refused, "\(failure); then repeat this, or cancel it by megam nodes adopt \(planner.node)")
         }
     }
 

@@ -57,7 +57,7 @@ extension LaunchStore {
             guard let settled = assembly.settledRevision else {
                 throw OperationError(
                     .refused,
-                    "no revision of \(name) has run yet, so there is none to go back to; use megam update FILE")
+                    "no revision of \(name) has run yet, so there is none to roll back to; use megam update FILE")
             }
             guard settled != assembly.specification.revisionNumber else {
                 throw OperationError(

@@ -42,7 +42,7 @@ extension AssemblyPlanning {
         }
     }
 
-    /// The instances without an assignment. Those with data come first, because they have no choice.
+    /// The instances without an assignment. Instances with data come first, because they have no choice.
     private var unassigned: [(InstanceID, ComponentSpecification)] {
         let all = goal.specification.components.flatMap { component in
             component.instances(of: name).filter(roster.isUnassigned).map { ($0, component) }

@@ -135,7 +135,7 @@ final class NodeInstance: Instance {
     var substitute: Graph?
 
     override var entity: Entity? { substitute == nil ? .node(name) : nil }
-    /// The node itself, or the nodes that stand in its place.
+    /// The node itself, or the nodes that substitute for it.
     var leaves: [NodeInstance] { substitute?.nodes.flatMap(\.leaves) ?? [self] }
 }
 

@@ -35,7 +35,7 @@ enum TypeKind: String, CaseIterable {
 
 /// A type of any kind.
 final class TypeDefinition {
-    /// All that a type has, whether it is its own or inherited.
+    /// A type's own and inherited members.
     struct Members {
         var properties: [String: PropertyDefinition] = [:]
         var attributes: [String: PropertyDefinition] = [:]

@@ -152,7 +152,7 @@ struct Registrar: Sendable {
             if note.isFor(configuration.nodeName), !note.isCopy(in: data, at: configuration.advertiseHost) {
                 do {
                     let keeper = try await client.keepLease(LeaseID(rawValue: note.lease))
-                    logger.info("the lease lives; taking it up again", metadata: ["lease": "\(keeper.lease)"])
+                    logger.info("the lease is still alive; resuming it", metadata: ["lease": "\(keeper.lease)"])
                     return keeper
                 } catch let error as EtcdError where error.reason == .leaseNotFound {}
             } else {
@@ -337,7 +337,7 @@ extension Wish {
             .unreadable(
                 token: kv.createRevision,
                 reason:
-                    "its assignment cannot be used: \(reason); destroy the assembly, mend its file and launch it again")
+                    "its assignment cannot be used: \(reason); destroy the assembly, fix its file and launch it again")
         }
         let assignment: Assignment
         do throws(RecordError) { assignment = try Assignment(json: kv.value) } catch {

@@ -20,7 +20,7 @@ struct cguard_start_failure {
     int32_t error;
 };
 
-/// All that a child needs between fork and exec, prepared before, because nothing may be allocated there.
+/// The values that a child needs between fork and exec, prepared before, because nothing may be allocated there.
 struct cguard_start {
     const char *path;
     char *const *argv;

@@ -64,7 +64,7 @@ extension Launches {
         guard viewed.assembly.specification.outputs != nil else {
             return try viewed.entry.memo.value { try Encoded(viewed.detail()) }
         }
-        // The outputs of a template lie under /app/, which the view does not follow.
+        // The outputs of a template are stored under /app/, which the view does not follow.
         var detail = try viewed.detail()
         detail.outputs = try await outputs.answer(to: "\(detail.name) \(viewed.snapshot.revision)") { [client] in
             try await explaining { try await LaunchStore(client: client).outputs(of: viewed.assembly) }

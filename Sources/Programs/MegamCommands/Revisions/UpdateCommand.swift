@@ -50,7 +50,7 @@ struct UpdateSource: ParsableArguments {
 
 struct UpdateCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "update", abstract: "Roll an assembly over to its changed file, or to new inputs.",
+        commandName: "update", abstract: "Roll out an assembly's changed file, or new inputs.",
         usage: """
             megam update <file> [<options>]
             megam update <name> --input <name=value> [<options>]
@@ -58,7 +58,7 @@ struct UpdateCommand: StoreCommand {
             """,
         discussion: """
             Inputs that were given earlier keep their values. If nothing has changed, nothing is written, and --wait \
-            follows the update under way. If new runs do not become healthy in time, the engine goes back, and --wait \
+            follows the update under way. If new runs do not become healthy in time, the engine rolls back, and --wait \
             ends with 3.
 
             With a name, the file that the assembly keeps is read again, and the changes of megam scale and megam \
@@ -69,7 +69,7 @@ struct UpdateCommand: StoreCommand {
 
     @OptionGroup var next: UpdateSource
 
-    @Flag(help: "Call off the update under way. Give the assembly's name in place of the file.")
+    @Flag(help: "Cancel the update under way. Give the assembly's name in place of the file.")
     var cancel = false
 
     @OptionGroup var waiting: WaitOptions

@@ -124,7 +124,7 @@ struct SeededRun {
         }
     }
 
-    /// Ends the faults, makes room for all, mends the files and starts what has failed.
+    /// Ends the faults, adds capacity for all, fixes the files and starts what has failed.
     private mutating func calmDown() {
         cluster.isCalm = true
         cluster.agents.append(SimulatedAgent(name: "n9", millicores: 0))

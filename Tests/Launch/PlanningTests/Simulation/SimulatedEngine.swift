@@ -13,13 +13,13 @@ struct SimulatedEngine {
     /// Into the store's history.
     private var cursor: Int
     private var onTheirWay: [(step: Step, executedAt: Int64, isAnswered: Bool)] = []
-    /// What is being read after a compaction: as of a moment of the history, until when.
+    /// The read after a compaction: its view, its place in the history, and when it ends.
     private var reading: (view: ClusterView, cursor: Int, until: Int64)?
     private var wakeAt: Int64?
     private var hasNews = true
     private(set) var commits = 0
     private(set) var rounds = 0
-    /// What is written reaches the store, but the watch tells nothing.
+    /// Writes reach the store, but the watch delivers nothing.
     var isDeaf = false
     /// A refused step has shown it that it leads no longer.
     private(set) var hasResigned = false
@@ -85,7 +85,7 @@ struct SimulatedEngine {
             book.begin(step)
             let isAnswered = isCalm || !dice.one(in: 12)
             onTheirWay.append((step, now + Int64(isCalm ? 0 : dice.number(0...5) * 100), isAnswered))
-            // One whose answer is lost may be executed at once, late, or never.
+            // A step whose answer is lost may be executed at once, late, or never.
             if !isAnswered {
                 _ = book.notAnswered(step, at: uptime)
                 if dice.one(in: 3) {

@@ -32,7 +32,7 @@ export class LiveLog {
     this.connect();
   }
 
-  /** Starts anew with the present filter. */
+  /** Starts again with the present filter. */
   connect() {
     this.connection.abort();
     this.connection = new AbortController();

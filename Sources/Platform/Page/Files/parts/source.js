@@ -108,7 +108,7 @@ export class Source {
     const placeholder = "Paste an assembly file or a TOSCA template,\nor drop a file or a CSAR here.";
     const archive = () => [
       empty(h("b", {}, draft.fileName), ` · ${bytes(draft.base64.length * 3 / 4)} `, button("Remove", () => this.replace({}))),
-      field("Main file in the archive", "entry", bind(draft, "entry", this.changed), "Needed only if the archive does not tell."),
+      field("Main file in the archive", "entry", bind(draft, "entry", this.changed), "Needed only if the archive does not name it."),
       mistakeList(mistakes, false),
     ];
     return section(draft.fileName || "File",

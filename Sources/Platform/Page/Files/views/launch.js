@@ -92,7 +92,7 @@ class Proposal {
       : change("POST", "assemblies", this.body)).finally(() => this.plan = undefined);
     drafts.delete(this.key);
     const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
-    const updated = answer.changed ? `${name} rolls over to revision ${answer.revision}.` : `The file of ${name} is saved.`;
+    const updated = answer.changed ? `${name} is updating to revision ${answer.revision}.` : `The file of ${name} is saved.`;
     tell(this.current ? updated : `${name} is launched.`, { warnings: unseen });
     if (!this.signal.aborted) location.hash = assemblyLink(name);
   }
