@@ -25,6 +25,8 @@ megamd=${MEGAMD:-.build/release/megamd}
 megam=${MEGAM:-.build/release/megam}
 run_dir=${GULP_RUN_DIR:-.run}
 database=$run_dir/gateway.db
+# The names of the assemblies that this script has stopped, and must start again.
+paused=$run_dir/paused-assemblies
 sample=${GULP_SAMPLE:-cluster/samples/hello.yaml}
 sample_port=${GULP_SAMPLE_PORT:-8080}
 site_port=${GULP_SITE_PORT:-$((sample_port + 10))}
@@ -35,6 +37,7 @@ stop_seconds=10
 # The functions know the programs by their places in this list.
 names=(m1 m2 m3 e1 e2 analytics gateway)
 phase=starting
+samples=""
 
 die() {
     echo "run: $*" >&2
@@ -67,7 +70,7 @@ choose_port() {
 find_optional() {
     local program=${!1:-$(dirname "$megam")/$2}
     if [ "$program" != - ] && [ ! -x "$program" ]; then
-        [ -z "${!1:-}" ] || die "no program at $program; mend $1, or set it to - for none"
+        [ -z "${!1:-}" ] || die "no program at $program; fix $1, or set it to - for none"
         echo "run: going on without $program; build it with: make release" >&2
         program=-
     fi
@@ -160,14 +163,15 @@ pause() {
 
 is_running() { [ -n "${pids[$1]:-}" ] && kill -0 "${pids[$1]}" 2>/dev/null; }
 
-# What was launched ends with the run, while there are agents to end it; it starts again with the next.
+# Stops the assemblies while there are agents to do so. The next run starts them, except those that the user had stopped.
 stop_assemblies() {
     [ -n "${launched:-}" ] || return 0
-    local name
-    for name in $("$megam" --endpoints "$endpoints" list 2>/dev/null | awk 'NR > 1 { print $1 }'); do
-        "$megam" --endpoints "$endpoints" stop "$name" --wait --wait-timeout "${stop_seconds}s" >/dev/null ||
+    local name state
+    "$megam" --endpoints "$endpoints" list 2>/dev/null | tail -n +2 | while read -r name state _; do
+        [[ $state == stop* || $state == destroy* ]] || echo "$name" >>"$paused"
+        "$megam" --endpoints "$endpoints" stop "$name" --wait --wait-timeout "${stop_seconds}s" </dev/null >/dev/null ||
             echo "run: $name did not stop within $stop_seconds s" >&2
-    done
+    done || true
 }
 
 stop_processes() {
@@ -184,7 +188,7 @@ stop_processes() {
     done
 }
 
-# What a gulpd that was killed left running has nobody else to end it. A guard takes SIGTERM for a request to stop.
+# Ends the components of a gulpd that was killed. A guard takes SIGTERM for a request to stop.
 end_leftovers() {
     local file argv directory
     directory=$(realpath "$run_dir")
@@ -196,7 +200,7 @@ end_leftovers() {
     done
 }
 
-# From the top down: who needs the store goes before it.
+# The store stops last, because the other programs need it.
 stop_all() {
     trap '' INT TERM
     trap - EXIT
@@ -237,6 +241,7 @@ has_ports() {
 launch_or_start() {
     local name=$1 arguments=(launch "${@:2}") output=$run_dir/launch.txt
     ! is_launched "$name" || arguments=(start "$name")
+    samples+=" $name "
     # In the background, so that a signal need not wait for it. The engine's log tells the same story.
     "$megam" --endpoints "$endpoints" "${arguments[@]}" --wait --wait-timeout "${ready_seconds}s" </dev/null >"$output" 2>&1 &
     while kill -0 $! 2>/dev/null; do pause 0.3; done
@@ -268,6 +273,21 @@ launch_samples() {
     store_password
     launch_or_start shop cluster/samples/shop/shop.yaml
     ! has_ports site GULP_SITE_PORT "$site_port" || launch_or_start site cluster/samples/tosca/service.yaml --input "port=$site_port"
+}
+
+# Starts the user's own assemblies that the last run has stopped. It does not wait, since they may be slow or broken.
+resume_assemblies() {
+    [ -e "$paused" ] || return 0
+    local name
+    for name in $(sort -u "$paused"); do
+        [[ $samples != *" $name "* ]] || continue
+        if "$megam" --endpoints "$endpoints" start "$name" </dev/null >/dev/null; then
+            echo "run: starting $name, which the last run has stopped"
+        else
+            echo "run: $name stays stopped; start it by: $megam --endpoints $endpoints start $name" >&2
+        fi
+    done
+    rm "$paused"
 }
 
 show() {
@@ -384,6 +404,7 @@ enter_phase launching
 start_platform
 show
 launch_samples
+resume_assemblies
 [ "$gateway" = - ] || check_gateway
 ! is_running 6 || fill_catalogue
 enter_phase running

@@ -32,6 +32,7 @@ FOUND = {
     "CONNECTION refused": [2, 1], '"connection refused"': [1], "10.0.0.7": [1, 0], "10.0.0.77": [2], "10-0-0-7": [],
     "/api/v1": [0], "conn": [], "conn*": [2, 1, 0], '"user":"ann"': [3], "fatal überlauf": [4], "连接": [4], "==>": [5],
     "ann OR refused": [], "NEAR(": [5], "text:d": [5], '"': [3], "*": [], "bytes": [6], "§l5": [6],
+    "user:ann": [3], "user:debug": [], "connection -refused": [0], "-connection -/api -user:* -or": [6, 4],
 }  # fmt: skip
 
 
@@ -84,6 +85,12 @@ def test_lines_are_found_by_text_and_filters(platform: Platform) -> None:
     assert found(LOGS + "/around", id=kept[1]["id"], lines=2) == [0, 1, 2, 3]
     for field, bad in [("text", {"text": "a " * 17}), ("since", {"since": "1h", "until": "2h"}), ("cursor", {"cursor": "x"})]:
         assert admin.get(LOGS, params=bad).json()["errors"][0]["field"] == field
+
+    day = kept[0]["time"][:10]
+    assert 0 in found(assembly=name, since=day, until=day)
+    assert "no date" in admin.get(LOGS, params={"since": "2026-02-30"}).json()["errors"][0]["message"]
+    # The parser of flags must not take -health for -h.
+    assert site.megam("search", "-health", "connection", "-refused by", "--in", name, "-WARN").out.count("\n") == 1
 
     manual = (Path(__file__).parents[2] / "docs/logs-and-health.md").read_text()
     for example, count in zip(re.findall(r"^    megam (search [^>#\n]*)", manual, re.M), [1, 13, 7], strict=True):

@@ -147,6 +147,30 @@ def test_trouble_shows_in_words(server: Server, tmp_path: Path) -> None:
         run.end()
 
 
+@pytest.mark.gulpd_only("etcd has no agent")
+def test_the_next_run_starts_the_assemblies_that_the_user_had_not_stopped(server: Server, tmp_path: Path) -> None:
+    ports = free_ports(8)
+
+    def megam(*arguments: str, text: str = "") -> str:
+        argv = [program("megam"), "--endpoints", f"127.0.0.1:{ports[0]}", *arguments]
+        return subprocess.check_output(argv, input=text, text=True, timeout=90, env=clean_environment())
+
+    for first in (True, False):
+        run = Run(server, tmp_path, ports[:3], ports[3:6], ports[6], ports[7], GULP_SAMPLE="-", GULP_ANALYTICS="-")
+        try:
+            run.wait_for("#/login?token=")
+            if first:
+                for name in ("mine", "resting"):
+                    megam("launch", "-", "--name", name, text="components: {web: {command: sleep 600, ready-after: 0}}")
+                megam("stop", "resting", "--wait")
+            else:
+                wait_until(lambda: re.search(r"^mine +running", megam("list"), re.M), 60, "mine to run again")
+                assert re.search(r"^resting +stopped", megam("list"), re.M) and "starting mine" in run.text
+            assert run.interrupt() == 0
+        finally:
+            run.end()
+
+
 @pytest.mark.parametrize("pattern, shown", [("", "error: crashed  [2J"), ('PID":[[:space:]]', "a component runs (pid 7)")])
 def test_each_whole_line_shows_once_and_a_filter_chooses_by_json(tmp_path: Path, pattern: str, shown: str) -> None:
     line = json.dumps({"level": "info", "ts": "2026-01-01T10:00:00.000Z", "msg": "a component runs", "pid": "7"})

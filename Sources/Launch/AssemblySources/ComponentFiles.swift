@@ -8,6 +8,10 @@ final class ComponentFiles {
     private let tree: FileTree?
     private let stored: (String) -> FileBundle?
     private let allowance = Allowance(isUpload: true)
+    private let noRules: IgnoreRules
+    /// The digests of the bundles from folders that no `.megamignore` above them covers.
+    private var unfiltered: Set<String> = []
+    private var advice: [String: String?] = [:]
     private var packed: [String: Result<PackedBundle, any Error>] = [:]
 
     /// - Parameters:
@@ -16,6 +20,7 @@ final class ComponentFiles {
     init(beside file: String, in tree: FileTree?, stored: @escaping (_ digest: String) -> FileBundle?) {
         folder = file.lastIndex(of: "/").map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ""
         (self.tree, self.stored) = (tree, stored)
+        noRules = IgnoreRules(isUpload: tree != nil)
     }
 
     var bundles: [PackedBundle] { packed.sorted { $0.key < $1.key }.compactMap { try? $0.value.get() } }
@@ -33,13 +38,41 @@ final class ComponentFiles {
             return bundle
         }
         let whole = path.hasPrefix("/") || folder.isEmpty ? path : "\(folder)/\(path)"
-        let result =
-            packed[whole]
-            ?? Result {
-                guard let tree else { return try PackedBundle(path: whole) }
-                return try allowance.pack(tree.bundleEntries(at: whole))
-            }
+        let result = packed[whole] ?? Result { try pack(path, at: whole) }
         packed[whole] = result
         return try result.get().bundle
+    }
+
+    /// Suggests a `.megamignore` for a bundle that was packed here, if it would help.
+    func advice(on bundle: FileBundle) -> String? {
+        guard unfiltered.contains(bundle.digest) else { return nil }
+        if let known = advice[bundle.digest] { return known }
+        let text = bundles.first { $0.bundle == bundle }?.adviceOnClutter()
+        advice.updateValue(text, forKey: bundle.digest)
+        return text
+    }
+
+    private func pack(_ path: String, at whole: String) throws -> PackedBundle {
+        let outer = try rules(above: path)
+        let bundle =
+            try tree.map { try allowance.pack($0.bundleEntries(at: whole, ignoring: outer)) }
+            ?? PackedBundle(path: whole, ignoring: outer)
+        let isFolder = tree.map { $0.file(at: whole) == nil } ?? Disk.isFolder(whole)
+        if isFolder, outer.isEmpty { unfiltered.insert(bundle.bundle.digest) }
+        return bundle
+    }
+
+    /// Reads each `.megamignore` on the way from the assembly's folder down to a path. A path outside that folder has none.
+    private func rules(above path: String) throws -> IgnoreRules {
+        let names = path.split(separator: "/").filter { $0 != "." }.map(String.init)
+        var rules = noRules
+        guard !path.hasPrefix("/"), !names.contains(".."), names.count <= 256 else { return rules }
+        var place = folder.isEmpty ? "." : folder
+        for name in names {
+            if let tree { try tree.addIgnoreFile(in: place, to: &rules) } else { try rules.addFile(in: place) }
+            rules = rules.entering(name)
+            place += "/\(name)"
+        }
+        return rules
     }
 }

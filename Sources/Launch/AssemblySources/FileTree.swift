@@ -50,7 +50,7 @@ package struct FileTree: Sendable {
     }
 
     /// Returns the entries that `PackedBundle(path:)` would pack if the tree were on disk.
-    func bundleEntries(at path: String) throws -> [BundleEntry] {
+    func bundleEntries(at path: String, ignoring outer: IgnoreRules) throws -> [BundleEntry] {
         guard !contents.isEmpty, let real = resolve(path) else {
             throw BundleError("\(path) is not in the upload; send a zip or tar archive that holds it beside this file")
         }
@@ -60,9 +60,33 @@ package struct FileTree: Sendable {
                 : [BundleEntry(path: String(path.split(separator: "/").last ?? ""), content: content)]
         }
         let prefix = real.isEmpty ? [] : Array("\(real)/".utf8)
-        return contents.filter { $0.key.utf8.starts(with: prefix) }.map {
+        let entries = contents.filter { $0.key.utf8.starts(with: prefix) }.map {
             BundleEntry(path: String(decoding: $0.key.utf8.dropFirst(prefix.count), as: UTF8.self), content: $0.value)
         }
+        var rules = ["": outer]
+        try addIgnoreFile(in: real, to: &rules["", default: outer])
+        // Each folder sorts before its contents. An ignored folder gets no rules, which leaves its contents out.
+        return try entries.sorted { $0.path.utf8.lexicographicallyPrecedes($1.path.utf8) }.filter { entry in
+            let slash = entry.path.utf8.lastIndex(of: UInt8(ascii: "/"))
+            let name = String(
+                decoding: entry.path.utf8[(slash ?? entry.path.startIndex)...].dropFirst(slash == nil ? 0 : 1),
+                as: UTF8.self)
+            let parent = String(decoding: entry.path.utf8[..<(slash ?? entry.path.startIndex)], as: UTF8.self)
+            guard let own = rules[parent], try !own.ignores(name, isFolder: entry.content == .folder) else {
+                return false
+            }
+            guard entry.content == .folder else { return true }
+            var inner = own.entering(name)
+            try addIgnoreFile(in: real.isEmpty ? entry.path : "\(real)/\(entry.path)", to: &inner)
+            rules[entry.path] = inner
+            return true
+        }
+    }
+
+    /// Adds the `.megamignore` of a folder, if it has one.
+    func addIgnoreFile(in folder: String, to rules: inout IgnoreRules) throws {
+        let path = folder.isEmpty ? IgnoreRules.fileName : "\(folder)/\(IgnoreRules.fileName)"
+        if let bytes = file(at: path) { try rules.add(bytes, path: path) }
     }
 
     /// Returns the files as a template sees them whose root is `folder`, which is empty or ends with a slash.

@@ -99,6 +99,7 @@ public struct SourceFile: Sendable {
             }
             var loaded = LoadedAssembly(specification: read)
             loaded.bundles = files.bundles
+            loaded.warnings = warnings(about: read, among: files).map(\.message)
             if received != nil { loaded.sentAhead = Set(read.components.compactMap(\.files)) }
             return loaded
         } catch { throw SourceError([Remark(error)]) }
@@ -127,8 +128,22 @@ public struct SourceFile: Sendable {
             error.text = "the check ends here, as it needs the input \(blamed); give --input \(blamed)=VALUE"
             result.warnings.append(Remark(error))
         } else {
-            result.describe(try outcome.get())
+            let specification = try outcome.get()
+            result.describe(specification)
+            let missing = Set(result.inputs.filter(\.missing).map(\.name))
+            result.warnings += warnings(about: specification, among: files, unknownInputs: missing)
         }
+    }
+
+    private func warnings(
+        about specification: AssemblySpecification, among files: ComponentFiles, unknownInputs: Set<String> = []
+    )
+        -> [Remark]
+    {
+        AssemblyFile.warnings(
+            about: specification, readFrom: bytes, file: shownName, unknownInputs: unknownInputs,
+            adviceOnFiles: files.advice
+        ).map(Remark.init)
     }
 }
 

@@ -9,13 +9,10 @@ private enum Filter {
     static let subject = Parameter.text("subject", "Only about this assembly, node, person or key.")
     static let action = Parameter.text("action", "Only actions that contain this text, in any case.")
     static let outcome = Parameter.choice("outcome", "Only with this outcome.", of: AuditEntry.Outcome.self)
-    static let since = time("since", "Only from this time on.")
-    static let until = time("until", "Only before this time.")
+    static let since = Parameter.time("since", "Only from this time, day or age on.", example: "2026-01-31T12:00:00Z")
+    static let until = Parameter.time(
+        "until", "Only before this time, or up to the end of this day.", example: "2026-01-31T12:00:00Z")
     static let all: [any AnyParameter] = [by, organisationFilter, subject, action, outcome, since, until]
-
-    private static func time(_ name: String, _ summary: String) -> Parameter<Timestamp?> {
-        Parameter.parsed(name, summary, example: "2026-01-31T12:00:00Z") { Timestamp(rfc3339: $0) }
-    }
 }
 
 extension Accounts: Auditor {
@@ -79,8 +76,8 @@ extension Accounts: Auditor {
         if let subject = call[Filter.subject] { require("subject = \(subject)") }
         if let text = call[Filter.action] { require("LOWER(action) LIKE \("%" + text.lowercased() + "%")") }
         if let outcome = call[Filter.outcome] { require("outcome = \(outcome.rawValue)") }
-        if let since = call[Filter.since] { require("time >= \(since.milliseconds)") }
-        if let until = call[Filter.until] { require("time < \(until.milliseconds)") }
+        if let since = call[Filter.since] { require("time >= \(since.lowerBound)") }
+        if let until = call[Filter.until] { require("time < \(until.upperBound + (until.count > 1 ? 1 : 0))") }
         if let position = call[Paging.cursor] {
             guard let id = Int64(position) else { throw Paging.badCursor }
             require("id < \(id)")

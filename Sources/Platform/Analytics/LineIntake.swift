@@ -7,7 +7,7 @@ import LaunchModel
 
 /// Stores one node's lines: it finds their launch, hides its secrets and marks gaps. Discard it after an error.
 struct LineIntake {
-    private static let lostEnd = gap("gap: the node deleted this log before its end was collected", at: 0)
+    private static let lostEnd = NewLine.gap("gap: the node deleted this log before its end was collected", at: 0)
 
     private let node: String
     private let analytics: Analytics
@@ -41,8 +41,7 @@ struct LineIntake {
             try await Task.sleep(for: .seconds(2))
         }
         for (lines, _) in batches {
-            analytics.status.count(
-                lines: lines.count, gaps: lines.count { $0.stream == .agent && $0.text.hasPrefix("gap:") })
+            analytics.status.count(lines: lines.count, gaps: lines.count(where: \.isGap))
         }
     }
 
@@ -69,21 +68,14 @@ struct LineIntake {
             var text = String(decoding: line.text, as: UTF8.self)
             if !launch.redaction.isEmpty { text = launch.redaction.hide(text) }
             let stream: KeptLine.Stream = line.stream == .stdout ? .stdout : line.stream == .stderr ? .stderr : .agent
-            // Agents of all releases tell of a rotated log in these words.
-            if stream == .agent, text.hasSuffix("kept no more") {
-                return Self.gap("gap: \(text)", at: line.timeUnixNano)
-            }
+            if line.reportsLoss { return NewLine.gap("gap: \(text)", at: line.timeUnixNano) }
             return NewLine(nanoseconds: line.timeUnixNano, stream: stream, text: text)
         }
         if let gap = LogCursor.gap(after: before, token: batch.token, attempt: batch.attempt) {
-            lines.insert(Self.gap(gap, at: lines.first?.nanoseconds ?? 0), at: 0)
+            lines.insert(NewLine.gap(gap, at: lines.first?.nanoseconds ?? 0), at: 0)
         }
         let bookmark = Bookmark(source: launch.source(instance, on: node), cursor: cursor, origin: batch.end.origin)
         bookmarks[instance] = bookmark
         return (lines, bookmark)
-    }
-
-    private static func gap(_ text: String, at nanoseconds: Int64) -> NewLine {
-        NewLine(nanoseconds: nanoseconds, stream: .agent, text: text, level: .warn)
     }
 }

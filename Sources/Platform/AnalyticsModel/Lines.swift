@@ -89,6 +89,8 @@ public struct NewLine: Sendable {
     /// The text as it is indexed.
     public let folded: String
     public let level: Level?
+    /// Whether the line stands for lines that were lost.
+    public private(set) var isGap = false
 
     /// Recognises the line's level, unless it is given.
     public init(nanoseconds: Int64, stream: KeptLine.Stream, text: String, level: Level? = nil) {
@@ -100,8 +102,15 @@ public struct NewLine: Sendable {
             text = String(decoding: text.utf8.map { $0 == 0 ? 0xFF : $0 }, as: UTF8.self)
         }
         self.text = text
-        let plain = SearchText.removingColours(text)
-        folded = SearchText.fold(plain)
-        self.level = level ?? Level(line: plain)
+        let forms = LineText(text)
+        folded = forms.folded
+        self.level = level ?? LevelFinder.level(of: forms.plain)
+    }
+
+    /// Makes the line that stands for lost ones.
+    public static func gap(_ text: String, at nanoseconds: Int64) -> NewLine {
+        var line = NewLine(nanoseconds: nanoseconds, stream: .agent, text: text, level: .warn)
+        line.isGap = true
+        return line
     }
 }

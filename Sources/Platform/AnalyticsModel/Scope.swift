@@ -1,5 +1,3 @@
-import Foundation
-import GoValues
 import LaunchModel
 
 /// The writer of lines or samples: an instance of one launch on one node, or the node itself.
@@ -44,25 +42,5 @@ public struct Scope: Record {
         guard since ?? .min <= until ?? .max else { throw QueryError("since", "give a time before that of until") }
         func clamped(_ time: Int64) -> Int64 { min(max(0, time), Self.lastMillisecond) }
         return clamped(since ?? .min)...clamped(until ?? .max)
-    }
-
-    /// Describes the texts that ``time(_:now:)`` reads.
-    public static let timeForms = "a time such as 2026-11-25T01:02:03Z or 2026-11-25, or an age such as 15m, 2h or 7d"
-
-    /// Reads RFC 3339, a day in UTC or an age, as milliseconds since 1970; nil for any other text.
-    public static func time(_ text: String, now: Timestamp = .now) -> Int64? {
-        if let age = age(text) { return now.milliseconds - age }
-        let form = /\d{4}-\d\d-\d\d(T\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:?\d\d))?/.asciiOnlyDigits()
-        guard let match = text.wholeMatch(of: form) else { return nil }
-        let style = Date.ISO8601FormatStyle(includingFractionalSeconds: match.2 != nil)
-        let date = try? Date(match.1 == nil ? text + "T00:00:00Z" : text, strategy: style)
-        return date.map { Int64(($0.timeIntervalSince1970 * 1_000).rounded()) }
-    }
-
-    /// Reads a duration such as `90s`, `1h30m` or `7d` as milliseconds; nil for any other text.
-    public static func age(_ text: String) -> Int64? {
-        if text.hasSuffix("d") { return UInt16(text.dropLast()).map { Int64($0) * 86_400_000 } }
-        guard let nanoseconds = try? GoDuration.nanoseconds(text), nanoseconds >= 0 else { return nil }
-        return nanoseconds / 1_000_000
     }
 }

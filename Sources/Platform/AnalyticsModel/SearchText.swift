@@ -1,55 +1,42 @@
-/// The text of a search: terms that must all occur in a line, in any case.
+/// The text of a search: terms that must all hold for a line, in any case.
 ///
 /// A term is a word, a `"phrase"`, or anything else without a space, such as `10.0.0.7`. It matches whole words, unless
-/// it ends with `*`. The index finds the lines that have a term's words in a row, and ``accepts(_:)`` then checks the
-/// signs between them. Only letters and digits reach the index, so no text is ever its syntax.
+/// it ends with `*`. `field:value` looks in a field of JSON or logfmt, and `-term` excludes lines. The index finds the
+/// lines that have the terms' words, and ``accepts(_:)`` checks the rest. Only letters and digits reach the index, so no
+/// text is ever its syntax.
 public struct SearchText: Sendable {
     /// The FTS5 phrases that a line must have.
     public private(set) var phrases: [String] = []
-    private var literals: [String] = []
+    private var checks: [SearchTerm] = []
 
     /// Throws if the text has more than 1,024 bytes or 16 terms.
     public init(_ text: String) throws(QueryError) {
         guard text.utf8.count <= 1_024 else { throw QueryError("text", "search for at most 1024 bytes") }
-        let terms = Self.terms(in: text)
-        guard terms.count <= 16 else { throw QueryError("text", "give at most 16 words, or quote them as a phrase") }
-        for (whole, isQuoted) in terms {
-            let isPrefix = !isQuoted && whole.hasSuffix("*") && !whole.allSatisfy { $0 == "*" }
-            let term = (isPrefix ? String(whole.dropLast()) : whole).lowercased()
-            let folded = Self.fold(term).unicodeScalars
-            let words = folded.split { !Self.isOfWord($0) }.map(String.init)
-            let isOpen = isPrefix && folded.last.map(Self.isOfWord) == true
-            if !words.isEmpty { phrases.append("\"\(words.joined(separator: " "))\"\(isOpen ? "*" : "")") }
-            literals += term.unicodeScalars.split(whereSeparator: \.properties.isWhitespace)
-                .filter { !$0.allSatisfy(Self.isOfWord) }.map(String.init)
-        }
-    }
-
-    /// Whether a line that has the ``phrases`` also has the terms' other signs.
-    public func accepts(_ line: String) -> Bool {
-        guard !literals.isEmpty else { return true }
-        let plain = Self.removingColours(line)
-        let bytes =
-            Self.isASCII(plain) ? plain.utf8.map { $0 &- 65 < 26 ? $0 | 32 : $0 } : Array(plain.lowercased().utf8)
-        return literals.allSatisfy { literal in
-            let first = literal.utf8.first
-            return bytes.indices.contains { bytes[$0] == first && bytes[$0...].starts(with: literal.utf8) }
-        }
-    }
-
-    /// Quotes mark a phrase only around whole terms, so that `"user":"ann"` is found as it is written.
-    private static func terms(in text: String) -> [(text: String, isQuoted: Bool)] {
-        var terms: [(String, Bool)] = []
+        var terms: [SearchTerm] = []
         var rest = text.drop(while: \.isWhitespace)
         while !rest.isEmpty {
-            let inner = rest.dropFirst().prefix { $0 != "\"" }
-            let after = rest[inner.endIndex...]
-            let isQuoted = rest.first == "\"" && !after.isEmpty && after.dropFirst().first?.isWhitespace != false
-            let term = isQuoted ? inner : rest.prefix { !$0.isWhitespace }
-            terms.append((String(term), isQuoted))
-            rest = rest[term.endIndex...].dropFirst(isQuoted ? 1 : 0).drop(while: \.isWhitespace)
+            terms.append(SearchTerm(popping: &rest))
+            rest = rest.drop(while: \.isWhitespace)
         }
-        return terms
+        guard terms.count <= 16 else { throw QueryError("text", "give at most 16 words, or quote them as a phrase") }
+        phrases = terms.flatMap(\.phrases)
+        checks = terms.filter(\.needsLine)
+    }
+
+    /// Whether a line that has the ``phrases`` matches.
+    public func accepts(_ line: String) -> Bool {
+        guard !checks.isEmpty else { return true }
+        let text = LineText(line)
+        return checks.allSatisfy { $0.accepts(text) }
+    }
+
+    /// Joins the arguments of a command line. A shell has removed their quotes, so one with a space is a phrase.
+    public static func joining(_ arguments: [String]) -> String {
+        arguments.map { argument in
+            guard argument.contains(" "), !argument.contains("\"") else { return argument }
+            let start = argument.prefixMatch(of: /(?:-(?=[^\s-]))?(?:[\w@][\w.@-]*:(?=\S))?/)?.output ?? ""
+            return "\(start)\"\(argument.dropFirst(start.count))\""
+        }.joined(separator: " ")
     }
 
     /// Prepares a text for FTS5's tokenizer `ascii`, which knows nothing of other letters and signs. In scripts that
@@ -83,12 +70,12 @@ public struct SearchText: Sendable {
         return String(decoding: plain, as: UTF8.self)
     }
 
-    private static func isASCII(_ text: String) -> Bool {
+    static func isASCII(_ text: String) -> Bool {
         var text = text
         return text.withUTF8 { $0.reduce(0, |) < 0x80 }
     }
 
-    private static func isOfWord(_ scalar: Unicode.Scalar) -> Bool {
+    static func isOfWord(_ scalar: Unicode.Scalar) -> Bool {
         if scalar.isASCII { return (scalar.value | 32) &- 97 < 26 || scalar.value &- 48 < 10 }
         return scalar.properties.isAlphabetic || scalar.properties.numericType != nil
     }

@@ -1,5 +1,6 @@
-import AssemblyFile
+import LaunchModel
 import REST
+import TimeText
 
 /// The parameters that routes of several files share.
 enum Parameters {
@@ -13,7 +14,14 @@ enum Parameters {
 
     /// Parses a span of the past in milliseconds, and cuts it to a day.
     @Sendable static func span(_ text: String) -> Int64? {
-        (try? Quantity.duration(text)).flatMap { $0 > 0 ? min($0, dayMilliseconds) : nil }
+        timeAgo(text).map { min($0, dayMilliseconds) }
+    }
+
+    /// Reads an age, or a time in the past, as the milliseconds since then.
+    static func timeAgo(_ text: String) -> Int64? {
+        let now = Timestamp.now.milliseconds
+        guard let start = try? TimeText.span(text, now: now).lowerBound, start < now else { return nil }
+        return now - start
     }
 }
 

@@ -2,6 +2,7 @@ import AnalyticsClient
 import AnalyticsModel
 import LaunchModel
 import REST
+import TimeText
 
 /// # SearchRoutes: the gateway's way to the analytics
 ///
@@ -14,10 +15,12 @@ public struct SearchRoutes: Sendable {
     private let instance = Parameter.parsed("instance", "Only this instance.", example: "shop.web.0") { InstanceID($0) }
     private let node = Parameter.text("node", "Only this node.", example: "m1")
     private let launch = Parameter.integer("launch", "Only this launch of the assembly's name.", 1...(1 << 53))
-    private let since = Parameter.parsed("since", "The start: \(Scope.timeForms).", example: "2h") { Scope.time($0) }
-    private let until = Parameter.parsed("until", "The end, in the same forms.", example: "0s") { Scope.time($0) }
+    private let since = Parameter.time("since", "The start: \(TimeText.forms).", example: "2h")
+    private let until = Parameter.time("until", "The end, in the same forms. A day is included whole.", example: "0s")
     private let text = Parameter.text(
-        "text", "Words, \"phrases\" and beginnings* that must all occur.", example: "refused")
+        "text",
+        "Words, \"phrases\" and beginnings* that must all occur. field:value looks in a field of JSON or logfmt, and -word excludes lines.",
+        example: "refused")
     private let level = Parameter.choice("level", "Only this level and worse ones.", of: Level.self)
 
     private var scopeParameters: [any AnyParameter] { [assembly, component, instance, node, launch, since, until] }
@@ -104,7 +107,7 @@ public struct SearchRoutes: Sendable {
         scope.organisations = organisations(of: call)
         (scope.assembly, scope.component, scope.instance) = (call[assembly], call[component], call[instance])
         (scope.node, scope.launch) = (call[node], call[launch].map { Int64($0) })
-        (scope.since, scope.until) = (call[since], call[until])
+        (scope.since, scope.until) = (call[since]?.lowerBound, call[until]?.upperBound)
         return scope
     }
 

@@ -31,7 +31,7 @@ public enum MegamCommands {
     {
         do {
             try Megam.checkCommand(arguments)
-            var command = try Megam.parseAsRoot(arguments)
+            var command = try Megam.parseAsRoot(SearchCommand.protectingExclusions(in: arguments))
             if let check = command as? CheckCommand {
                 try check.run(on: console)
                 return .done

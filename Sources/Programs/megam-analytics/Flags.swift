@@ -5,6 +5,7 @@ import EtcdClient
 import Foundation
 import Logging
 import REST
+import TimeText
 
 /// The command line of megam-analytics.
 struct Flags: ParsableCommand {
@@ -67,11 +68,11 @@ struct Settings {
             (try? Quantity.bytes($0)).flatMap { $0 >= Retention.leastBytes ? $0 : nil }
         }
         let age = try readFlag("keep-age", flags.keepAge, "a duration of at least 1s, as 36h or 14d") {
-            Scope.age($0).flatMap { $0 >= 1_000 ? $0 : nil }
+            TimeText.age($0).flatMap { $0 >= 1_000 ? $0 : nil }
         }
         retention = Retention(bytes: bytes, milliseconds: age)
         searchTime = try readFlag("search-time", flags.searchTime, "a duration of at most 10s") {
-            Scope.age($0).flatMap { $0 <= 10_000 ? Duration.milliseconds($0) : nil }
+            TimeText.age($0).flatMap { $0 <= 10_000 ? Duration.milliseconds($0) : nil }
         }
         ganglia = try Ganglia(flags.ganglia)
         let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]

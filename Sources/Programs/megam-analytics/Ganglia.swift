@@ -5,6 +5,7 @@ import LaunchModel
 import Logging
 import Prometheus
 import REST
+import TimeText
 
 struct GangliaFlags: ParsableArguments {
     @Option(help: .init("Pushes the newest samples to this UDP port of a gmond.", valueName: "host:port"))
@@ -40,7 +41,7 @@ struct Ganglia: Sendable {
         push = try flags.gmond.map { try readAddress("gmond", $0) }.map { GmondPush(host: $0.host, port: $0.port) }
         address = try flags.gangliaListen.map { try readAddress("ganglia-listen", $0) }
         interval = try readFlag("gmond-interval", flags.gmondInterval, "a duration from 1s to 60s") {
-            Scope.age($0).flatMap { (1_000...60_000).contains($0) ? Duration.milliseconds($0) : nil }
+            TimeText.age($0).flatMap { (1_000...60_000).contains($0) ? Duration.milliseconds($0) : nil }
         }
         cluster = try readFlag("ganglia-cluster", flags.gangliaCluster, "up to 128 ASCII letters, digits and ._-") {
             GangliaHost.word($0) == $0 ? $0 : nil

@@ -2,7 +2,8 @@ import AssemblyFile
 import LaunchModel
 import Testing
 
-private func read(_ web: String, policy: String? = nil, inputs: String = "") throws -> (AssemblySpecification, [UInt8]) {
+private func read(_ web: String, policy: String? = nil, inputs: String = "") throws -> (AssemblySpecification, [UInt8])
+{
     let command = web.hasPrefix("command:") || web.hasPrefix("image:") ? "" : "command: web, "
     let text = """
         name: x
@@ -16,13 +17,18 @@ private func read(_ web: String, policy: String? = nil, inputs: String = "") thr
 }
 
 /// The fields that are warned of, without the component or the policy before them.
-private func warned(_ web: String, policy: String? = nil, inputs: String = "", unknown: Set<String> = []) throws -> String {
+private func warned(_ web: String, policy: String? = nil, inputs: String = "", unknown: Set<String> = []) throws
+    -> String
+{
     let (specification, bytes) = try read(web, policy: policy, inputs: inputs)
     let warnings = AssemblyFile.warnings(
         about: specification, readFrom: bytes, file: "x.yaml", unknownInputs: unknown,
         now: Timestamp(milliseconds: 1_795_611_723_000))
-    for warning in warnings { #expect(warning.line == ["inputs": 2, "components": 5, "policies": 6][warning.field.prefix { $0 != "." }]) }
-    return warnings.map { $0.field.replacing("components.web.", with: "").replacing("policies.p.", with: "") }.joined(separator: " ")
+    for warning in warnings {
+        #expect(warning.line == ["inputs": 2, "components": 5, "policies": 6][warning.field.prefix { $0 != "." }])
+    }
+    return warnings.map { $0.field.replacing("components.web.", with: "").replacing("policies.p.", with: "") }.joined(
+        separator: " ")
 }
 
 /// Each row has the field, settings that are warned of, and similar ones that work.
@@ -34,9 +40,15 @@ private func warned(_ web: String, policy: String? = nil, inputs: String = "", u
     ("stop-grace", "stop-signal: KILL, stop-grace: 1m", "stop-signal: KILL"),
     ("stop-signal", "stop-signal: INT, stop-grace: 0", "stop-grace: 0"),
     ("update.linger", "update: {linger: 5s}", "ports: [http], update: {linger: 5s}"),
-    ("update.healthy-within", "ready-after: 5m, update: {max-unavailable: 2}", "ready-after: 5m"),
+    (
+        "update.healthy-within", "ports: [a], restart: on-failure, ready-after: 5m, update: {}",
+        "ports: [a], ready-after: 5m, update: {}"
+    ),
     ("env.PORT", "ports: [http], env: {PORT: 3000}", "ports: {http: 3000}, env: {PORT: 3000}"),
-    ("env.PORT", "ports: {http: 8080}, env: {PORT: 80}", "image: a, network: bridge, ports: {http: {inside: 80}}, env: {PORT: 80}"),
+    (
+        "env.PORT", "ports: {http: 8080}, env: {PORT: 80}",
+        "image: a, network: bridge, ports: {http: {inside: 80}}, env: {PORT: 80}"
+    ),
     ("health.tcp", "ports: [http], health: {tcp: 8000}", "health: {tcp: 8000}"),
     ("ports.http", "user: www, ports: {http: 80}", "ports: {http: 80}"),
     ("requirements.memory", "requirements: {memory: 512}", "requirements: {memory: 512m}"),
@@ -68,9 +80,15 @@ func aComponentsUselessSettingIsWarnedOf(_ field: String, _ useless: String, _ s
     ("scale.window", "", "scale: {window: 1m, maximum: 5}"),
     ("scale.maximum", "", "scale: {metric: jobs, target: 1, minimum: 5, maximum: 5}"),
     ("scale.maximum", "count: 6", "scale: {maximum: 5}"),
-    ("scale.schedules[0].until", "", "scale: {maximum: 5, schedules: [{from: 2025-01-01, until: 2025-01-02, minimum: 2}]}"),
+    (
+        "scale.schedules[0].until", "",
+        "scale: {maximum: 5, schedules: [{from: 2025-01-01, until: 2025-01-02, minimum: 2}]}"
+    ),
     ("scale.schedules[0].minimum", "", "scale: {maximum: 5, schedules: [{from: '08:00', until: '18:00', minimum: 1}]}"),
-    ("scale.schedules[0].time-zone", "", "scale: {maximum: 5, schedules: [{from: '08:00', until: '18:00', minimum: 2, time-zone: EST}]}"),
+    (
+        "scale.schedules[0].time-zone", "",
+        "scale: {maximum: 5, schedules: [{from: '08:00', until: '18:00', minimum: 2, time-zone: EST}]}"
+    ),
     ("heal", "", "heal: {restarts: 0, replacements: 0}"),
     ("heal.restarts", "volumes: [data]", "heal: {restarts: 0}"),
     ("", "volumes: [data]", "heal: {}"),
@@ -90,21 +108,31 @@ func aPolicysUselessSettingIsWarnedOf(_ field: String, _ web: String, _ policy: 
 }
 
 @Test func aComponentThatOthersWaitForIsAskedToBeAJob() throws {
-    let text = "name: x\ncomponents: {a: {command: a, restart: never}, b: {command: b, depends-on: [a], restart: never}}"
+    let text =
+        "name: x\ncomponents: {a: {command: a, restart: never}, b: {command: b, depends-on: [a], restart: never}}"
     let specification = try AssemblyFile.read(Array(text.utf8), file: "x")
-    #expect(AssemblyFile.warnings(about: specification, readFrom: Array(text.utf8), file: "x").map(\.field) == ["components.a.restart"])
+    #expect(
+        AssemblyFile.warnings(about: specification, readFrom: Array(text.utf8), file: "x").map(\.field) == [
+            "components.a.restart"
+        ])
 }
 
 @Suite struct WrittenScheduleTests {
     private func schedule(_ fields: String) throws -> ScaleRule.Schedule? {
-        try read("", policy: "scale: {maximum: 5, schedules: [{minimum: 2, \(fields)}]}").0.policies?.first?.scale?.schedules?.first
+        try read("", policy: "scale: {maximum: 5, schedules: [{minimum: 2, \(fields)}]}").0.policies?.first?.scale?
+            .schedules?.first
     }
 
-    @Test(arguments: ["BST", "IST", "CST", "ART"]) func anAmbiguousZoneIsRefusedUnlessItIsStored(_ zone: String) throws {
-        let error = #expect(throws: AssemblyFileError.self) { try schedule("from: '08:00', until: '18:00', time-zone: \(zone)") }
+    @Test(arguments: ["BST", "IST", "CST", "ART"]) func anAmbiguousZoneIsRefusedUnlessItIsStored(_ zone: String) throws
+    {
+        let error = #expect(throws: AssemblyFileError.self) {
+            try schedule("from: '08:00', until: '18:00', time-zone: \(zone)")
+        }
         #expect(error?.field == "policies.p.scale.schedules[0].time-zone" && error?.text.contains("/") == true)
 
-        var stored = try read("", policy: "scale: {maximum: 5, schedules: [{minimum: 2, from: '08:00', until: '18:00'}]}").0
+        var stored = try read(
+            "", policy: "scale: {maximum: 5, schedules: [{minimum: 2, from: '08:00', until: '18:00'}]}"
+        ).0
         stored.policies?[0].scale?.schedules?[0].timeZone = zone
         try AssemblyFile.readPolicies(Array("policies: {other: {heal: }}".utf8), file: "p", into: &stored)
         #expect(stored.complaint() == nil && stored.policies?[0].scale?.schedules?[0].timeZone == zone)
@@ -112,7 +140,8 @@ func aPolicysUselessSettingIsWarnedOf(_ field: String, _ web: String, _ policy: 
 
     @Test func datesAreStoredInTheFormThatEveryEngineReads() throws {
         let days = try schedule("from: 2030-03-30, until: 2030-03-31, time-zone: Europe/Berlin")
-        #expect([days?.from, days?.until, days?.timeZone] == ["2030-03-29T23:00:00.000Z", "2030-03-31T22:00:00.000Z", nil])
+        #expect(
+            [days?.from, days?.until, days?.timeZone] == ["2030-03-29T23:00:00.000Z", "2030-03-31T22:00:00.000Z", nil])
         let times = try schedule("from: 2030-11-29 08:00 +0100, until: '2030-11-30T08:00:00+01:00'")
         #expect([times?.from, times?.until] == ["2030-11-29T07:00:00.000Z", "2030-11-30T08:00:00+01:00"])
         #expect(try schedule("from: '08:00', until: '18:00', days: [Monday, Tue]")?.days == ["mon", "tue"])

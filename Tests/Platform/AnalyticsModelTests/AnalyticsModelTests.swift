@@ -19,6 +19,40 @@ private let linesByLevel = """
     error java.io.IOException: closed
     error Traceback (most recent call last):
     debug \u{1B}[36mDEBUG\u{1B}[0m x
+    info 2026-11-25 01:02:03.123 UTC [7] LOG:  statement: SELECT 'ERROR'
+    error 2026-11-25 01:02:03.123 CET [7] ann@shop ERROR:  relation "x" does not exist
+    warn 2026-11-25 01:02:03,456 - app - WARNING - slow
+    error 2026-11-25 01:02:03,456 root ERROR failed
+    error [2026-11-25 01:02:03,456: ERROR/ForkPoolWorker-1] Task raised
+    info [2026-11-25 01:02:03 +0000] [7] [INFO] Booting worker
+    warn 01:02:03.456 [main] WARN  c.e.Shop - slow
+    error 2026-11-25T01:02:03.456Z\terror\tshop/main.go:12\tfailed
+    info 2026-11-25 01:02:03.456 | INFO     | app:main:3 - ERROR is a word
+    warn 2026-11-25T01:02:03Z [warning  ] slow
+    error Nov 25 01:02:03 host app[7]: error: no disk
+    error E, [2026-11-25T01:02:03.456 #7] ERROR -- : failed
+    error [2026-11-25 01:02:03] production.ERROR: failed
+    warn [01:02:03 WRN] slow
+    error ERRO[0003] failed
+    error fail: Shop.Orders[0]
+    error npm ERR! code 1
+    fatal PHP Fatal error:  Uncaught
+    warn /app/x.py:3: DeprecationWarning: old
+    info INFO setting level=debug
+    error ts=1 msg="level=debug" lvl=eror
+    error {"request":{"level":"debug"},"msg":"level=info","severity":"ERROR"}
+    warn {"log":{"level":"warn"}}
+    error {"message":"x","level":400}
+    error {"short_message":"x","level":3}
+    warn 01:02:03 {"level":"warn"}
+    - {"msg":"ERROR: no level field"}
+    - {"player":{"level":50}}
+    - retrying after ERROR
+    - 3 ERROR lines were found
+    - 2026-11-25 01:02:03 user ann sent ERROR
+    - switching to level=debug
+    - 10.0.0.7 - - [25/Nov/2026:01:02:03 +0000] "GET /x ERROR" 200
+    - E1234 is an additive
     - no error found, more info: none
     - GET /ERROR ON_ERROR=1 water level=50
     """
@@ -41,18 +75,13 @@ private let linesByLevel = """
                 seed.utf8.dropFirst(.random(in: 0...6, using: &random)).prefix(.random(in: 1...60, using: &random)))
             bytes[.random(in: bytes.indices, using: &random)] = alphabet[.random(in: alphabet.indices, using: &random)]
             let text = String(decoding: bytes, as: UTF8.self)
-            _ = (Scope.time(text), LogCursor(text))
+            _ = LogCursor(text)
+            _ = try SearchText("level:x -msg:*").accepts(text)
             let words = try SearchText(text).phrases.map { $0.utf8.dropFirst().dropLast($0.hasSuffix("*") ? 2 : 1) }
             #expect(!words.joined().contains { "\"*(:\0".utf8.contains($0) }, "\(text)")
             #expect(!NewLine(nanoseconds: 0, stream: .stdout, text: text).folded.contains { "§\0".contains($0) })
         }
     }
-}
-
-@Test func timesAreAgesOrDates() {
-    let texts = ["90s", "1d", "1970-01-02", "1970-01-01T01:00:01.5+01:00", "-1s", "soon"]
-    let times: [Int64?] = [-90_000, -86_400_000, 86_400_000, 1_500, nil, nil]
-    #expect(texts.map { Scope.time($0, now: Timestamp(milliseconds: 0)) } == times)
 }
 
 @Test func aGapIsARunThatWasNotReadToItsEnd() {

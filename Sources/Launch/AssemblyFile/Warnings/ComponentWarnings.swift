@@ -34,9 +34,12 @@ struct ComponentWarnings {
     }
 
     private mutating func checkForJob() {
-        guard component.isJob != true, component.restart.when != .always, component.ports == nil, component.health == nil
+        guard component.isJob != true, component.restart.when != .always, component.ports == nil,
+            component.health == nil
         else { return }
-        warn("restart", "others start once this component is running; add `kind: job` if they should wait for exit code 0")
+        warn(
+            "restart",
+            "others start once this component is running; add `kind: job` if they should wait for exit code 0")
     }
 
     private mutating func checkIdleFields() {
@@ -48,16 +51,20 @@ struct ComponentWarnings {
         }
         if component.restart.when == .never {
             for field in ["restart.attempts", "restart.backoff"] {
-                warnIfWritten(field, "has no effect, because it is never restarted; write `when: on-failure`, or remove it")
+                warnIfWritten(
+                    field, "has no effect, because it is never restarted; write `when: on-failure`, or remove it")
             }
         } else if component.restart.limit == 0 {
-            warnIfWritten("restart.backoff", with: ["restart"], "has no effect with `attempts: 0`; remove one of the two")
+            warnIfWritten(
+                "restart.backoff", with: ["restart"], "has no effect with `attempts: 0`; remove one of the two")
         }
         if component.stopSignal.flatMap(StopSignal.number) == StopSignal.number(of: "SIGKILL") {
-            warnIfWritten("stop-grace", with: ["stop-signal"], "has no effect, because SIGKILL ends a process at once; remove it")
+            warnIfWritten(
+                "stop-grace", with: ["stop-signal"], "has no effect, because SIGKILL ends a process at once; remove it")
         } else if component.stopGraceMilliseconds == 0 {
             warnIfWritten(
-                "stop-signal", with: ["stop-grace"], "has no effect, because `stop-grace: 0` kills at once; give it some time")
+                "stop-signal", with: ["stop-grace"],
+                "has no effect, because `stop-grace: 0` kills at once; give it some time")
         }
     }
 
@@ -66,7 +73,8 @@ struct ComponentWarnings {
         if component.ports == nil, update.lingerMilliseconds > 0 {
             warnIfWritten("update.linger", "has no effect without `ports`; declare them, or remove it")
         }
-        if component.health == nil, component.isJob != true, component.restart.when == .always,
+        // For a component that is always restarted, the engine counts such a deadline from `ready-after`.
+        if component.health == nil, component.ports != nil, component.restart.when != .always,
             update.healthyWithinMilliseconds <= component.readyAfterMilliseconds
         {
             warn(
@@ -113,7 +121,8 @@ struct ComponentWarnings {
         for (name, limit, need) in pairs where limit > 0 && limit < need {
             warn(
                 "limits.\(name)", with: ["requirements.\(name)"],
-                "is below requirements.\(name), so the container can never use what it reserves; raise it, or reserve less")
+                "is below requirements.\(name), so the container can never use what it reserves; raise it, or reserve less"
+            )
         }
     }
 
@@ -137,11 +146,16 @@ struct ComponentWarnings {
             return warn(field, "\(program) is Docker's word, and no program; write [PROGRAM, …] or [sh, -c, \"…\"]")
         }
         if written.texts["\(path)\(field)[0]"]?.contains(" ") == true, words.count == 1 {
-            return warn(field, "the whole text is taken for the program's name; put commas between the words, or remove the brackets")
+            return warn(
+                field,
+                "the whole text is taken for the program's name; put commas between the words, or remove the brackets")
         }
         let names = words.map { $0.split(separator: "/").last ?? "" }
-        if Self.shells.contains(names[0]), words.count > 3, words[1] == "-c", !words[2].contains(where: " $\n".contains) {
-            return warn(field, with: related, "the shell runs only the first word after -c; put the whole script in one pair of quotes")
+        if Self.shells.contains(names[0]), words.count > 3, words[1] == "-c", !words[2].contains(where: " $\n".contains)
+        {
+            return warn(
+                field, with: related,
+                "the shell runs only the first word after -c; put the whole script in one pair of quotes")
         }
         // These hand their arguments to a shell or an interpreter, or have operators of their own.
         let interpreters: Set<Substring> = ["-c", "-e", "envsubst", "find", "awk", "sed", "ssh", "su", "watch"]

@@ -11,6 +11,8 @@ public struct WantedChange: Codable, Sendable {
     public var position: Int64
     /// The assembly's state before the change.
     public var formerState: AssemblyState?
+    /// The state that was wanted before the change. The engine may not have reached it yet.
+    public var formerWanted: Wanted.State?
     /// nil if this was wanted already.
     public var request: TrackedRequest?
     /// For a destroy: the assembly's volumes. They stay unless `wanted` says otherwise.
@@ -83,7 +85,7 @@ extension LaunchStore {
             let record = read.get(2)?.first.flatMap { try? AssemblyRecord(json: $0.value) }
             var result = WantedChange(
                 name: name, launch: launch, wanted: old, position: read.header.revision,
-                formerState: record?.launch == launch ? record?.state : nil)
+                formerState: record?.launch == launch ? record?.state : nil, formerWanted: old.state)
             try change(&result.wanted)
             if result.wanted == old { return result }
             var request = request

@@ -51,6 +51,8 @@ struct InstanceLog: Sendable {
         var run: RunKey?
         /// Whether the read reached the current end of the log.
         var isAtEnd = false
+        /// At the end of a living run: the lines that it has begun. They lie after the cursor.
+        var unfinished: [LogLine] = []
     }
 
     /// Returns the cursor of the last `count` lines, or of all lines if `count` is 0. It is nil if the instance has no
@@ -116,7 +118,10 @@ struct InstanceLog: Sendable {
         let reader = LogReader(run)
         var chunk = try reader.read(from: step.cursor.position, limitBytes: limitBytes)
         if chunk.lostBytes > 0, let first = chunk.lines.first {
-            step.lines.append(.said("\(chunk.lostBytes) bytes of older lines are kept no more", first.nanoseconds))
+            // The analytics of 0.2 knows a loss only by the end of this sentence.
+            var loss = Megam_LogLine.said("\(chunk.lostBytes) bytes of older lines are kept no more", first.nanoseconds)
+            loss.lostBytes = chunk.lostBytes
+            step.lines.append(loss)
         }
         var lines = JoinedLines()
         lines.append(chunk.lines)
@@ -129,6 +134,7 @@ struct InstanceLog: Sendable {
         guard chunk.isAtEnd else { return step }
         guard case .ended(let outcome) = status else {
             step.isAtEnd = true
+            step.unfinished = reader.unfinishedLines()
             return step
         }
         if !step.cursor.isOver {

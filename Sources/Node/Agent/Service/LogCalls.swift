@@ -88,6 +88,7 @@ final class LogCalls: Sendable {
             cursor = given
         }
         var isFirst = true
+        var unfinished = UnfinishedLines()
         while true {
             try Task.checkCancellation()
             guard let step = try await queue.result(of: { [cursor] in try log.read(from: cursor) }) else {
@@ -95,9 +96,11 @@ final class LogCalls: Sendable {
             }
             isFirst = false
             cursor = step.cursor
-            if !step.lines.isEmpty {
+            // A client resumes within a response by the times of its lines, so an unfinished line must come alone.
+            let previews = request.unfinished ? unfinished.news(among: step.unfinished) : []
+            for lines in [step.lines] + previews.map({ [$0] }) where !lines.isEmpty {
                 var response = Megam_LogsResponse()
-                response.lines = step.lines
+                response.lines = lines
                 response.cursor = Data(cursor.bytes)
                 guard try await send(try response.serializedBytes(), on: call) else { return (.cancelled, "") }
             }

@@ -1,8 +1,8 @@
 import AssemblySources
 import Foundation
-import Operations
 import LaunchModel
 import LiveView
+import Operations
 import REST
 import Synchronization
 
@@ -72,7 +72,10 @@ extension Launches {
         let (redaction, wanted) = (snapshot.redaction(of: name), call[Self.text] ?? "")
         return batch.entries.compactMap { entry in
             var entry = entry
-            if !redaction.isEmpty { entry.text = redaction.hide(entry.text) }
+            if !redaction.isEmpty {
+                entry.text =
+                    entry.unfinished == true ? redaction.hideUnfinished(entry.text) : redaction.hide(entry.text)
+            }
             return wanted.isEmpty || entry.text.range(of: wanted, options: .caseInsensitive) != nil ? entry : nil
         }
     }

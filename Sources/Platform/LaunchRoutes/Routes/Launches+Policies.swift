@@ -1,9 +1,9 @@
 import AnalyticsClient
 import AssemblyFile
 import AssemblySources
-import Operations
 import LaunchModel
 import LiveView
+import Operations
 import REST
 
 extension Launches {
@@ -121,12 +121,8 @@ extension Launches {
         let bytes = try await Self.checkedFile(text: file.text, base64: file.base64, name: file.fileName)
         let policy = call[Self.policy]
         return try await change(call) { store, name in
-            try await store.revise(name, cause: .policy) {
-                guard
-                    try AssemblyFile.readPolicies(bytes, file: file.fileName ?? Self.usualFileName, into: &$0) == [
-                        policy
-                    ]
-                else {
+            try await store.setPolicies(of: name, bytes, file: file.fileName ?? Self.usualFileName) { names in
+                guard names == [policy] else {
                     throw Problem.invalid("text", "must hold the policy \(policy), and no other")
                 }
             }
@@ -143,8 +139,8 @@ extension Launches {
         if order.text != nil || order.base64 != nil {
             proposed = try await Self.checkedFile(text: order.text, base64: order.base64, name: order.fileName)
         }
-        guard let span = try? Quantity.duration(order.since ?? "1d"), span > 0 else {
-            throw Problem.invalid("since", "must be a duration such as 1h")
+        guard let span = Parameters.timeAgo(order.since ?? "1d") else {
+            throw Problem.invalid("since", "must be an age such as 1h, or a time in the past")
         }
         // A viewer could otherwise have `${password}` quoted back in any field of a policy.
         var specification = viewed.assembly.specification

@@ -11,18 +11,19 @@ struct AuditCommand: AccountCommand {
     @Option(help: "Only about this assembly, node, person or key.") var subject: String?
     @Option(help: "Only actions that contain this text.") var action: String?
     @Option(help: "done, refused, failed or unknown.") var outcome: String?
-    @Option(help: "Only within this time, as 2h.", transform: duration) var since: Duration?
+    @Option(help: "Only from this time, day or age on, such as 2h.", transform: { try timeSpan($0).lowerBound })
+    var since: Int64?
+    @Option(help: "Only up to this time, day or age.", transform: { try timeSpan($0).upperBound + 1 })
+    var until: Int64?
     @Option(help: "The most entries to list.") var limit: Int = 100
     @OptionGroup var global: GlobalOptions
 
     func run(_ gateway: GatewayClient, _ session: Session) async throws {
         guard limit > 0 else { throw CommandFailure(.usage, "--limit must be at least 1") }
-        let start = since.map {
-            Timestamp(milliseconds: max(0, Timestamp.now.milliseconds - $0.components.seconds * 1_000))
-        }
+        func time(_ milliseconds: Int64?) -> String? { milliseconds.map { "\(Timestamp(milliseconds: max(0, $0)))" } }
         var query: GatewayClient.Query = [
             "by": by, "organisation": organisation, "subject": subject, "action": action, "outcome": outcome,
-            "since": start?.description,
+            "since": time(since), "until": time(until),
         ]
         var rows: [AuditEntry] = []
         while rows.count < limit {

@@ -24,7 +24,8 @@ struct StartCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "start", abstract: "Start a stopped assembly, or try again what has failed.",
         discussion: """
-            What has completed stays completed: --again runs it once more.
+            Running instances are left alone; to restart them, stop the assembly first. Completed instances stay \
+            completed, unless --again names their component.
 
             \(CommandStatus.help)
             """)
@@ -44,7 +45,15 @@ struct StartCommand: StoreCommand {
     func run(in session: Session) async throws {
         let change = try await session.cluster.start(name, again: again)
         try await session.finish(
-            change, .running(generation: change.wanted.generation), waiting, said: "starting \(name)\n")
+            change, .running(generation: change.wanted.generation), waiting, said: announcement(of: change))
+    }
+
+    private func announcement(of change: WantedChange) -> String {
+        guard again.isEmpty, change.formerWanted == .running else { return "starting \(name)\n" }
+        let restart = "to restart it: megam stop \(name) --wait && megam start \(name)\n"
+        return change.formerState == .running
+            ? "\(name) is running already, so nothing is restarted; \(restart)"
+            : "starting the instances of \(name) that are not running; the others are left alone\n"
     }
 }
 

@@ -4,16 +4,19 @@ import ArgumentParser
 import GatewayClient
 import LaunchModel
 import Operations
+import TimeText
 
 struct SearchCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "search", abstract: "Search the lines that megam-analytics keeps, also of what is gone.",
         discussion: """
             A line must have all terms, as whole words and in any case. A term with spaces is a phrase, and one that \
-            ends with * is the beginning of a word. The newest lines come first. With -o json each is an object.
+            ends with * is the beginning of a word. field:value looks in a field of JSON or logfmt, and -term excludes \
+            lines. The newest lines come first. With -o json each is an object.
 
               megam search "connection refused" 10.0.0.7 --since 2h
               megam search --in shop.web --level error -C 3
+              megam search status:500 -path:/health --since yesterday
               megam search --in shop --all > shop.log
 
             \(CommandStatus.help)
@@ -32,10 +35,10 @@ struct SearchCommand: StoreCommand {
     @Option(help: "Only lines of this level or a worse one.")
     var level: Level?
 
-    @Option(help: "The start: \(Scope.timeForms).", transform: moment)
+    @Option(help: "The start: \(TimeText.forms).", transform: { try timeSpan($0).lowerBound })
     var since: Int64?
 
-    @Option(help: "The end, in the same forms.", transform: moment)
+    @Option(help: "The end, in the same forms. A day is included whole.", transform: { try timeSpan($0).upperBound })
     var until: Int64?
 
     @Option(help: "At most so many lines (default: 100).")
@@ -48,6 +51,23 @@ struct SearchCommand: StoreCommand {
     var context = 0
 
     @OptionGroup var global: GlobalOptions
+
+    /// Moves the excluded terms of a search behind `--`. The parser would read `-health` as the options `-h`, `-e` and so on.
+    static func protectingExclusions(in arguments: [String]) -> [String] {
+        let head = arguments.prefix { $0 != "--" }
+        let globalValues = Set(
+            head.indices.filter { ["--endpoints", "-o", "--output", "--timeout"].contains(head[$0]) }.map { $0 + 1 })
+        guard let command = head.indices.first(where: { !head[$0].hasPrefix("-") && !globalValues.contains($0) }),
+            head[command] == configuration.commandName
+        else { return arguments }
+        var (kept, excluded) = (Array(head[...command]), [String]())
+        for (before, word) in zip(head[command...], head[(command + 1)...]) {
+            let isValue = before.hasPrefix("--") && !before.contains("=") && before != "--all"
+            let isOption = word.wholeMatch(of: /-|--.*|-[Coh](=.*)?|-C[0-9]+|-o(json|yaml|table)/) != nil
+            if word.hasPrefix("-"), !isOption, !isValue { excluded.append(word) } else { kept.append(word) }
+        }
+        return excluded.isEmpty ? arguments : kept + ["--"] + excluded + arguments.dropFirst(head.count + 1)
+    }
 
     func validate() throws {
         if limit ?? 1 < 1 { throw ValidationError("--limit must be at least 1") }
@@ -76,7 +96,7 @@ struct SearchCommand: StoreCommand {
     private func query() throws -> LineQuery {
         var query = LineQuery()
         if let subject { query.scope = try Scope(subject: subject) }
-        query.text = terms.map { $0.contains(" ") && !$0.contains("\"") ? "\"\($0)\"" : $0 }.joined(separator: " ")
+        query.text = SearchText.joining(terms)
         (query.scope.node, query.scope.since, query.scope.until, query.level) = (node, since, until, level)
         if all { query.askForWholeLog() }
         return query
@@ -95,11 +115,6 @@ struct SearchCommand: StoreCommand {
         }
         if context > 0, session.format == .table { try session.console.write("\n") }
     }
-}
-
-@Sendable private func moment(_ text: String) throws -> Int64 {
-    guard let time = Scope.time(text) else { throw ValidationError("write \(Scope.timeForms)") }
-    return time
 }
 
 extension Level: ExpressibleByArgument {}

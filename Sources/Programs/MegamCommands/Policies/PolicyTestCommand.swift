@@ -1,8 +1,8 @@
 import ArgumentParser
 import AssemblySources
 import ClusterAccess
-import Operations
 import LaunchModel
+import Operations
 
 struct PolicyTestCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -23,7 +23,7 @@ struct PolicyTestCommand: StoreCommand {
     @Option(help: "Only the policy of this name.")
     var policy: String?
 
-    @Option(help: "How much of the recorded past to replay (default: 1d).", transform: duration)
+    @Option(help: "The start of the replay, as a time or an age (default: 1d).", transform: timeAgo)
     var since: Duration?
 
     @Option(help: ArgumentHelp("Replay what `megam top -o json` has printed.", valueName: "file"))

@@ -1,7 +1,7 @@
 import ArgumentParser
 import Feedback
-import Operations
 import LaunchModel
+import Operations
 import Policy
 
 struct TopCommand: StoreCommand {
@@ -21,7 +21,7 @@ struct TopCommand: StoreCommand {
     @Flag(name: [.short, .long], help: "Go on, with new figures every two seconds.")
     var watch = false
 
-    @Option(help: "Show all that was recorded in this time, such as 12h.", transform: duration)
+    @Option(help: "Show all that was recorded since this time or age, such as 12h.", transform: timeAgo)
     var since: Duration?
 
     @OptionGroup var global: GlobalOptions

@@ -24,9 +24,11 @@ public actor AgentLogs {
     /// - Parameters:
     ///   - address: `HOST:PORT`.
     ///   - cursor: of an earlier response, to go on after it; empty: from the beginning, or the last `tail` lines.
+    ///   - unfinished: whether lines that are not ended yet are wanted too.
     /// - Throws: `RPCError` if the agent cannot be reached.
     public func ask(
-        _ address: String, _ instance: InstanceID, tail: Int64 = 0, cursor: Data = Data(), follow: Bool
+        _ address: String, _ instance: InstanceID, tail: Int64 = 0, cursor: Data = Data(), follow: Bool,
+        unfinished: Bool = false
     ) async throws -> LogStream {
         let endpoint: EtcdEndpoint
         do { endpoint = try EtcdEndpoint(address) } catch {
@@ -37,6 +39,7 @@ public actor AgentLogs {
         request.tail = tail
         request.cursor = cursor
         request.follow = follow
+        request.unfinished = unfinished
         let stream = try await client(of: endpoint).stream(path: AgentMethod.logs)
         stream.send(try request.serializedBytes() as [UInt8])
         stream.finish()

@@ -65,13 +65,16 @@ public struct LogLine: Codable, Sendable {
     public var stream: Stream
     /// Without the line feed; not always UTF-8.
     public var text: Data
+    /// Set if the agent quotes a line that is not ended yet. It may stop in the middle of a secret.
+    public var unfinished: Bool?
 }
 
 extension LogLine {
     public init(_ line: Megam_LogLine) {
         self.init(
             nanoseconds: line.timeUnixNano,
-            stream: line.stream == .stdout ? .stdout : line.stream == .stderr ? .stderr : .agent, text: line.text)
+            stream: line.stream == .stdout ? .stdout : line.stream == .stderr ? .stderr : .agent, text: line.text,
+            unfinished: line.unfinished ? true : nil)
     }
 }
 
@@ -95,7 +98,7 @@ public struct LogBatch: Codable, Sendable {
         lines.map {
             LogEntry(
                 instance: instance, node: node, time: Timestamp(milliseconds: $0.nanoseconds / 1_000_000),
-                stream: $0.stream.rawValue, text: String(decoding: $0.text, as: UTF8.self))
+                stream: $0.stream.rawValue, text: String(decoding: $0.text, as: UTF8.self), unfinished: $0.unfinished)
         }
     }
 }
@@ -109,4 +112,6 @@ public struct LogEntry: Codable, Sendable {
     public var stream: String
     /// The line, with invalid UTF-8 replaced.
     public var text: String
+    /// Set if the agent quotes a line that is not ended yet. The whole line follows when it ends.
+    public var unfinished: Bool?
 }

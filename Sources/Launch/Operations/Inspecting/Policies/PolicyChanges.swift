@@ -6,7 +6,21 @@ extension LaunchStore {
     ///
     /// - Throws: also `AssemblyFileError`, which names `file`.
     public func setPolicies(of name: String, _ bytes: [UInt8], file: String) async throws -> Revised {
-        try await revise(name, cause: .policy) { _ = try AssemblyFile.readPolicies(bytes, file: file, into: &$0) }
+        try await setPolicies(of: name, bytes, file: file) { _ in }
+    }
+
+    /// - Parameter checkNames: gets the names of the file's policies, and refuses the change by throwing.
+    public func setPolicies(of name: String, _ bytes: [UInt8], file: String, checkNames: ([String]) throws -> Void)
+        async throws -> Revised
+    {
+        var warnings: [SettingWarning] = []
+        var revised = try await revise(name, cause: .policy) { specification in
+            let names = try AssemblyFile.readPolicies(bytes, file: file, into: &specification)
+            try checkNames(names)
+            warnings = specification.policyWarnings(only: names)
+        }
+        revised.warnings += warnings.map(\.description)
+        return revised
     }
 
     /// Removes policies in one revision. If one name is wrong, none is removed.

@@ -58,10 +58,13 @@ public struct PolicyTrial: Sendable {
             .sorted { $0.time < $1.time })
     }
 
-    /// Returns a sentence for each metric that a policy needs and the recording lacks.
+    /// Warns of settings that cannot work, and of each metric that a policy needs and the recording lacks.
     public func warnings(about recording: Recording) -> [String] {
         let frames = ownFrames(in: recording)
-        return policies.compactMap(\.scale?.metric)
+        // A schedule that has ended may still lie within the recording.
+        let start = Timestamp(milliseconds: frames.map(\.start).min() ?? 0)
+        return specification.policyWarnings(only: policies.map(\.name), now: start).map(\.description)
+            + policies.compactMap(\.scale?.metric)
             .filter { metric in !frames.contains { $0.samples.values.contains { $0[metric] != nil } } }
             .map { "the recording has no metric \($0); `megam top \(name)` shows the metrics" }
     }

@@ -43,10 +43,18 @@ function parameters({ text, assembly, instance, level, span, from, until }) {
   };
 }
 
+/**
+ * Returns the words of a search that the lines have: all but the excluded terms, with each field's name and value apart.
+ * @param {string} text
+ */
+function markedWords(text) {
+  return text.replace(/(^|\s)-(?!-)(?:[^\s"]*"[^"]*"|\S+)/g, " ").split(/[\s"*:]+/);
+}
+
 /** @param {Found} found @param {Task} paging */
 function drawFound(found, paging) {
   const { items, next, timedOut, asked } = found;
-  const words = asked.text.split(/[\s"*]+/);
+  const words = markedWords(asked.text);
   const more = async () => {
     const page = await get("search/logs", { ...asked, cursor: next });
     Object.assign(found, { items: items.concat(page.items), next: page.next, timedOut: page.timedOut });
@@ -77,7 +85,7 @@ export function searchView({ signal, query }) {
     found.refresh();
   };
   const form = () => searching.form(search, h("div.filters", {},
-    field("Words", "text", { type: "search", placeholder: "refused, \"a phrase\", conn*", ...bind(filter, "text") }),
+    field("Words", "text", { type: "search", placeholder: "refused, \"a phrase\", conn*, status:500, -health", ...bind(filter, "text") }),
     field("Assembly", "assembly", { list: "assemblies", size: 12, ...bind(filter, "assembly") }),
     h("datalist", { id: "assemblies" }, assemblies().map(({ name }) => h("option", { key: name, value: name }))),
     field("Instance", "instance", { placeholder: "web, web 0", size: 10, ...bind(filter, "instance") }),
