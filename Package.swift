@@ -250,6 +250,8 @@ addWing(
             ]),
         .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
+        .target(name: "StoredSecrets", dependencies: ["LaunchModel", "SecretHiding"]),
+        .testTarget(name: "StoredSecretsTests", dependencies: ["LaunchModel", "SeededRandom", "StoredSecrets"]),
         .target(name: "SecretHiding", dependencies: ["LaunchModel", logging]),
         .testTarget(name: "SecretHidingTests", dependencies: ["LaunchModel", "SecretHiding", "SeededRandom", logging]),
         .testTarget(
@@ -257,7 +259,9 @@ addWing(
             dependencies: ["AssemblyFile", "AssemblySources", "Bundles", "LaunchModel", "Operations", "SeededRandom"]),
         .target(
             name: "AssemblyFile",
-            dependencies: ["GoValues", "LaunchModel", "NearestName", "SizeText", "TextFile", "TimeText", yams]),
+            dependencies: [
+                "GoValues", "LaunchModel", "NearestName", "SizeText", "StoredSecrets", "TextFile", "TimeText", yams,
+            ]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(
             name: "TOSCAMapping",
@@ -275,7 +279,8 @@ addWing(
             name: "Operations",
             dependencies: [
                 "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
-                "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "Voters",
+                "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "StoredSecrets",
+                "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry", "SecretHiding"]),
@@ -283,7 +288,10 @@ addWing(
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(
             name: "Engine",
-            dependencies: ["EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", "SecretHiding", logging]),
+            dependencies: [
+                "EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", "SecretHiding", "StoredSecrets",
+                logging,
+            ]),
         .testTarget(name: "BundlesTests", dependencies: ["Bundles", "SeededRandom"]),
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
@@ -322,9 +330,9 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
-                "NodeFiles", "NodeMessaging", "Prometheus", "StatusPages",
-                "EtcdClient", "LaunchModel", "AgentCore", "RunModel", "Guard", "AgentAPI", "GRPC", "Retry", logging,
-                "NodeKit", "Containers", "LifecycleRunner", "SecretHiding", "Telemetry", "Voters",
+                "AgentAPI", "AgentCore", "Containers", "EtcdClient", "GRPC", "Guard", "LaunchModel", "LifecycleRunner",
+                "NodeFiles", "NodeKit", "NodeMessaging", "Prometheus", "Retry", "RunModel", "SecretHiding",
+                "StatusPages", "StoredSecrets", "Telemetry", "Voters", logging,
             ] + nio),
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["Guard"]),
@@ -344,19 +352,20 @@ addWing(
         .target(
             name: "ClusterAccess",
             dependencies: [
-                "AnalyticsClient",
-                "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream",
-                "GatewayClient", "LaunchModel", "Operations",
+                "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
+                "EventStream", "GatewayClient", "LaunchModel", "LaunchRequests", "Operations", "StoredSecrets",
             ]),
+
+        .target(
+            name: "LaunchRequests", dependencies: ["AssemblySources", "LaunchModel", "Operations", "REST", "Voters"]),
 
         .target(name: "CPage"),
         .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
         .target(
             name: "LiveView",
             dependencies: [
-                "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations",
-                "SecretHiding", "Policy",
-                logging,
+                "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
+                "SecretHiding", "StoredSecrets", logging,
             ]),
         .testTarget(
             name: "LiveViewTests",
@@ -364,9 +373,9 @@ addWing(
         .target(
             name: "LaunchRoutes",
             dependencies: [
-                "TimeText", "AnalyticsClient",
-                "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient", "EventStream", "Feedback",
-                "LaunchModel", "LiveView", "MessageQueues", "Operations", "SecretHiding", "REST", logging,
+                "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
+                "EventStream", "Feedback", "LaunchModel", "LaunchRequests", "LiveView", "MessageQueues", "Operations",
+                "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
             ]),
 
         .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel", "NearestName", "Refusals", "TimeText"]),
@@ -399,7 +408,8 @@ addWing(
             name: "Analytics",
             dependencies: [
                 "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "COpenSSL", "EtcdClient",
-                "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", logging,
+                "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", "SecretHiding",
+                "StoredSecrets", logging,
             ] + nio),
         .target(
             name: "SearchRoutes",
@@ -459,13 +469,10 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "TimeText", "AccountModel", "REST",
-                "AssemblySources", "Bundles",
-                "ClusterAccess", "Feedback", "GatewayClient", "Policy",
-                "BundleTransfer", "EventStream", "MessageQueues",
-                "AnalyticsClient", "AnalyticsModel",
-                "AssemblyFile", "AgentAPI", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Release", "Retry",
-                argumentParser, yams,
+                "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
+                "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback", "GRPC",
+                "GatewayClient", "LaunchModel", "MessageQueues", "Operations", "Policy", "REST", "Release", "Retry",
+                "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
             ] + nio),
         .executableTarget(
             name: "megam-analytics",

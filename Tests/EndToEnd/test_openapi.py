@@ -124,6 +124,7 @@ def tour(platform: Platform) -> Tour:
     call("POST /v2/session", {"token": call("POST /v2/people/{email}/link")["token"]})
     tour.client.cookies.clear()
     call("PUT /v2/uploads/{id}")
+    call("PUT /v2/secrets/{name}/{secret}")
     call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})
 
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
@@ -140,6 +141,7 @@ def tour(platform: Platform) -> Tour:
     call("POST /v2/queues/{name}/{queue}/retry", {"position": 1})
     call("POST /v2/queues/{name}/{queue}/discard")
     call("DELETE /v2/queues/{name}/{queue}")
+    call("DELETE /v2/secrets/{name}/{secret}")
     change(f"DELETE {shop}/policies/{{policy}}")
     change(f"POST {shop}/rollback")
     change(f"POST {shop}/policies", {"remove": ["mend"]})

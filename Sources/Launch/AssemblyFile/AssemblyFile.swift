@@ -61,6 +61,7 @@ public enum AssemblyFile {
         if let text = Names.complaint(about: name) {
             throw reader.complaint(at: name == written ? fields["name"]?.mark : nil, "name", text)
         }
+        reader.assemblyName = name
         guard let components = fields["components"], !components.isNull else {
             throw reader.complaint(at: root.mark, "components", "is missing; an assembly needs at least one component")
         }

@@ -22,6 +22,8 @@ final class FileReader {
     private let file: String
     private(set) var inputs: [String: String]
     private(set) var declaredSecrets: [String: Bool] = [:]
+    /// It is set before the components are read, because their secrets are stored under it.
+    var assemblyName = ""
     private var marks: [String: Mark] = [:]
     private var bytesLeft = AssemblyFile.maximumBytes
     let packFiles: AssemblyFile.FilePacker

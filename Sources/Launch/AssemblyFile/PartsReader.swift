@@ -1,4 +1,5 @@
 import LaunchModel
+import StoredSecrets
 import Yams
 
 /// Reads the optional parts of a component: its container, health check, volumes, files, secrets, ports and bindings.
@@ -92,7 +93,13 @@ extension FileReader {
 
     private func secret(_ variable: String, _ field: Field) throws(AssemblyFileError) -> SecretReference {
         if case .mapping = field.node {
-            let fields = try fields(of: field.node, path: field.path, known: ["file", "key"])
+            let fields = try fields(of: field.node, path: field.path, known: ["file", "key", "secret"])
+            if fields.count == 1, let stored = fields["secret"] {
+                guard let id = SecretID(assembly: assemblyName, name: try text(stored)) else {
+                    throw complaint(at: stored.mark, stored.path, SecretID.nameRule)
+                }
+                return SecretReference(variable: variable, source: .key, location: id.valueKey)
+            }
             if fields.count == 1, let (word, location) = fields.first,
                 let source = SecretReference.Source(rawValue: word)
             {
@@ -102,7 +109,8 @@ extension FileReader {
         // The message does not quote the value, which may be the secret itself.
         throw complaint(
             at: field.mark, field.path,
-            "a secret is never written here; say where it is, by `NAME: {file: /PATH}` or `NAME: {key: KEY}`")
+            "a secret is never written here; store it by megam secrets set and write `{secret: NAME}`, "
+                + "or say where it is by `{file: /PATH}` or `{key: KEY}`")
     }
 
     private func port(_ name: String, _ field: Field) throws(AssemblyFileError) -> PortSpecification {

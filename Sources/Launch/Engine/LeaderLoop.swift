@@ -4,6 +4,7 @@ import Logging
 import Planning
 import Retry
 import SecretHiding
+import StoredSecrets
 
 /// Does the work of an elected engine: it reads, watches, plans and commits until it loses the leadership or is
 /// cancelled.
@@ -307,7 +308,11 @@ extension Step.Span {
         case .events(let name, let range):
             .delete(.range(Keys.event(name, range.lowerBound), upTo: Keys.event(name, range.upperBound)))
         case .assembly(let name): .delete(.prefix(Keys.assembly(name)))
-        case .application(let name): .delete(.prefix(Keys.application(name)))
+        // The values of secrets are among the application's keys, and their records must not outlast them.
+        case .application(let name):
+            .transaction(
+                Transaction().then(.delete(.prefix(Keys.application(name))), .delete(.prefix(Keys.secretRecords(name))))
+            )
         case .bindings(let name): .delete(.prefix(Keys.bindings(name)))
         }
     }

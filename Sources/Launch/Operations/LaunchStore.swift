@@ -58,7 +58,9 @@ public struct LaunchStore: Sendable {
     public func notFound(_ name: String) async throws -> OperationError {
         let names = try await names()
         // A caller who is bound to one assembly may have no right to know the others.
-        if expectation != nil, !names.contains(name) { return OperationError(.notFound, "\(name) is gone") }
+        if expectation != nil, !names.contains(name) {
+            return OperationError(.notFound, "\(name) is gone", cause: .init(.notFound, .assembly, name))
+        }
         return Self.notFound(name, among: names)
     }
 
@@ -66,11 +68,13 @@ public struct LaunchStore: Sendable {
     public static func notFound(_ name: String, among names: [String]) -> OperationError {
         if names.contains(name) {
             return OperationError(
-                .refused, "the specification of \(name) cannot be read; megam destroy \(name) removes the assembly")
+                .refused, "the specification of \(name) cannot be read; megam destroy \(name) removes the assembly",
+                cause: .init(.unreadable, .assembly, name))
         }
         let some = "there are \(names.prefix(8).joined(separator: ", "))\(names.count > 8 ? " …" : "")"
         return .missing(
-            "there is no assembly", name, among: names, otherwise: names.isEmpty ? "there is none at all" : some)
+            "there is no assembly", name, as: .assembly, among: names,
+            otherwise: names.isEmpty ? "there is none at all" : some)
     }
 
     // MARK: Watching

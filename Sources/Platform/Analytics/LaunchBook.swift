@@ -2,6 +2,8 @@ import AnalyticsModel
 import AssemblySources
 import EtcdClient
 import LaunchModel
+import SecretHiding
+import StoredSecrets
 
 /// Finds the launch that a run belongs to. A run's token is a revision of the store, so its launch is the one that had
 /// the assembly's name at that revision.
@@ -54,6 +56,7 @@ struct LaunchBook {
         options.revision = revision
         let ranges: [KeyRange] = [
             .key(Keys.specification(assembly)), .key(Keys.organisation(assembly)), .prefix(Keys.revisions(assembly)),
+            .prefix(Keys.secretRecords(assembly)), .key(Keys.formerSecrets(assembly)),
         ]
         let result = try await store.commit(
             Transaction().then(ranges.map { .get($0, options: options) }), timeout: .seconds(2), mayRepeat: true)
@@ -61,8 +64,12 @@ struct LaunchBook {
         let specifications = ([current] + (result.get(2)?.kvs ?? [])).compactMap {
             try? AssemblySpecification(json: $0.value)
         }
+        var stored = SecretIndex()
+        for kv in [3, 4].flatMap({ result.get($0)?.kvs ?? [] }) { stored.apply(kv.value, at: kv.keyText) }
+        let secrets = SecretInputs.values(of: specifications).union(stored.values(of: assembly))
         var launch = Launch(
-            number: current.createRevision, organisation: Ownership.standard, redaction: Redaction(specifications),
+            number: current.createRevision, organisation: Ownership.standard,
+            redaction: Redaction(secrets: secrets) { _ in true },
             tokens: current.createRevision...max(token, revision == 0 ? result.header.revision : 0))
         if let owner = result.get(1)?.first { launch.organisation = try? Ownership(json: owner.value).organisation }
         return launch

@@ -54,7 +54,7 @@ extension CAMP {
                 try await ReadingThreads.run { try body(PlanFile(bytes)) }
             }
         } catch let problem as Problem where problem.status == 422 {
-            throw Problem(400, problem.detail, errors: problem.errors)
+            throw Problem(400, problem.detail, cause: problem.cause, errors: problem.errors)
         }
     }
 
@@ -134,7 +134,9 @@ extension CAMP {
         let names = try await launches.assemblyNames(of: record.organisation)
         let users = try await plans.origins(of: names).filter { $0.value.plan == record.id }.keys.sorted()
         guard users.isEmpty else {
-            throw Problem.conflict("the plan is in use; first delete \(users.prefix(10).joined(separator: ", "))")
+            throw Problem.conflict(
+                "the plan is in use; first delete \(users.prefix(10).joined(separator: ", "))",
+                cause: .init(.inUse, .plan, record.id))
         }
         try await plans.delete(record.id)
         return Reply(status: 204)

@@ -32,7 +32,9 @@ public struct CAMP: Sendable {
     public func requireNoPlans(of organisation: String) async throws {
         let all = try await explaining { try await plans.all() }
         guard let plan = all.first(where: { $0.organisation == organisation }) else { return }
-        throw Problem.conflict("\(organisation) still has CAMP plans, such as \(plan.path); delete them first")
+        throw Problem.conflict(
+            "\(organisation) still has CAMP plans, such as \(plan.path); delete them first",
+            cause: .init(.inUse, .plan, plan.id, organisation: organisation))
     }
 
     private var descriptionRoutes: [Route] {

@@ -138,6 +138,9 @@ static const page_file files[] = {
     {"views/search.js", (const unsigned char[]){
 #embed "../Page/Files/views/search.js"
     , 0}},
+    {"views/secrets.js", (const unsigned char[]){
+#embed "../Page/Files/views/secrets.js"
+    , 0}},
 };
 
 const page_file *page_files(size_t *count) {

@@ -2,6 +2,7 @@ import AssemblySources
 import BundleTransfer
 import GatewayClient
 import LaunchModel
+import LaunchRequests
 import Operations
 
 /// New inputs for an assembly, whose kept file is read again with them.
@@ -73,7 +74,7 @@ extension RemoteCluster {
         return ShownFile(name: name, revision: answer.revision, fileName: fileName, text: text)
     }
 
-    private func body(_ given: GivenInputs) -> Fields {
-        ["name": given.name, "inputs": given.inputs, "resetInputs": given.reset]
+    private func body(_ given: GivenInputs) -> NextFile {
+        NextFile(Upload(inputs: given.inputs, name: given.name), resetInputs: given.reset)
     }
 }

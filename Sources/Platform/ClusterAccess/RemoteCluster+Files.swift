@@ -4,6 +4,7 @@ import BundleTransfer
 import Bundles
 import GatewayClient
 import LaunchModel
+import LaunchRequests
 import Operations
 
 /// A file is read twice: here, to find its errors and the files that it needs, and by the gateway, which alone knows
@@ -13,9 +14,8 @@ extension RemoteCluster {
         let read = try file.source.excerpt(name: file.name, inputs: file.inputs, lacksInputs: false)
         read.warnings.forEach(warn)
         try await send(read.bundles, warn)
-        let body: Fields = [
-            "excerpt": read.excerpt, "name": read.name, "inputs": file.inputs, "organisation": organisation,
-        ]
+        var body = Upload(inputs: file.inputs, name: read.name, organisation: organisation)
+        body.excerpt = read.excerpt
         var launched: Launched = try await gateway.send(.post, ["assemblies"], body: body)
         launched.warnings.removeAll(where: read.warnings.contains)
         return launched
@@ -31,7 +31,7 @@ extension RemoteCluster {
         return try await gateway.send(.put, ["assemblies", read.name], body: body)
     }
 
-    private func readNext(_ file: GivenFile) async throws -> (read: Excerpt.Reading, body: Fields) {
+    private func readNext(_ file: GivenFile) async throws -> (read: Excerpt.Reading, body: NextFile) {
         let outline = try file.source.outline()
         var earlier: AssemblySpecification?
         if let name = file.name ?? outline.name {
@@ -40,7 +40,9 @@ extension RemoteCluster {
         let inputs = try CarriedInputs(given: file.inputs, reset: file.reset, outline: outline, earlier: earlier).values
         let known = inputs.filter { file.inputs[$0.key] != nil || !$0.value.contains(Redaction.mark) }
         let read = try file.source.excerpt(name: file.name, inputs: known, lacksInputs: known != inputs)
-        return (read, ["excerpt": read.excerpt, "name": read.name, "inputs": file.inputs, "resetInputs": file.reset])
+        var upload = Upload(inputs: file.inputs, name: read.name)
+        upload.excerpt = read.excerpt
+        return (read, NextFile(upload, resetInputs: file.reset))
     }
 
     private func send(_ bundles: [PackedBundle], _ warn: Warn) async throws {

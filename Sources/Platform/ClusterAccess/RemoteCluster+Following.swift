@@ -1,7 +1,8 @@
 import EventStream
 import GatewayClient
-import Operations
 import LaunchModel
+import LaunchRequests
+import Operations
 
 /// The client keeps the position of each stream, so that any gateway can go on with it.
 extension RemoteCluster {
@@ -54,7 +55,7 @@ extension RemoteCluster {
         try await untilFinished(while: follow ? hasBegun : hasAdvanced) {
             hasAdvanced = false
             do {
-                let body: Fields = ["subject": subject, "tail": tail, "follow": follow, "after": progress]
+                let body = LogOrder(subject: subject, tail: tail, follow: follow, after: progress)
                 try await gateway.events(["logs", "stream"], body: body) { name, json in
                     if name == "end" { throw Finished() }
                     let news: LogNews = try gateway.decode(json)
@@ -70,15 +71,11 @@ extension RemoteCluster {
     }
 
     func feedback(of subject: String?, lastMilliseconds: Int64, isRepeated: Bool) async throws -> Recording {
-        struct Top: Decodable {
-            var items: [Recording.Line]
-            var gaps: [String]
-        }
         let start = ContinuousClock.now
         do {
-            let top: Top = try await persisting(while: isRepeated) {
+            let top: TopLines = try await persisting(while: isRepeated) {
                 let since = lastMilliseconds + (isRepeated ? start.duration(to: .now).milliseconds : 0)
-                return try await gateway.get(["top"], query: ["name": subject, "since": "\(since)ms"]) as Top
+                return try await gateway.get(["top"], query: ["name": subject, "since": "\(since)ms"]) as TopLines
             }
             return try Recording(lines: top.items, gaps: top.gaps)
         } catch let error where error.isNotFound && isRepeated { return Recording() }

@@ -1,8 +1,8 @@
 import Foundation
 import GatewayClient
-import Operations
 import LaunchModel
-import Voters
+import LaunchRequests
+import Operations
 
 extension GatewayClient {
     /// Returns the cluster behind this gateway.
@@ -29,14 +29,14 @@ struct RemoteCluster: Cluster {
 
     func cancelUpdate(_ name: String) async throws -> Revised { try await post(name, "cancel") }
     func rollBack(_ name: String, to number: Int?) async throws -> Revised {
-        try await post(name, "rollback", ["to": number])
+        try await post(name, "rollback", RollbackOrder(to: number))
     }
     func scale(_ name: String, to counts: [String: Int]) async throws -> Revised {
-        try await post(name, "scale", ["counts": counts])
+        try await post(name, "scale", ScaleOrder(counts: counts))
     }
     func stop(_ name: String) async throws -> WantedChange { try await post(name, "stop") }
     func start(_ name: String, again: [String]) async throws -> WantedChange {
-        try await post(name, "start", ["again": again])
+        try await post(name, "start", StartOrder(again: again))
     }
 
     func destroy(_ name: String, withVolumes: Bool) async throws -> WantedChange {
@@ -44,8 +44,7 @@ struct RemoteCluster: Cluster {
     }
 
     func engineWarning() async -> String? {
-        struct Engine: Decodable { var warning: String? }
-        return try? await (gateway.get(["engine"]) as Engine).warning
+        try? await (gateway.get(["engine"]) as EngineNews).warning
     }
 
     func requests() async throws -> [TrackedRequest] { try await gateway.list(["requests"]) }
@@ -55,32 +54,24 @@ struct RemoteCluster: Cluster {
     }
 
     func setPolicies(of name: String, _ bytes: [UInt8], file: String) async throws -> Revised {
-        try await post(name, "policies", ["base64": Data(bytes), "fileName": file])
+        try await post(name, "policies", PolicyOrder(base64: Data(bytes).base64EncodedString(), fileName: file))
     }
 
     func removePolicies(of name: String, _ policies: [String]) async throws -> Revised {
-        try await post(name, "policies", ["remove": policies])
+        try await post(name, "policies", PolicyOrder(remove: policies))
     }
 
     func replay(_ name: String, proposed: [UInt8]?, file: String, only: String?, lastMilliseconds: Int64) async throws
         -> ReplayOutcome
     {
-        let body: Fields = [
-            "base64": proposed.map { Data($0) }, "fileName": proposed == nil ? nil : file, "policy": only,
-            "since": "\(lastMilliseconds)ms",
-        ]
+        let body = TrialOrder(
+            base64: proposed.map { Data($0).base64EncodedString() }, fileName: proposed == nil ? nil : file,
+            policy: only, since: "\(lastMilliseconds)ms")
         return try await gateway.send(.post, ["assemblies", name, "policy-test"], body: body, mayRepeat: true)
     }
 
     func nodes() async throws -> NodeList {
-        struct Page: Decodable {
-            var items: [NodeList.Node]
-            var next: String?
-            var brake: EngineStatus.Brake?
-            var refusals: [String: NodeRefusal]
-            var store: VoterStatus?
-        }
-        var page: Page = try await gateway.get(["nodes"])
+        var page: NodePage = try await gateway.get(["nodes"])
         if let next = page.next {
             page.items += try await gateway.list(["nodes"], query: ["cursor": next]) as [NodeList.Node]
         }
@@ -96,19 +87,19 @@ struct RemoteCluster: Cluster {
     func adopt(node: String) async throws { try await gateway.perform(.post, ["nodes", node, "adopt"]) }
 
     func retire(node: String, abandonsVolumes: Bool) async throws -> Retiring {
-        let body: Fields = ["abandonVolumes": abandonsVolumes]
+        let body = RetirementOrder(abandonVolumes: abandonsVolumes)
         return try await gateway.send(.post, ["nodes", node, "retire"], body: body, mayRepeat: true)
     }
 
     func move(_ instance: InstanceID, to node: String?, withoutData: Bool) async throws -> Moving {
-        let body: Fields = ["to": node, "withoutData": withoutData]
+        let body = InstanceMove(to: node, withoutData: withoutData)
         return try await gateway.send(.post, ["instances", "\(instance)", "move"], body: body)
     }
 
     func data() async throws -> [NodeData] { try await gateway.list(["volumes"]) }
 
     func deleteData(named names: [String], on node: String?) async throws -> [NodeData] {
-        let body: Fields = ["directories": names, "node": node]
+        let body = DeletionOrder(directories: names, node: node)
         return try await (gateway.send(.post, ["volumes", "delete"], body: body) as GatewayClient.Page<NodeData>).items
     }
 
@@ -123,34 +114,15 @@ struct RemoteCluster: Cluster {
     func releaseGivenUp(of assembly: String, queue name: String, group: String?, position: Int64?, retry: Bool)
         async throws -> Int
     {
-        let body: Fields = ["position": position, "all": position == nil ? true : nil, "group": group]
+        let body = MessageChoice(position: position, all: position == nil ? true : nil, group: group)
         let counts: [String: Int] = try await gateway.send(
             .post, ["queues", assembly, name, retry ? "retry" : "discard"], body: body)
         return counts[retry ? "retried" : "discarded"] ?? 0
     }
 
-    private func post<Answer: Decodable>(_ name: String, _ action: String, _ body: Fields = [:]) async throws -> Answer
+    private func post<Answer: Decodable>(_ name: String, _ action: String, _ body: (any Encodable)? = nil) async throws
+        -> Answer
     {
         try await gateway.send(.post, ["assemblies", name, action], body: body)
     }
-}
-
-/// A JSON object that is written as a literal. Fields that are nil are left out.
-struct Fields: Encodable, ExpressibleByDictionaryLiteral {
-    private struct AnyValue: Encodable {
-        let value: any Encodable
-
-        func encode(to encoder: any Encoder) throws {
-            var container = encoder.singleValueContainer()
-            try container.encode(value)
-        }
-    }
-
-    private var values: [String: AnyValue] = [:]
-
-    init(dictionaryLiteral fields: (String, (any Encodable)?)...) {
-        for (name, value) in fields { values[name] = value.map(AnyValue.init) }
-    }
-
-    func encode(to encoder: any Encoder) throws { try values.encode(to: encoder) }
 }

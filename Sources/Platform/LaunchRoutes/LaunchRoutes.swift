@@ -1,7 +1,7 @@
 import EtcdClient
-import Operations
 import LiveView
 import Logging
+import Operations
 import REST
 
 /// # LaunchRoutes: everything that `megam` does, as REST
@@ -48,7 +48,7 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
-            nodeRoutes, dataRoutes, requestRoutes, commandLineRoutes,
+            nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes,
         ].flatMap(\.self)
     }
 }

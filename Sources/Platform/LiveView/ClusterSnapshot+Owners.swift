@@ -67,8 +67,8 @@ extension ClusterSnapshot {
             entries[name]?.revisionsMemo.value {
                 let all =
                     [inventory.specifications[name]].compactMap(\.self) + (inventory.revisions[name] ?? [:]).values
-                return SecretInputs.values(of: all.map(\.value))
-            } ?? []
+                return SecretInputs.values(of: all.map(\.value)).union(storedSecrets.values(of: name))
+            } ?? storedSecrets.values(of: name)
         secrets.formUnion(further)
         if entries[name] == nil { secrets.formUnion(departed[name]?.secrets ?? []) }
         let own = organisation(of: name)
@@ -115,10 +115,5 @@ extension ClusterSnapshot {
             return ("(not shown, because it may quote a secret of the destroyed assembly)", bare)
         }
         return Redaction(secrets: secrets) { $0 == name }.hide(sentence, because: cause)
-    }
-
-    /// Redacts a sentence without a cause.
-    public func hide(_ sentence: String, of name: String, at revision: Int64) -> String {
-        hide(sentence, because: nil, of: name, at: revision).sentence
     }
 }

@@ -2,6 +2,7 @@ import EtcdClient
 import LaunchModel
 import Operations
 import SecretHiding
+import StoredSecrets
 
 /// The platform's records at one revision, with the results that were already computed from them.
 public struct ClusterSnapshot: Sendable {
@@ -24,6 +25,7 @@ public struct ClusterSnapshot: Sendable {
     public private(set) var memo = Memo(capacity: 1_024)
     /// The secrets of the last destroyed launch of each name. Requests, events and queues outlast a launch.
     private(set) var departed: [String: (launch: Int64, secrets: Set<String>)] = [:]
+    private(set) var storedSecrets = SecretIndex()
 
     /// Returns the records that say where an assembly's instances are and were. A stream can hold them cheaply.
     public func places(of name: String) -> Inventory {
@@ -48,6 +50,7 @@ public struct ClusterSnapshot: Sendable {
     /// Applies a put, or a deletion for nil, and returns why the value cannot be read.
     mutating func apply(_ kv: KeyValue?, at key: [UInt8]) -> String? {
         let parsed = ParsedKey(key: key)
+        if parsed == nil { applySecret(kv, at: String(decoding: key, as: UTF8.self)) }
         let owned = parsed == nil ? Ownership.assembly(ofKey: String(decoding: key, as: UTF8.self)) : nil
         guard parsed != nil || owned != nil else { return nil }
         switch parsed {
@@ -69,6 +72,16 @@ public struct ClusterSnapshot: Sendable {
         for name in owned.map({ [$0] }) ?? assemblies(concernedBy: parsed) { entries[name]?.memo = Memo() }
         memo = Memo(capacity: 1_024)
         return inventory.complaints.popLast()
+    }
+
+    private mutating func applySecret(_ kv: KeyValue?, at key: String) {
+        guard let name = SecretIndex.assembly(ofKey: key) else { return }
+        // A destroy deletes these keys before the specification.
+        if kv == nil { keepSecrets(of: inventory.specifications[name]?.value, name) }
+        storedSecrets.apply(kv?.value, at: key)
+        entries[name]?.revisionsMemo = Memo()
+        entries[name]?.memo = Memo()
+        memo = Memo(capacity: 1_024)
     }
 
     private func assemblies(concernedBy key: ParsedKey?) -> [String] {
@@ -104,6 +117,7 @@ public struct ClusterSnapshot: Sendable {
             }
             departed[name] = (launch, [])
         }
-        departed[name]?.secrets.formUnion(SecretInputs.values(of: [specification]))
+        let stored = storedSecrets.values(of: name)
+        departed[name]?.secrets.formUnion(SecretInputs.values(of: [specification]).union(stored))
     }
 }

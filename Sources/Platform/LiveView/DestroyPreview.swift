@@ -21,7 +21,7 @@ public struct DestroyPreview: Codable, Sendable {
         if !nodes.isEmpty { deletes.append("its working directories and logs on \(nodes.joined(separator: ", "))") }
         let lasting =
             volumes.map { "the volume \($0.directory) on \($0.node)" }
-            + ["its keys and queues under \(Keys.application(name))"]
+            + ["its keys, queues and secrets under \(Keys.application(name))"]
         if withVolumes || snapshot.inventory.wanted[name]?.value.deletesVolumes == true {
             deletes += lasting
         } else {

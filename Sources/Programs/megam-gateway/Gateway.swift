@@ -33,6 +33,7 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     parts.routes += accounts.routes { organisation in
         try await camp.requireNoPlans(of: organisation)
         try await launches.requireNoLeftData(of: organisation)
+        try await launches.requireNoLeftSecrets(of: organisation)
         return try await launches.assemblyNames(of: organisation)
     }
 

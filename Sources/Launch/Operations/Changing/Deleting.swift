@@ -19,7 +19,8 @@ extension LaunchStore {
             guard try await client.change(order(deleting: row, inventory), mayRepeat: true).succeeded else {
                 let done = ordered.isEmpty ? "" : "; the \(ordered.count) before it are being deleted"
                 throw OperationError(
-                    .refused, "\(row.directory) on \(row.node) is gone or was taken into use meanwhile\(done)")
+                    .refused, "\(row.directory) on \(row.node) is gone or was taken into use meanwhile\(done)",
+                    cause: .init(.conflict, .volume, row.directory))
             }
             row.state = .deleting
             ordered.append(row)
@@ -56,17 +57,20 @@ extension LaunchStore {
             let near = Spelling.nearest(to: name, among: rows.map(\.directory).filter { $0 != name })
             let missing = node.map { "no directory \(name) is kept on \($0)" } ?? "no node keeps \(name)"
             throw OperationError(
-                .notFound, "\(missing); \(near.map { "did you mean \($0)?" } ?? "megam volumes lists them")")
+                .notFound, "\(missing); \(near.map { "did you mean \($0)?" } ?? "megam volumes lists them")",
+                cause: .init(.notFound, .volume, name, suggestion: near))
         }
         guard places.count == 1 else {
             let nodes = places.map(\.node).joined(separator: " and ")
-            throw OperationError(.invalid, "\(nodes) keep a \(place.kind) \(name); say which by --node")
+            throw OperationError(
+                .invalid, "\(nodes) keep a \(place.kind) \(name); say which by --node",
+                cause: .init(.ambiguous, .volume, name))
         }
         guard place.state != .inUse else {
             throw OperationError(
                 .refused,
-                "\(name) is in use on \(place.node); first move or remove \(place.instance), or destroy \(place.instance.assembly)"
-            )
+                "\(name) is in use on \(place.node); first move or remove \(place.instance), or destroy \(place.instance.assembly)",
+                cause: .init(.inUse, .volume, name))
         }
         return place
     }

@@ -24,6 +24,7 @@ extension LaunchStore {
         try specification.requireSound()
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
         if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
+        let secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         try await prepare()
 
         var request = newRequest(.launch, name)
@@ -33,7 +34,7 @@ extension LaunchStore {
         specification.revision?.verified = verified
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
-        let launch = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0))
+        let launch = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), secretsStay)
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
             .then(organisation.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
         var submitted: TrackedRequest?
@@ -48,7 +49,15 @@ extension LaunchStore {
             submitted = try await submit(request, with: launch)
             warnings = ["\(name) cannot be updated or scaled: \(Self.sizeComplaint(bytes: 2 * json.count))"]
         }
-        guard let submitted else { throw try await nameTaken(name) }
+        guard let submitted else {
+            _ = try await requireOwnSecrets(of: name, organisation: organisation)
+            if try await client.get(.key(Keys.specification(name))).first == nil {
+                throw OperationError(
+                    .refused, "\(name) or its secrets were changed meanwhile; launch it again",
+                    cause: .init(.conflict, .assembly, name))
+            }
+            throw try await nameTaken(name)
+        }
         return Launched(
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
             request: submitted, warnings: warnings)
@@ -60,7 +69,7 @@ extension LaunchStore {
         return OperationError(
             .refused,
             "assembly \(name) exists already, \(state); change it (megam update FILE), destroy it (megam destroy \(name) "
-                + "--wait) or launch under another name (--name)")
+                + "--wait) or launch under another name (--name)", cause: .init(.nameTaken, .assembly, name))
     }
 
     static func sizeComplaint(bytes: Int) -> String {

@@ -59,35 +59,54 @@ private struct Route {
     {
         let component = try assembly.steered.requireComponent(instance.component)
         guard instance.index < component.count else {
-            throw OperationError(.notFound, "there is no \(instance); megam show \(assembly.name) lists the instances")
+            throw OperationError(
+                .notFound, "there is no \(instance); megam show \(assembly.name) lists the instances",
+                cause: .init(.notFound, .instance, "\(instance)"))
         }
         let held = dryRun.holdings(of: instance)
         let data = (dryRun.view.assemblies[instance.assembly]?.volumes(of: instance, component) ?? []).sorted {
             $0 > $1
         }
         guard let origin = held.first.map({ (token: $0.token, node: $0.node) }) ?? data.first else {
-            throw OperationError(.refused, "\(instance) is on no node; megam why \(assembly.name) says why")
+            throw OperationError(
+                .refused, "\(instance) is on no node; megam why \(assembly.name) says why",
+                cause: .init(.conflict, .instance, "\(instance)"))
         }
-        if held.count > 1 { throw OperationError(.refused, "\(instance) is being replaced; move it when that is done") }
+        if held.count > 1 {
+            throw OperationError(
+                .refused, "\(instance) is being replaced; move it when that is done",
+                cause: .init(.conflict, .instance, "\(instance)"))
+        }
         if held.first?.hasEnded == true {
-            throw OperationError(.refused, "\(instance) has ended, so there is nothing to move")
+            throw OperationError(
+                .refused, "\(instance) has ended, so there is nothing to move",
+                cause: .init(.conflict, .instance, "\(instance)"))
         }
         from = origin.node
         if let node {
             try inventory.requireNode(node)
-            if node == from { throw OperationError(.refused, "\(instance) is on \(node) already") }
+            if node == from {
+                throw OperationError(
+                    .refused, "\(instance) is on \(node) already", cause: .init(.conflict, .node, node))
+            }
             if inventory.drains[node] != nil {
-                throw OperationError(.refused, "\(node) is drained; megam drain \(node) --cancel ends that")
+                throw OperationError(
+                    .refused, "\(node) is drained; megam drain \(node) --cancel ends that",
+                    cause: .init(.conflict, .node, node))
             }
         }
         guard !component.hasVolumes || withoutData || data.contains(where: { $0.node == node }) else {
             throw OperationError(
                 .refused,
-                "the volumes of \(instance) are on \(from) and do not travel; --without-data starts it empty elsewhere")
+                "the volumes of \(instance) are on \(from) and do not travel; --without-data starts it empty elsewhere",
+                cause: .init(.inUse, .volume))
         }
         switch dryRun.placement.place(instance, component, in: assembly.steered, only: node, excluding: [from]) {
         case .success(let node): to = node
-        case .failure(let refusal): throw OperationError(.refused, refusal.description)
+        case .failure(let refusal):
+            // The holder of a port may belong to another organisation.
+            let cause = refusal.cause.map { if $0.holder?.assembly != instance.assembly { $0.holder = nil } }
+            throw OperationError(.refused, cause.sentence)
         }
         // The node decides which data the instance gets, so the engine must take the one that the warning names.
         order = MoveOrder(

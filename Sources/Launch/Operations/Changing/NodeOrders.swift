@@ -73,7 +73,8 @@ extension LaunchStore {
         var inventory = Inventory()
         inventory.add(result.get(0)?.kvs ?? [])
         try inventory.requireNode(node)
-        throw OperationError(.refused, "node \(node) is up; end its gulpd first, then forget it")
+        throw OperationError(
+            .refused, "node \(node) is up; end its gulpd first, then forget it", cause: .init(.inUse, .node, node))
     }
 
     /// Lets an agent that has data of another cluster work for this one, or takes a retired machine back.
@@ -87,9 +88,11 @@ extension LaunchStore {
         if result.succeeded { return }
         guard result.get(0)?.first == nil else {
             throw OperationError(
-                .refused, "node \(node) works for this cluster already, or its agent is not there to be adopted")
+                .refused, "node \(node) works for this cluster already, or its agent is not there to be adopted",
+                cause: .init(.conflict, .node, node))
         }
         throw OperationError(
-            .notFound, "no agent of the name \"\(node)\" waits to be adopted; megam nodes lists those that do")
+            .notFound, "no agent of the name \"\(node)\" waits to be adopted; megam nodes lists those that do",
+            cause: .init(.notFound, .node, node))
     }
 }

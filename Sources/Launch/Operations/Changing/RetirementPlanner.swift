@@ -59,8 +59,9 @@ struct RetirementPlanner {
         if record != nil || retirement == nil { try checkVolumes() }
         if member?.isLearner == false, members.count(where: { !$0.isLearner }) == 1, !hasSuccessor {
             throw OperationError(
-                .refused, "\(node) is the store's last voter, and no proxy can take its seat; start another gulpd first"
-            )
+                .refused,
+                "\(node) is the store's last voter, and no proxy can take its seat; start another gulpd first",
+                cause: .init(.protected, .node, node))
         }
 
         if record != nil, inventory.drains[node] == nil { return .drain }
@@ -86,12 +87,14 @@ struct RetirementPlanner {
             throw OperationError(
                 .refused,
                 "\(instance) has volumes on \(node), and volumes do not travel; first save its data, then run "
-                    + "megam move \(instance) --without-data or megam destroy \(instance.assembly)")
+                    + "megam move \(instance) --without-data or megam destroy \(instance.assembly)",
+                cause: .init(.inUse, .instance, "\(instance)"))
         }
         guard !abandonsVolumes, !volumes.isEmpty else { return }
         throw OperationError(
             .refused,
             "\(node) keeps the volumes \(volumes.map(\.directory).joined(separator: ", ")); delete them by "
-                + "megam volumes rm, or leave them on its disk by --abandon-volumes")
+                + "megam volumes rm, or leave them on its disk by --abandon-volumes",
+            cause: .init(.inUse, .volume, volumes.first?.directory))
     }
 }

@@ -70,7 +70,9 @@ extension LaunchStore {
             let queue = try queue(name, of: assembly)
             let names = try await queue.status(only: group).groups.filter { $0.givenUp > 0 }.map(\.name)
             guard names.count <= 1 else {
-                throw OperationError(.invalid, "choose with --group among \(names.joined(separator: ", "))")
+                throw OperationError(
+                    .invalid, "choose with --group among \(names.joined(separator: ", "))",
+                    cause: .init(.ambiguous, .group))
             }
             let workers = try queue.group(names.first ?? group ?? ConsumerGroup.defaultName)
             let release = retry ? workers.retry : workers.discard
@@ -114,11 +116,15 @@ extension MessageQueue {
     fileprivate func status(only group: String?) async throws -> QueueStatus {
         var status = try await status()
         guard status.next > 1 || !status.groups.isEmpty else {
-            throw OperationError(.notFound, "there is no queue \(name); megam queues lists them")
+            throw OperationError(
+                .notFound, "there is no queue \(name); megam queues lists them", cause: .init(.notFound, .queue, name))
         }
         guard let group else { return status }
         status.groups.removeAll { $0.name != group }
-        guard !status.groups.isEmpty else { throw OperationError(.notFound, "the queue \(name) has no group \(group)") }
+        guard !status.groups.isEmpty else {
+            throw OperationError(
+                .notFound, "the queue \(name) has no group \(group)", cause: .init(.notFound, .group, group))
+        }
         return status
     }
 }

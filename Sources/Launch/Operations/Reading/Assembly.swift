@@ -63,7 +63,8 @@ extension AssemblySpecification {
         if let component = component(wanted) { return component }
         let names = components.map(\.name)
         throw .missing(
-            "\(name) has no component", wanted, among: names, otherwise: "it has \(names.joined(separator: ", "))")
+            "\(name) has no component", wanted, as: .component, among: names,
+            otherwise: "it has \(names.joined(separator: ", "))")
     }
 
     /// Whether both want the same, however they came about.

@@ -145,7 +145,8 @@ public struct Inventory: Sendable {
     /// Throws unless the node has a record.
     public func requireNode(_ name: String) throws(OperationError) {
         guard nodes[name] == nil else { return }
-        throw .missing("there is no node", name, among: nodes.keys.sorted(), otherwise: "megam nodes lists them")
+        throw .missing(
+            "there is no node", name, as: .node, among: nodes.keys.sorted(), otherwise: "megam nodes lists them")
     }
 }
 

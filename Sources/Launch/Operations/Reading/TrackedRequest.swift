@@ -49,8 +49,14 @@ extension LaunchStore {
     {
         let found = requests.filter { $0.id.hasPrefix(id) }
         if let request = found.first(where: { $0.id == id || found.count == 1 }) { return request }
-        if found.isEmpty { throw OperationError(.notFound, "there is no request \"\(id)\"; megam requests lists them") }
-        throw OperationError(.invalid, "\(found.count) requests begin with \"\(id)\"; give more of the id")
+        if found.isEmpty {
+            throw OperationError(
+                .notFound, "there is no request \"\(id)\"; megam requests lists them",
+                cause: .init(.notFound, .request, id))
+        }
+        throw OperationError(
+            .invalid, "\(found.count) requests begin with \"\(id)\"; give more of the id",
+            cause: .init(.ambiguous, .request, id))
     }
 
     /// Waits for the end of a request, through outages of the store and changes of the engine.
@@ -66,7 +72,8 @@ extension LaunchStore {
             for value in values {
                 guard let value, let new = try? Request(json: value) else {
                     throw OperationError(
-                        .notFound, "request \(request.id) is gone or unreadable; megam list shows the current state")
+                        .notFound, "request \(request.id) is gone or unreadable; megam list shows the current state",
+                        cause: .init(.notFound, .request, request.id))
                 }
                 request.value = new
                 if new.state.isFinal { return true }

@@ -17,7 +17,7 @@ struct PreflightChecks: Sendable {
             let detail = Redaction(of: instance, in: context.data).hiding(error.detail, limitBytes: 900)
             if !Task.isCancelled {
                 context.logger.warning(
-                    "a preflight has failed", metadata: ["instance": "\(instance)", "error": "\(detail)"])
+                    "a preflight has failed", metadata: ["instance": "\(instance)", "kind": "\(error.kind.rawValue)"])
             }
             return Preflight.Failure(error.kind, String(error.subject.prefix(200)), detail: detail)
         }
@@ -35,7 +35,7 @@ struct PreflightChecks: Sendable {
             throw .init(.node, component.kind.rawValue, detail: error.description)
         }
         for secret in component.secrets ?? [] {
-            do { _ = try await secret.read(context.client) } catch {
+            do { _ = try await secret.read(for: instance.assembly, context.client) } catch {
                 throw .init(.secret, secret.variable, detail: "\(error)")
             }
         }

@@ -72,7 +72,9 @@ final class Preparer: Sendable {
     private func prepare(_ order: Preparation) async throws -> PreparedRun {
         let runtime = try runtimes.of(order.component.kind)
         var secrets: [String: String] = [:]
-        for secret in order.component.secrets ?? [] { secrets[secret.variable] = try await secret.read(context.client) }
+        for secret in order.component.secrets ?? [] {
+            secrets[secret.variable] = try await secret.read(for: order.key.instance.assembly, context.client)
+        }
         try Task.checkCancellation()
         var run = try await DispatchQueue.global().result { [secrets] in try self.prepareNode(order, secrets) }
         let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }

@@ -3,14 +3,17 @@ import EtcdClient
 import Glibc
 import LaunchModel
 import NodeKit
+import StoredSecrets
 
 extension SecretReference {
     /// The kernel refuses a variable of twice this size.
     private static let mostBytes = 64 << 10
 
     /// Reads the value, with the agent's own rights. No error quotes it.
-    func read(_ client: EtcdClient) async throws -> String {
-        let bytes = source == .key ? try await readKey(client) : try await DispatchQueue.global().result(of: readFile)
+    func read(for assembly: String, _ client: EtcdClient) async throws -> String {
+        let bytes =
+            source == .key
+            ? try await readKey(for: assembly, client) : try await DispatchQueue.global().result(of: readFile)
         guard bytes.count <= Self.mostBytes else { throw complaint("has more than 64 KiB; shorten it") }
         guard !bytes.contains(0), var text = String(validating: bytes, as: UTF8.self) else {
             throw complaint("is not UTF-8 text without NUL; encode it, for example by base64")
@@ -20,12 +23,25 @@ extension SecretReference {
         return text
     }
 
-    private func readKey(_ client: EtcdClient) async throws -> [UInt8] {
-        let value: [UInt8]?
-        do { value = try await client.get(.key(location)).first?.value } catch {
+    private func readKey(for assembly: String, _ client: EtcdClient) async throws -> [UInt8] {
+        let foreign = complaint("is not this assembly's; set the secret for \(assembly) by \"megam secrets set\"")
+        guard SecretIndex.assembly(ofKey: location) == nil else { throw foreign }
+        let id = SecretID(valueKey: location)
+        let keys = [location] + (id.map { [$0.recordKey, Keys.organisation(assembly)] } ?? [])
+        let found: TransactionResult
+        do { found = try await client.commit(Transaction().then(keys.map { .get(.key($0)) })) } catch {
             throw complaint("cannot be read from the store: \(error)")
         }
-        guard let value else { throw complaint("is not in the store; write it with \"gulpctl put \(location)\"") }
+        guard let value = found.get(0)?.first?.value else {
+            let command = id.map { "megam secrets set \($0.assembly) \($0.name)" } ?? "gulpctl put \(location)"
+            throw complaint("is not in the store; write it with \"\(command)\"")
+        }
+        // A key without a record was written by hand, and any assembly may read it.
+        guard let id, let record = found.get(1)?.first else { return value }
+        let ownership = found.get(2)?.first?.value ?? Ownership(organisation: Ownership.standard).json
+        guard id.assembly == assembly, let owner = try? SecretRecord(json: record.value).organisation,
+            owner == (try? Ownership(json: ownership).organisation)
+        else { throw foreign }
         return value
     }
 

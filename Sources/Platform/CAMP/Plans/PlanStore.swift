@@ -24,7 +24,8 @@ struct PlanStore: Sendable {
     let client: EtcdClient
 
     static func missing(_ id: String) -> Problem {
-        .notFound("there is no plan \(id.prefix(100)); \(CAMP.plansPath) lists the plans")
+        .notFound(
+            "there is no plan \(id.prefix(100)); \(CAMP.plansPath) lists the plans", cause: .init(.notFound, .plan))
     }
 
     private func key(_ id: String) -> String { "/camp/plans/\(id)" }
@@ -54,7 +55,9 @@ struct PlanStore: Sendable {
             bytes += try await client.get(.key(contentKey(record.id, "\(index)"))).first?.value ?? []
         }
         guard bytes.count == record.bytes else {
-            throw Problem.conflict("the plan is not stored whole; if it stays so, delete it and register it again")
+            throw Problem.conflict(
+                "the plan is not stored whole; if it stays so, delete it and register it again",
+                cause: .init(.unreadable, .plan))
         }
         return bytes
     }
@@ -64,7 +67,8 @@ struct PlanStore: Sendable {
         let (id, sizes) = (record.id, try await all().map { min(max(0, $0.bytes), Self.maximumBytes) })
         guard sizes.count < Self.maximumPlans, sizes.reduce(package.count, +) <= Self.maximumTotalBytes else {
             throw Problem.conflict(
-                "a cluster keeps at most \(Self.maximumPlans) plans of 256 MiB together; delete some")
+                "a cluster keeps at most \(Self.maximumPlans) plans of 256 MiB together; delete some",
+                cause: .init(.limitReached, .plan, limit: Self.maximumPlans))
         }
         _ = try await client.commit(
             Transaction().then(

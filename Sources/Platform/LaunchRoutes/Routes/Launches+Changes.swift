@@ -1,21 +1,9 @@
 import LaunchModel
+import LaunchRequests
 import Operations
 import REST
 
 extension Launches {
-    private struct StartOrder: Decodable { var again: [String]? }
-    private struct RollbackOrder: Decodable { var to: Int? }
-
-    private struct ScaleOrder: Decodable, Exemplified {
-        static let examples = [#"{"counts": {"web": 2}}"#]
-        var counts: [String: Int]
-    }
-
-    private struct Destination: Decodable {
-        var to: String?
-        var withoutData: Bool?
-    }
-
     private static let instance = Parameter.path("id", "ASSEMBLY.COMPONENT.INDEX", example: "shop.web.0")
 
     var changeRoutes: [Route] {
@@ -37,7 +25,7 @@ extension Launches {
                 parameters: [Parameters.name, Parameters.volumes], handler: destroy),
             .json(
                 .post, "/v2/instances/{id}/move", "Moves an instance to another node.", access: access,
-                parameters: [Self.instance], body: Destination.self, handler: move),
+                parameters: [Self.instance], body: InstanceMove.self, handler: move),
         ]
         return routes.map { $0.conditional() }
     }
@@ -76,7 +64,7 @@ extension Launches {
         return try await change(call) { try await $0.destroy($1, withVolumes: withVolumes) }
     }
 
-    private func move(_ call: Call, _ destination: Destination) async throws -> Moving {
+    private func move(_ call: Call, _ destination: InstanceMove) async throws -> Moving {
         guard let instance = InstanceID(call[Self.instance]) else {
             throw Problem.invalid("id", "must be an instance such as shop.web.0 (ASSEMBLY.COMPONENT.INDEX)")
         }

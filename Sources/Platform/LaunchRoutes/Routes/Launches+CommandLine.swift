@@ -1,21 +1,14 @@
 import AssemblySources
 import BundleTransfer
 import Foundation
-import Operations
 import LaunchModel
+import LaunchRequests
 import LiveView
+import Operations
 import REST
 
 /// The routes that only `megam` needs: streams that it can take up at another gateway, and the way for large files.
 extension Launches {
-    private struct LogOrder: Decodable, Exemplified {
-        static let examples = [#"{"subject": "shop.web", "tail": 10}"#]
-        var subject: String
-        var tail: Int64?
-        var follow: Bool?
-        var after: LogProgress?
-    }
-
     private static let launch = Parameter.integer("launch", "The assembly's `launch`.", 1...1 << 53).required()
     private static let position = Parameter.integer("after", "The `position` of a change or of progress.", 1...1 << 53)
         .required()
@@ -46,7 +39,9 @@ extension Launches {
     /// Makes sure that the agents have an assembly's files, and returns warnings.
     func deliverFiles(of loaded: LoadedAssembly) async throws -> [String] {
         for bundle in loaded.sentAhead where try await !BundleRelay.hasArrived(bundle, in: client) {
-            throw Problem.conflict("no node has the files \(bundle.digest); send them again")
+            throw Problem.conflict(
+                "no node has the files \(bundle.digest); send them again",
+                cause: .init(.notFound, .files, bundle.digest))
         }
         return try await BundleUpload(client).send(loaded.bundles)
     }
@@ -95,7 +90,9 @@ extension Launches {
         return EventFeed { [view, launch = viewed.assembly.launch] send in
             try await reader.read(follow: order.follow ?? false) { news in
                 guard case .lines(var batch) = news else { return try await send(ServerEvent(news)) }
-                guard let snapshot = await view.latest, snapshot.entries[name]?.launch ?? launch == launch else { return }
+                guard let snapshot = await view.latest, snapshot.entries[name]?.launch ?? launch == launch else {
+                    return
+                }
                 batch.hideSecrets(snapshot.redaction(of: name))
                 try await send(ServerEvent(LogNews.lines(batch)))
             }
@@ -128,13 +125,9 @@ extension ClusterSnapshot {
         var shown = progress
         shown.events.removeAll { !scope.includes(owner(of: name, at: $0.position)) }
         for (index, entry) in shown.events.enumerated() {
-            shown.events[index].event.text = hide(entry.event.text, of: name, at: entry.position)
+            shown.events[index].event = hide(entry.event, of: name, at: entry.position)
         }
-        let hidden = { (sentence: String) in hide(sentence, of: name, at: progress.launch) }
-        shown.record?.reason = progress.record?.reason.map(hidden)
-        shown.record?.rollout = progress.record?.rollout.map(hidden)
-        shown.record?.hindrances = progress.record?.hindrances?.mapValues(hidden)
-        shown.record?.notes = nil
+        shown.record = progress.record.map { hide($0, of: name, at: progress.launch) }
         return shown
     }
 }

@@ -1,26 +1,14 @@
 import AssemblySources
 import Foundation
-import Operations
 import LaunchModel
+import LaunchRequests
 import LiveView
 import MessageQueues
+import Operations
 import REST
 
 /// The routes for volumes and queues, which outlast their assemblies.
 extension Launches {
-    private struct DeletionOrder: Decodable, Exemplified {
-        static let examples = [#"{"directories": ["shop.web.0:data"]}"#]
-        var directories: [String]
-        var node: String?
-    }
-
-    private struct MessageChoice: Decodable, Exemplified {
-        static let examples = [#"{"all": true}"#]
-        var position: Int64?
-        var all: Bool?
-        var group: String?
-    }
-
     private static let queue = Parameter.path("queue", "The queue.", example: "jobs")
     private static let onlyQueue = Parameter.text("queue", "Only this queue of the assembly.")
     private static let group = Parameter.text("group", "Only this group of workers.")
@@ -51,7 +39,9 @@ extension Launches {
         let volumes = snapshot.data.filter { $0.kind == .volume && $0.state != .deleting }.map(\.instance.assembly)
         let queues = try await explaining { try await LaunchStore(client: client).queues() }.map(\.assembly)
         for name in volumes + queues where snapshot.entries[name] == nil && snapshot.owner(of: name) == organisation {
-            throw Problem.conflict("\(organisation) still has volumes or queues of \(name); delete them first")
+            throw Problem.conflict(
+                "\(organisation) still has volumes or queues of \(name); delete them first",
+                cause: .init(.inUse, volumes.contains(name) ? .volume : .queue, organisation: organisation))
         }
     }
 
@@ -68,7 +58,9 @@ extension Launches {
             throw Problem.invalid("directories", "must have 1 to 1,000 names")
         }
         let (snapshot, caller, names) = (try await snapshot(), call.caller, Set(order.directories))
-        let rows = snapshot.data.filter { names.contains($0.directory) && caller.scope.includes(snapshot.owner(of: $0)) }
+        let rows = snapshot.data.filter {
+            names.contains($0.directory) && caller.scope.includes(snapshot.owner(of: $0))
+        }
         let owners = Set(rows.compactMap { snapshot.owner(of: $0) })
         call.audit(
             subject: rows.map(\.directory).joined(separator: " "), organisation: owners.count == 1 ? owners.first : nil)

@@ -1,15 +1,11 @@
 import Feedback
-import Operations
 import LaunchModel
+import LaunchRequests
 import LiveView
+import Operations
 import REST
 
 extension Launches {
-    private struct Top: Codable {
-        var items: [Recording.Line]
-        var gaps: [String]
-    }
-
     private static let since = Parameter.parsed("since", "How far back, up to a day.", example: "15m", Parameters.span)
     private static let metrics = Parameter.texts("metric", "Only these metrics.")
     private static let points = Parameter.integer("points", "About this many points a series.", 1...1_000).or(120)
@@ -27,7 +23,8 @@ extension Launches {
     }
 
     /// Asks the agents that have or had instances of an assembly.
-    func recording(of viewed: AssemblySnapshot, subjects: Set<String>, metrics: Set<String> = [], last span: Int64) async
+    func recording(of viewed: AssemblySnapshot, subjects: Set<String>, metrics: Set<String> = [], last span: Int64)
+        async
         -> Recording
     {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
@@ -49,11 +46,12 @@ extension Launches {
         }
     }
 
-    private func top(_ call: Call) async throws -> Top {
+    private func top(_ call: Call) async throws -> TopLines {
         let span = call[Self.since] ?? Recording.freshMilliseconds
         let recording: Recording
         if let subject = call[Self.subject] {
-            let viewed = try await grant(.viewer, on: String(subject.prefix { $0 != "." }), to: call.caller).assemblySnapshot()
+            let viewed = try await grant(.viewer, on: String(subject.prefix { $0 != "." }), to: call.caller)
+                .assemblySnapshot()
             try await explaining { try viewed.assembly.requireSubject(subject) }
             recording = try await recordings.answer(to: "\(subject) \(viewed.version) \(span)") {
                 await self.recording(of: viewed, subjects: [subject], last: span)
@@ -67,7 +65,7 @@ extension Launches {
                     || scope.includes(snapshot.owner(of: String(name.prefix { $0 != "." }), at: sample.token))
             }
         }
-        return Top(items: call[Self.since] == nil ? recording.newest : recording.lines, gaps: recording.gaps)
+        return TopLines(items: call[Self.since] == nil ? recording.newest : recording.lines, gaps: recording.gaps)
     }
 }
 

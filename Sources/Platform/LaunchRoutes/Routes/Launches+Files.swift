@@ -1,41 +1,15 @@
 import AssemblySources
 import BundleTransfer
 import LaunchModel
+import LaunchRequests
 import LiveView
 import MessageQueues
 import Operations
 import REST
 import SecretHiding
 
-extension Upload: Exemplified {
-    public static var examples: [String] { [#"{"text": "name: shop\ncomponents:\n  web:\n    command: sleep 600\n"}"#] }
-}
-
-extension InputValue: CustomSchema {
-    package static var schema: JSONSchema { .anyOf([.string(), .number, .boolean]) }
-    package static var placeholder: Self { Self() }
-}
-
 /// The routes that take an assembly's file.
 extension Launches {
-    /// An upload that may be the next revision of an assembly.
-    private struct NextFile: Decodable, Exemplified {
-        static var examples: [String] { Upload.examples }
-        var upload: Upload
-        var resetInputs: [String]?
-        /// The text is an edit of the kept file. If nil, only the unchanged text counts as one.
-        var edited: Bool?
-
-        private enum CodingKeys: CodingKey { case resetInputs, edited }
-
-        init(from decoder: any Decoder) throws {
-            let fields = try decoder.container(keyedBy: CodingKeys.self)
-            resetInputs = try fields.decodeIfPresent([String].self, forKey: .resetInputs)
-            edited = try fields.decodeIfPresent(Bool.self, forKey: .edited)
-            upload = try Upload(from: decoder)
-        }
-    }
-
     var fileRoutes: [Route] {
         let access = Route.Access.role(.operator)
         let routes: [Route] = [
@@ -92,7 +66,10 @@ extension Launches {
         let own = caller.roles.filter { $0.value >= .operator }.keys.sorted()
         guard let named else {
             if caller.may(.operator, in: Ownership.standard) { return Ownership.standard }
-            guard let first = own.first else { throw Problem.forbidden("a launch needs the role operator") }
+            guard let first = own.first else {
+                throw Problem.forbidden(
+                    "a launch needs the role operator", cause: .init(.roleMissing, role: Role.operator.rawValue))
+            }
             guard own.count == 1 else {
                 throw Problem.invalid("organisation", "choose one of \(own.joined(separator: ", "))")
             }
@@ -112,7 +89,7 @@ extension Launches {
     /// A launch finds the volumes and queues that its name has left, so those keep the name for their organisation.
     ///
     /// - Parameter organisation: that of the launch; nil for any in which the caller operates.
-    private func requireNoForeignData(_ name: String, for organisation: String?, _ caller: Caller) async throws {
+    func requireNoForeignData(_ name: String, for organisation: String?, _ caller: Caller) async throws {
         let snapshot = try await snapshot()
         let owner = snapshot.owner(of: name)
         let mayInherit = owner.map { $0 == (organisation ?? $0) && caller.may(.operator, in: $0) } ?? caller.isAdmin
@@ -131,7 +108,9 @@ extension Launches {
 
     private static func taken(_ name: String, _ explanation: String = ";") -> Problem {
         let text = "the name \(name) is taken\(explanation) launch under another name"
-        return Problem(409, text, errors: [Problem.Detail(field: "name", message: text)])
+        return Problem(
+            409, text, cause: .init(.nameTaken, .assembly, name), errors: [Problem.Detail(field: "name", message: text)]
+        )
     }
 
     private func check(_ call: Call, _ file: NextFile) async throws -> CheckResult {
@@ -194,7 +173,8 @@ extension Launches {
     ) {
         let upload = file.upload
         guard upload.hasFile || upload.inputs != nil || file.resetInputs != nil else {
-            throw Problem.invalid("text", "give the file as `text` or as `base64`, or give `inputs` for the kept file")
+            let text = "give the file as `text` or as `base64`, or give `inputs` for the kept file"
+            throw Problem(422, text, cause: .init(.invalidFile), errors: [Problem.Detail(field: "text", message: text)])
         }
         var grant: Grant?
         do {
@@ -212,7 +192,8 @@ extension Launches {
         let (upload, reset) = (file.upload, file.resetInputs ?? [])
         guard let grant, let assembly = Assembly(grant.name, in: grant.snapshot.inventory) else {
             if let grant, !upload.hasFile {
-                throw Problem.notFound("there is no assembly \(grant.name); give a file to plan its launch")
+                throw Problem.missing(
+                    .assembly, grant.name, "there is no assembly \(grant.name); give a file to plan its launch")
             }
             return try await upload.load(resetting: reset, after: nil, isEdit: false)
         }

@@ -1,24 +1,12 @@
 import AssemblySources
 import LaunchModel
+import LaunchRequests
 import LiveView
 import Operations
 import REST
 import Voters
 
 extension Launches {
-    private struct NodePage: Codable {
-        var items: [NodeList.Node]
-        var next: String?
-        var brake: EngineStatus.Brake?
-        var refusals: [String: NodeRefusal]
-        var store: VoterStatus?
-    }
-
-    private struct RetirementOrder: Decodable, Exemplified {
-        static let examples = [#"{"abandonVolumes": false}"#]
-        var abandonVolumes: Bool?
-    }
-
     private struct NodeDetail: Codable {
         var node: NodeList.Node
         var instances: [AssemblyDetail.Instance]
@@ -72,7 +60,7 @@ extension Launches {
     private func showNode(_ call: Call) async throws -> NodeDetail {
         let (snapshot, name, scope) = (try await snapshot(), call[Self.node], call.caller.scope)
         guard let node = snapshot.nodes.nodes.first(where: { $0.record.name == name }) else {
-            throw Problem.notFound("there is no node \"\(name)\"; megam nodes lists them")
+            throw Problem.missing(.node, name, "there is no node \"\(name)\"; megam nodes lists them")
         }
         let assemblies = Set(snapshot.inventory.assignments.keys.filter { $0.node == name }.map(\.instance.assembly))
         let viewed = try assemblies.sorted().filter { scope.includes(snapshot.organisation(of: $0)) }

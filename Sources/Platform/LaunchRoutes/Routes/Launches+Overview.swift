@@ -1,14 +1,10 @@
 import EtcdClient
+import LaunchRequests
 import LiveView
 import Operations
 import REST
 
 extension Launches {
-    private struct EngineNews: Codable {
-        var leader: String?
-        var warning: String?
-    }
-
     /// Describes the events of the stream for OpenAPI.
     private struct StreamEvent: Codable, CustomSchema {
         static var schema: JSONSchema {

@@ -60,6 +60,7 @@
  * @typedef {{time: string, policy: string, text: string}} Decision
  * @typedef {{policy: Policy, count?: number, hindrance?: string, lastDecision?: Decision, text: string}} PolicyStatus
  * @typedef {{from: string, until: string, decisions: Decision[], warnings: string[], gaps: string[]}} Replay
+ * @typedef {{assembly: string, name: string, organisation: string, updatedAt: string, by?: string}} Secret
  * @typedef {{kind: string, directory: string, instance: string, node: string, bytes?: number, since: string, until?: string,
  *   state: string}} Volume
  * @typedef {{name: string, waiting: number, open: number, givenUp: number}} Group

@@ -62,7 +62,14 @@ public struct TypeReference: Hashable, Sendable {
     }
 
     /// Generated clients name their classes after the schemas, so a renamed type keeps the name that 0.2 gave it.
-    private static let releasedNames: [String: String] = ["TimelineEntry": "Moment", "ClusterProblem": "Trouble"]
+    private static let releasedNames: [String: String] = [
+        "TimelineEntry": "Moment", "ClusterProblem": "Trouble", "InstanceMove": "LaunchesDestination",
+        "TopLines": "LaunchesTop", "StartOrder": "LaunchesStartOrder", "RollbackOrder": "LaunchesRollbackOrder",
+        "ScaleOrder": "LaunchesScaleOrder", "LogOrder": "LaunchesLogOrder", "PolicyOrder": "LaunchesPolicyOrder",
+        "TrialOrder": "LaunchesTrialOrder", "DeletionOrder": "LaunchesDeletionOrder",
+        "MessageChoice": "LaunchesMessageChoice", "RetirementOrder": "LaunchesRetirementOrder",
+        "NodePage": "LaunchesNodePage", "EngineNews": "LaunchesEngineNews", "NextFile": "LaunchesNextFile",
+    ]
 }
 
 /// A type that shows examples of itself in OpenAPI. The table checks that they fit the type.

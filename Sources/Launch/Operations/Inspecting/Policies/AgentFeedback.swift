@@ -52,7 +52,8 @@ extension Assembly {
         let components = specification.components.map(\.name)
         guard parts.count == 1 || components.contains(parts[1]) else {
             throw OperationError(
-                .notFound, "\(parts[0]) has no component \"\(parts[1])\"; it has \(components.joined(separator: ", "))")
+                .notFound, "\(parts[0]) has no component \"\(parts[1])\"; it has \(components.joined(separator: ", "))",
+                cause: .init(.notFound, .component, String(parts[1])))
         }
     }
 }

@@ -1,4 +1,4 @@
-// Volumes and queues, of one assembly or of all.
+// Volumes, queues and secrets, of one assembly or of all.
 
 import { change, getList, path } from "../base/api.js";
 import { h } from "../base/draw.js";
@@ -9,6 +9,7 @@ import { assemblyOf, bytes, count, when } from "../base/words.js";
 import { confirmLoss, report } from "../parts/dialog.js";
 import { rowButton } from "../parts/forms.js";
 import { aside, head, loaded, nodeLink, row, section, state, table } from "../parts/layout.js";
+import { secretSection } from "./secrets.js";
 
 /** @param {string} assembly */
 const mayDelete = assembly => may("operator", rowOf(assembly)?.organisation);
@@ -54,15 +55,19 @@ function queueTable({ items }) {
 }
 
 /** @param {Visit} visit @returns {Draw} */
-export function dataTables({ signal, name: assembly }) {
+export function dataTables(visit) {
+  const { signal, name: assembly } = visit;
+  const drawSecrets = secretSection(visit);
   const volumes = watched(signal, assembly || "*", () => getList("volumes", { assembly }), 5);
   const queues = new Resource(signal, () => getList("queues", { assembly }), 5);
-  return () =>
-    [section("Volumes", loaded(volumes, "the volumes", volumeTable)), section("Queues", loaded(queues, "the queues", queueTable))];
+  return () => [
+    section("Volumes", loaded(volumes, "the volumes", volumeTable)), section("Queues", loaded(queues, "the queues", queueTable)),
+    drawSecrets(),
+  ];
 }
 
 /** @param {Visit} visit @returns {Draw} */
 export function dataView(visit) {
   const drawTables = dataTables(visit);
-  return () => [head("Data", "Volumes and queues stay until a person deletes them."), drawTables()];
+  return () => [head("Data", "Volumes, queues and secrets stay until a person deletes them."), drawTables()];
 }

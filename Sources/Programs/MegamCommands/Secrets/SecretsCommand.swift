@@ -1,0 +1,106 @@
+import ArgumentParser
+import AssemblySources
+import Foundation
+import LaunchModel
+import Operations
+import StoredSecrets
+import TextFile
+
+struct SecretsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "secrets", abstract: "Set, list and remove the secrets of an assembly.",
+        discussion: """
+            A component gets one as a variable by `secrets: {DB_PASSWORD: {secret: db-password}}`. A secret can be set \
+            before the first launch, is never shown again, and stays until "megam secrets rm" or \
+            "megam destroy --volumes".
+
+            \(CommandStatus.help)
+            """, subcommands: [List.self, Store.self, Remove.self], defaultSubcommand: List.self)
+
+    struct List: StoreCommand {
+        static let configuration = command("list", "List the secrets, without their values.")
+
+        @Argument(help: "Only this assembly.") var assembly: String?
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            let rows = try await session.cluster.secrets(of: assembly)
+            try session.print(rows, in: Table("ASSEMBLY", "SECRET", "ORGANISATION", "SET", "BY")) { table, row in
+                table.add(row.assembly, row.name, row.organisation, Words.time(row.updatedAt), row.by ?? "-")
+            }
+        }
+    }
+
+    struct Store: StoreCommand {
+        static let configuration = command("set", "Set a secret from a prompt, from standard input or from a file.")
+
+        @Argument(help: "The assembly, which need not be launched yet.") var assembly: String
+        @Argument(help: "The secret.") var name: String
+        /// Without this, the parser would quote a value that was typed as an argument.
+        @Argument(help: .private) var misplaced: [String] = []
+        @Option(help: "Read the value from this file.") var file: String?
+        @Option(
+            help: "The organisation, if the assembly is not launched yet (default: \"default\", or else your only one)."
+        )
+        var organisation: String?
+        @OptionGroup var global: GlobalOptions
+
+        func validate() throws {
+            guard misplaced.isEmpty, !name.contains("=") else {
+                throw ValidationError(
+                    "the value is no argument, because other users and your shell's history would see it; "
+                        + "type it at the prompt, pipe it in, or give --file")
+            }
+            if let complaint = organisation.flatMap(Names.complaint(about:)) {
+                throw ValidationError("--organisation: \(complaint)")
+            }
+        }
+
+        func run(in session: Session) async throws {
+            let id = try SecretID(checking: name, of: assembly)
+            let isTyped = file == nil && isatty(STDIN_FILENO) == 1
+            let value = try isTyped ? typedValue(session) : Self.value(in: file ?? "-")
+            let stored = try await session.cluster.setSecret(id, to: value, organisation: organisation)
+            session.report(stored, "set \(name) of \(assembly); each instance gets it at its next start")
+        }
+
+        private func typedValue(_ session: Session) throws -> String {
+            let value = try session.secret(prompt: "Value")
+            // The rest of a pasted key would reach the shell, and the secret would be only its first line.
+            var input = pollfd(fd: STDIN_FILENO, events: Int16(POLLIN), revents: 0)
+            guard poll(&input, 1, 100) <= 0 || input.revents & Int16(POLLHUP) != 0 else {
+                tcflush(STDIN_FILENO, TCIFLUSH)
+                throw CommandFailure(.usage, "the prompt takes one line; give a value of several lines by --file")
+            }
+            return value
+        }
+
+        /// Keeps UTF-8 as it is, apart from a byte order mark, and converts the UTF-16 that PowerShell writes.
+        private static func value(in path: String) throws -> String {
+            let bytes = try SourceFile.contents(of: path)
+            let unmarked = bytes.dropFirst(bytes.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
+            if !bytes.contains(0), let text = String(validating: unmarked, as: UTF8.self) { return text }
+            // Without its mark, binary data could pass for UTF-16. The decoder's errors quote bytes of the secret.
+            guard bytes.starts(with: [0xff, 0xfe]) || bytes.starts(with: [0xfe, 0xff]),
+                let text = try? TextFile.decode(bytes)
+            else {
+                throw CommandFailure(
+                    .usage, "\(Words.file(path)) is not UTF-8 text; save it as UTF-8, or encode binary data by base64")
+            }
+            return text
+        }
+    }
+
+    struct Remove: StoreCommand {
+        static let configuration = command("rm", "Remove a secret. An instance that needs it waits at its next start.")
+
+        @Argument(help: "The assembly.") var assembly: String
+        @Argument(help: "The secret.") var name: String
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            let removed = try await session.cluster.removeSecret(SecretID(checking: name, of: assembly))
+            session.report(removed, "removed \(name) of \(assembly)")
+        }
+    }
+}
