@@ -88,14 +88,7 @@ struct ClusterCheck: Sendable {
 
     /// Returns when a person has said something about this node, or the store has got a cluster's name.
     private func waitForChange(after revision: Int64, _ keeper: LeaseKeeper) async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            for key in [Keys.adoption(node), Keys.cluster] {
-                group.addTask { try await client.waitForChange(of: key, after: revision) }
-            }
-            group.addTask { _ = try await keeper.waitUntilLost() }
-            defer { group.cancelAll() }
-            try await group.next()
-        }
+        try await keeper.waitForChange(of: [Keys.adoption(node), Keys.cluster], after: revision, by: client)
         if let loss = keeper.loss { throw AgentError("the lease was lost while waiting: \(loss)") }
     }
 }

@@ -120,14 +120,7 @@ struct DuplicateCheck: Sendable {
 
     /// Returns when a key of the node has changed, or after `limit`. Throws if the lease is lost meanwhile.
     private func wait(after revision: Int64, _ keeper: LeaseKeeper, atMost limit: Duration?) async throws {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            for key in [Keys.alive(node), Keys.refusal(node), Keys.adoption(node)] {
-                group.addTask { try await client.waitForChange(of: key, after: revision) }
-            }
-            if let limit { group.addTask { try await Task.sleep(for: limit) } }
-            group.addTask { throw AgentError("the lease was lost while waiting: \(try await keeper.waitUntilLost())") }
-            defer { group.cancelAll() }
-            try await group.next()
-        }
+        let keys = [Keys.alive(node), Keys.refusal(node), Keys.adoption(node)]
+        try await keeper.waitForChange(of: keys, after: revision, by: client, atMost: limit)
     }
 }

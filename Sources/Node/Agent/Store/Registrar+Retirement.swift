@@ -19,15 +19,7 @@ extension Registrar {
         let refusal = NodeRefusal(ownCluster: nil, reason: reason, address: record.agentAddress, since: .now)
         try await client.put(Keys.refusal(node), refusal.json, lease: keeper.lease)
         while read.first != nil {
-            let revision = read.header.revision
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                group.addTask { try await client.waitForChange(of: retirementKey, after: revision) }
-                group.addTask {
-                    throw AgentError("the lease was lost while waiting: \(try await keeper.waitUntilLost())")
-                }
-                defer { group.cancelAll() }
-                try await group.next()
-            }
+            try await keeper.waitForChange(of: [retirementKey], after: read.header.revision, by: client)
             read = try await client.get(.key(retirementKey))
         }
         try await client.delete(.key(Keys.refusal(node)))
