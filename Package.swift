@@ -99,10 +99,13 @@ addWing(
         .systemLibrary(name: "CLinux"),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
         .systemLibrary(name: "CResolver"),
-        .target(name: "ServiceRecords", dependencies: ["CResolver"]),
+        .target(name: "ServiceRecords", dependencies: ["CResolver", "HostPort"]),
         .target(name: "CChecksum"),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
+        .target(name: "AtomicFiles"),
+        .target(name: "Digests", dependencies: ["COpenSSL"]),
         .target(name: "GoValues"),
+        .target(name: "HostPort"),
         .target(name: "NearestName"),
         .target(name: "Refusals"),
         .target(name: "Release"),
@@ -115,6 +118,9 @@ addWing(
         .target(name: "SizeText"),
         .target(name: "TimeText"),
         .target(name: "StandardLog", dependencies: ["MonotonicWait", logging]),
+        .testTarget(name: "AtomicFilesTests", dependencies: ["AtomicFiles"]),
+        .testTarget(name: "DigestsTests", dependencies: ["Digests"]),
+        .testTarget(name: "HostPortTests", dependencies: ["HostPort", "SeededRandom"]),
         .testTarget(name: "ByteCodingTests", dependencies: ["ByteCoding"]),
         .testTarget(name: "GoValuesTests", dependencies: ["GoValues"]),
         .testTarget(name: "MonotonicWaitTests", dependencies: ["MonotonicWait"]),
@@ -143,11 +149,12 @@ addWing(
         .target(name: "EtcdAPI", dependencies: [protobuf], exclude: ["Protos"]),
         .target(name: "HTTPWire", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GzipCoding", dependencies: ["CZlib", .product(name: "NIOCore", package: "swift-nio")]),
-        .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire"] + nio),
+        .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire", "HostPort"] + nio),
         .target(name: "TLS", dependencies: ["COpenSSL", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus"] + nio),
-        .target(name: "WebClient", dependencies: ["TLS"] + nio),
+        .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
+        .testTarget(name: "WebClientTests", dependencies: ["WebClient"]),
         .testTarget(name: "HTTPWireTests", dependencies: ["HTTPWire"]),
         .testTarget(
             name: "GRPCTests", dependencies: ["GzipCoding", "HTTPWire", "GRPC", "CNghttp2", "FuzzTargets"] + nio),
@@ -157,23 +164,27 @@ addWing(
     "Member",
     [
         .target(name: "RocksDB", dependencies: ["CRocksDB"], swiftSettings: hot),
-        .target(name: "Storage", dependencies: ["ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot),
+        .target(
+            name: "Storage", dependencies: ["AtomicFiles", "ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot
+        ),
         .target(name: "Bolt", dependencies: ["ByteCoding"]),
         .target(
-            name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "COpenSSL", "MemberIdentity", "Replica", "Storage"]),
+            name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "Digests", "MemberIdentity", "Replica", "Storage"]),
         .target(name: "Backups", dependencies: ["MemberRuntime", "MonotonicWait", "Snapshots", logging]),
-        .target(name: "Transport", dependencies: ["Retry", "ByteCoding", "Raft", logging] + nio),
+        .target(name: "Transport", dependencies: ["HostPort", "Retry", "ByteCoding", "Raft", logging] + nio),
         .target(name: "StateTransfer", dependencies: ["ByteCoding", "Raft", "Storage", "Transport", logging]),
-        .target(name: "MemberIdentity", dependencies: ["COpenSSL", "Raft"]),
+        .target(name: "MemberIdentity", dependencies: ["Digests", "HostPort", "Raft"]),
         .target(name: "DiscoveryProtocol", dependencies: ["MemberIdentity"]),
         .target(
             name: "DiscoveryClient",
             dependencies: [
-                "GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry", "ServiceRecords",
+                "EtcdClient", "GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry",
+                "ServiceRecords",
                 "TLS", "Transport", "WebClient", logging,
             ] + nio),
         .target(
-            name: "GulpdFlags", dependencies: ["SizeText", "GoValues", "MemberIdentity", "Release", "TextFile", yams]),
+            name: "GulpdFlags",
+            dependencies: ["HostPort", "SizeText", "GoValues", "MemberIdentity", "Release", "TextFile", yams]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
         .target(
@@ -182,10 +193,13 @@ addWing(
         .target(
             name: "MemberRuntime",
             dependencies: [
-                "ByteCoding", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "GulpdFlags", "StoreWire",
+                "ByteCoding", "HostPort", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "GulpdFlags",
+                "StoreWire",
                 "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
-        .target(name: "Autopilot", dependencies: ["MemberIdentity", "EtcdClient", "Prometheus", "Voters", logging]),
+        .target(
+            name: "Autopilot",
+            dependencies: ["HostPort", "MemberIdentity", "EtcdClient", "Prometheus", "Voters", logging]),
         .testTarget(name: "AutopilotTests", dependencies: ["Autopilot", "SeededRandom"]),
         .testTarget(name: "StorageTests", dependencies: ["SeededRandom", "Storage", "storage-reader"]),
         .testTarget(name: "SnapshotsTests", dependencies: ["SeededRandom", "Snapshots"]),
@@ -193,10 +207,10 @@ addWing(
         .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "Transport"]),
         .testTarget(name: "StateTransferTests", dependencies: ["StateTransfer"]),
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
-        .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime"] + nio),
+        .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime", "SeededRandom"] + nio),
         .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),
         .testTarget(name: "MemberIdentityTests", dependencies: ["MemberIdentity"]),
-        .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags"]),
+        .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags", "HostPort"]),
     ])
 
 addWing(
@@ -223,12 +237,12 @@ addWing(
 addWing(
     "Client",
     [
-        .target(name: "EtcdClient", dependencies: ["Retry", "GRPC", "EtcdAPI"] + nio),
+        .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI"] + nio),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
-        .target(name: "GatewayClient", dependencies: ["Refusals", "Retry", "TLS", "WebClient"] + nio),
+        .target(name: "GatewayClient", dependencies: ["HostPort", "Refusals", "Retry", "TLS", "WebClient"] + nio),
         .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
         .testTarget(name: "MessageQueuesTests", dependencies: ["MessageQueues", "TestSupport"]),
         .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
@@ -237,10 +251,11 @@ addWing(
 addWing(
     "Launch",
     [
-        .target(name: "Bundles", dependencies: ["TextFile", "ByteCoding", "CFileSync", "COpenSSL", "LaunchModel"]),
+        .target(name: "Bundles", dependencies: ["Digests", "TextFile", "ByteCoding", "CFileSync", "LaunchModel"]),
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
         .target(
-            name: "BundleTransfer", dependencies: ["AgentAPI", "Bundles", "EtcdClient", "GRPC", "LaunchModel"] + nio),
+            name: "BundleTransfer",
+            dependencies: ["AgentAPI", "Bundles", "Digests", "EtcdClient", "GRPC", "LaunchModel"] + nio),
         .target(
             name: "AssemblySources",
             dependencies: [
@@ -265,7 +280,7 @@ addWing(
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(
             name: "TOSCAMapping",
-            dependencies: ["AssemblyFile", "Bundles", "COpenSSL", "LaunchModel", "Lifecycle", "TOSCAModel"]),
+            dependencies: ["AssemblyFile", "Bundles", "Digests", "LaunchModel", "Lifecycle", "TOSCAModel"]),
         .testTarget(
             name: "LifecycleTests",
             dependencies: [
@@ -309,7 +324,7 @@ addWing(
         .target(name: "NodeFiles", dependencies: ["BundleTransfer", "NodeKit"]),
         .target(
             name: "NodeMessaging",
-            dependencies: ["COpenSSL", "EventStream", "GoValues", "MessageQueues", "NearestName", "NodeKit"]),
+            dependencies: ["Digests", "EventStream", "GoValues", "HostPort", "MessageQueues", "NearestName", "NodeKit"]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
         .target(name: "Containers", dependencies: ["Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
@@ -323,14 +338,17 @@ addWing(
         .target(
             name: "LifecycleRunner",
             dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "MonotonicWait", "NodeKit"]),
-        .target(name: "Guard", dependencies: ["CGuard", "Retry", "RunModel"]),
+        .target(name: "Guard", dependencies: ["AtomicFiles", "CGuard", "Retry", "RunModel"]),
         .target(
             name: "NodeKit",
-            dependencies: ["AgentCore", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel", logging] + nio),
+            dependencies: [
+                "AgentCore", "AtomicFiles", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel", logging,
+            ] + nio),
         .target(
             name: "Agent",
             dependencies: [
-                "AgentAPI", "AgentCore", "Containers", "EtcdClient", "GRPC", "Guard", "LaunchModel", "LifecycleRunner",
+                "AgentAPI", "AgentCore", "Containers", "EtcdClient", "GRPC", "Guard", "HostPort", "LaunchModel",
+                "LifecycleRunner",
                 "NodeFiles", "NodeKit", "NodeMessaging", "Prometheus", "Retry", "RunModel", "SecretHiding",
                 "StatusPages", "StoredSecrets", "Telemetry", "Voters", logging,
             ] + nio),
@@ -346,7 +364,8 @@ addWing(
         .target(
             name: "CAMP",
             dependencies: [
-                "Archives", "AssemblyFile", "AssemblySources", "Bundles", "EtcdClient", "LaunchModel", "LaunchRoutes",
+                "Archives", "AssemblyFile", "AssemblySources", "Bundles", "Digests", "EtcdClient", "LaunchModel",
+                "LaunchRoutes",
                 "Operations", "REST", "TOSCAModel", "TextFile", yams,
             ]),
         .target(
@@ -378,13 +397,16 @@ addWing(
                 "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
             ]),
 
-        .target(name: "REST", dependencies: ["COpenSSL", "LaunchModel", "NearestName", "Refusals", "TimeText"]),
-        .target(name: "RESTServer", dependencies: ["Prometheus", "REST", "TLS", hummingbird, logging] + nio),
-        .testTarget(name: "RESTTests", dependencies: ["LaunchModel", "REST", "SeededRandom"]),
+        .target(
+            name: "REST", dependencies: ["Digests", "HostPort", "LaunchModel", "NearestName", "Refusals", "TimeText"]),
+        .target(
+            name: "RESTServer", dependencies: ["HostPort", "Prometheus", "REST", "TLS", hummingbird, logging] + nio),
+        .testTarget(name: "RESTTests", dependencies: ["HostPort", "LaunchModel", "REST", "SeededRandom"]),
 
         .target(name: "SQL", dependencies: ["CPostgres", grdb]),
         .target(
-            name: "AccountModel", dependencies: ["AssemblySources", "COpenSSL", "LaunchModel", "REST", "TextFile"]),
+            name: "AccountModel",
+            dependencies: ["AssemblySources", "COpenSSL", "Digests", "LaunchModel", "REST", "TextFile"]),
         .target(
             name: "Accounts",
             dependencies: [
@@ -407,7 +429,8 @@ addWing(
         .target(
             name: "Analytics",
             dependencies: [
-                "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "COpenSSL", "EtcdClient",
+                "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "AtomicFiles", "Digests",
+                "EtcdClient",
                 "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", "SecretHiding",
                 "StoredSecrets", logging,
             ] + nio),
@@ -459,7 +482,7 @@ addWing(
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
-                "CAMP", "Page",
+                "CAMP", "HostPort", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 "AnalyticsClient", "SearchRoutes",
@@ -470,14 +493,15 @@ addWing(
             name: "MegamCommands",
             dependencies: [
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
-                "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback", "GRPC",
+                "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
+                "GRPC",
                 "GatewayClient", "LaunchModel", "MessageQueues", "Operations", "Policy", "REST", "Release", "Retry",
                 "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
             ] + nio),
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
-                "TimeText", "HealthExport", "LaunchModel",
+                "HostPort", "TimeText", "HealthExport", "LaunchModel",
                 "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
                 "StandardLog", argumentParser, logging,
             ], linkerSettings: staticSwift),

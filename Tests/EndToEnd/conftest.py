@@ -48,6 +48,9 @@ def pytest_configure(config):
     # No test may reach the cluster that the developer is logged in to.
     for name in ("MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY", "MEGAM_CACERT"):
         os.environ.pop(name, None)
+    # Nor may a request for a test's server go to the developer's proxy.
+    for name in ("http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"):
+        os.environ.pop(name, None)
     settings = os.environ["XDG_CONFIG_HOME"] = tempfile.mkdtemp(prefix="gulp-settings-")
     config.add_cleanup(lambda: shutil.rmtree(settings, ignore_errors=True))
     if is_root():

@@ -1,4 +1,5 @@
 import EtcdAPI
+import EtcdClient
 import GRPC
 import NIOCore
 
@@ -87,7 +88,8 @@ final class ProxyPages: RPCLoopService {
         request.serializable = check == .serializableRead
         upstream.ask(.range, ByteBuffer(encoding: request), CallMetadata(requiresLeader: !request.serializable)) {
             // A member that asks for a login has done the read.
-            guard case .failure(let status) = $0, status.message != "etcdserver: user name is empty" else {
+            guard case .failure(let status) = $0, EtcdError(status.code, status.message).loginReason != .userNameEmpty
+            else {
                 return completion(nil)
             }
             completion(status)

@@ -5,7 +5,7 @@ import NIOPosix
 /// One connection to each endpoint, opened when there is something to ask and again after it was lost.
 /// Calls go round the connected endpoints that have not just failed; connecting to one never delays a call that another can take.
 actor ConnectionPool {
-    /// What a call is to use.
+    /// The connection for one call.
     struct Pick: Sendable {
         let endpoint: EtcdEndpoint
         let client: RPCClient
@@ -87,21 +87,21 @@ actor ConnectionPool {
         return EtcdError(.unavailable, "no endpoint answered in time: " + failures.joined(separator: "; "))
     }
 
-    // MARK: What became of it
+    // MARK: Outcomes of calls
 
     func succeeded(_ endpoint: EtcdEndpoint) { states[endpoint]?.backOff.succeeded() }
 
     /// A call failed in a way that speaks against the endpoint: it is left alone for a while.
-    func failed(_ pick: Pick, _ failure: String) async {
-        states[pick.endpoint]?.failure = failure
+    func failed(_ pick: Pick, _ error: EtcdError) async {
+        states[pick.endpoint]?.failure = error.message
         states[pick.endpoint]?.backOff.failed(.now, limits: options.backOff)
-        let isLost = RetryRules.isConnectionLost(failure)
+        let isLost = RetryRules.isConnectionLost(error.origin)
         guard states[pick.endpoint]?.client === pick.client else { return }
         if isLost {
             states[pick.endpoint]?.client = nil
             await pick.client.close()
         } else if await pick.client.isUnresponsive, states[pick.endpoint]?.client === pick.client {
-            // The next call takes a new connection. What is under way on this one has its time, should it be slow only.
+            // The next call takes a new connection. Calls on this one get time to finish, in case it is only slow.
             states[pick.endpoint]?.client = nil
             retire(pick.client)
             onLoss()

@@ -171,9 +171,9 @@ public final class EtcdClient: Sendable {
         while true {
             let pick: ConnectionPool.Pick
             do { pick = try await pool.pick(before: deadline, only: endpoint) } catch var error as EtcdError {
-                // What a member said tells more than that the time is up.
+                // The last attempt's error is more useful than the timeout.
                 if error.code == .unavailable, let lastFailure {
-                    error = EtcdError(lastFailure.code, lastFailure.message)
+                    error = EtcdError(lastFailure)
                 }
                 error.mayHaveBeenExecuted = mayHaveBeenExecuted
                 throw error
@@ -198,13 +198,13 @@ public final class EtcdClient: Sendable {
                 let isAttemptOver = error.code == .deadlineExceeded && allowed < left
                 let isTransient = RetryRules.isTransient(error) || isAttemptOver
                 if isTransient || error.code == .deadlineExceeded {
-                    await pool.failed(pick, error.message)
+                    await pool.failed(pick, EtcdError(error))
                 }
                 lastFailure = error
                 let isNotExecuted = RetryRules.isNotExecuted(error)
                 mayHaveBeenExecuted = mayHaveBeenExecuted || (!method.isRepeatable && !isNotExecuted)
                 guard isTransient, repeats || isNotExecuted, ContinuousClock.now < deadline else {
-                    throw EtcdError(error.code, error.message, mayHaveBeenExecuted: mayHaveBeenExecuted)
+                    throw EtcdError(error, mayHaveBeenExecuted: mayHaveBeenExecuted)
                 }
             } catch {
                 throw EtcdError(

@@ -1,4 +1,8 @@
-/// Where one member serves its clients.
+import HostPort
+
+/// The address at which a member serves its clients.
+///
+/// This is the library's public form of `HostAndPort`, with the spellings that etcd's clients accept.
 public struct EtcdEndpoint: Sendable, Hashable, CustomStringConvertible {
     public var host: String
     public var port: Int
@@ -17,20 +21,18 @@ public struct EtcdEndpoint: Sendable, Hashable, CustomStringConvertible {
             }
             rest = rest[scheme.upperBound...]
         }
-        rest = rest.prefix { $0 != "/" }
-        guard let colon = rest.lastIndex(of: ":"), let port = UInt16(rest[rest.index(after: colon)...]), port > 0
-        else { throw EtcdError(.invalidArgument, "endpoint \(text): missing or bad port; write host:port") }
-        var host = rest[..<colon]
-        if host.hasPrefix("["), host.hasSuffix("]") {
-            host = host.dropFirst().dropLast()
-        } else if host.contains(":") {
+        let parts = HostAndPort.Parts(rest.prefix { $0 != "/" })
+        guard let port = parts.port, port > 0 else {
+            throw EtcdError(.invalidArgument, "endpoint \(text): missing or bad port; write host:port")
+        }
+        guard parts.isBracketed || !parts.host.contains(":") else {
             throw EtcdError(.invalidArgument, "endpoint \(text): write an IPv6 address as [address]:port")
         }
-        self.init(host: host.isEmpty ? "127.0.0.1" : String(host), port: Int(port))
+        self.init(host: parts.host.isEmpty ? "127.0.0.1" : parts.host, port: port)
     }
 
-    /// It is this machine's, whichever that is.
-    package var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
+    /// Whether only this machine can reach the endpoint.
+    package var isLoopback: Bool { HostAndPort.isLoopback(host) }
 
-    public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+    public var description: String { HostAndPort(host: host, port: port).description }
 }

@@ -13,6 +13,8 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
     /// Whether the store may have been changed all the same: the answer was lost, or did not come in time.
     /// False is a promise that nothing was changed.
     public var mayHaveBeenExecuted: Bool
+    /// Where the call has failed. It is not part of the error's equality.
+    package var origin = RPCError.Origin.server
 
     public init(_ code: Code, _ message: String, mayHaveBeenExecuted: Bool = false) {
         self.code = code
@@ -20,45 +22,27 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
         self.mayHaveBeenExecuted = mayHaveBeenExecuted
     }
 
-    /// Which of etcd's errors this is, if it is one.
-    public var reason: Reason? { Reason(rawValue: message) }
+    package init(_ error: RPCError, mayHaveBeenExecuted: Bool = false) {
+        self.init(error.code, error.message, mayHaveBeenExecuted: mayHaveBeenExecuted)
+        origin = error.origin
+    }
 
     public var description: String {
         "\(message) (\(code.name)\(mayHaveBeenExecuted ? ", may have been executed" : ""))"
     }
 
-    static let clientClosed = EtcdError(.cancelled, "the client is closed")
-
-    /// etcd's errors by their text.
-    public enum Reason: String, Sendable, CaseIterable {
-        case keyNotProvided = "etcdserver: key is not provided"
-        case keyNotFound = "etcdserver: key not found"
-        case valueProvided = "etcdserver: value is provided"
-        case leaseProvided = "etcdserver: lease is provided"
-        case tooManyOperations = "etcdserver: too many operations in txn request"
-        case duplicateKey = "etcdserver: duplicate key given in txn request"
-        case compacted = "etcdserver: mvcc: required revision has been compacted"
-        case futureRevision = "etcdserver: mvcc: required revision is a future revision"
-        case noSpace = "etcdserver: mvcc: database space exceeded"
-        case leaseNotFound = "etcdserver: requested lease not found"
-        case leaseExists = "etcdserver: lease already exists"
-        case leaseTTLTooLarge = "etcdserver: too large lease TTL"
-        case memberNotFound = "etcdserver: member not found"
-        case requestTooLarge = "etcdserver: request is too large"
-        case tooManyRequests = "etcdserver: too many requests"
-        case permissionDenied = "etcdserver: permission denied"
-        case invalidAuthToken = "etcdserver: invalid auth token"
-        case noLeader = "etcdserver: no leader"
-        case notLeader = "etcdserver: not leader"
-        case leaderChanged = "etcdserver: leader changed"
-        case notCapable = "etcdserver: not capable"
-        case serverStopped = "etcdserver: server stopped"
-        case timedOut = "etcdserver: request timed out"
-        case timedOutLeaderFailure = "etcdserver: request timed out, possibly due to previous leader failure"
-        case timedOutConnectionLost = "etcdserver: request timed out, possibly due to connection lost"
-        case timedOutApplying = "etcdserver: request timed out, waiting for the applied index took too long"
-        case unhealthyCluster = "etcdserver: unhealthy cluster"
-        case corruptCluster = "etcdserver: corrupt cluster"
-        case notSupportedForLearner = "etcdserver: rpc not supported for learner"
+    public static func == (a: Self, b: Self) -> Bool {
+        a.code == b.code && a.message == b.message && a.mayHaveBeenExecuted == b.mayHaveBeenExecuted
     }
+
+    public func hash(into hasher: inout Hasher) {
+        hasher.combine(code)
+        hasher.combine(message)
+    }
+
+    static let clientClosed = EtcdError(.cancelled, "the client is closed")
+}
+
+extension RPCError {
+    package init(_ error: EtcdError) { self.init(error.code, error.message, origin: error.origin) }
 }

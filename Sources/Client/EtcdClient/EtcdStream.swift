@@ -22,7 +22,7 @@ public struct EtcdStream<Request: SwiftProtobuf.Message & Sendable, Response: Sw
         self.pool = pool
     }
 
-    /// Who is spoken to.
+    /// The member that serves the call.
     public var endpoint: EtcdEndpoint { pick.endpoint }
 
     /// Sends one message. Does nothing once the call has ended; ``next()`` says how it did.
@@ -45,8 +45,8 @@ public struct EtcdStream<Request: SwiftProtobuf.Message & Sendable, Response: Sw
             if pick.isSuspect { await pool.succeeded(pick.endpoint) }
             return response
         } catch let error as RPCError {
-            if RetryRules.isTransient(error) { await pool.failed(pick, error.message) }
-            throw EtcdError(error.code, error.message, mayHaveBeenExecuted: true)
+            if RetryRules.isTransient(error) { await pool.failed(pick, EtcdError(error)) }
+            throw EtcdError(error, mayHaveBeenExecuted: true)
         } catch {
             stream.cancel()
             throw EtcdError(

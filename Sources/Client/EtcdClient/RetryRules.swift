@@ -1,44 +1,36 @@
 import GRPC
 import Retry
 
-/// What an attempt's failure says about the store and about the endpoint. Pure, so that each rule can be read and tested alone.
+/// Decides from an attempt's failure whether the call may be sent again.
 enum RetryRules {
-    /// Whether another attempt may do better.
+    /// Whether another attempt may succeed.
     static func isTransient(_ error: RPCError) -> Bool {
-        if error.code == .unavailable || error.message.hasPrefix(resetPrefix) { return true }
-        // Another member may be able; the codes of these texts differ between etcd's releases.
-        return refusedBeforeProposal.contains(error.message)
+        error.code == .unavailable || error.origin == .reset || isRefusedBeforeProposal(error)
     }
 
     /// Whether the request provably had no effect: it was never sent, or was refused before it reached the log.
     ///
-    /// `no leader` is not among these: a member may also answer it to a call that waited, proposed,
-    /// while its leader was lost.
+    /// `no leader` is no proof: a member also answers it to a call that it had proposed before it lost its leader.
     static func isNotExecuted(_ error: RPCError) -> Bool {
-        if refusedBeforeProposal.contains(error.message) || isUnsent(error) { return true }
+        switch error.origin {
+        case .neverSent, .refusedStream: return true
+        case .reset, .connectionLost: return false
+        case .server, .client: break
+        }
+        if isRefusedBeforeProposal(error) { return true }
         switch error.code {
         case .invalidArgument, .notFound, .alreadyExists, .permissionDenied, .failedPrecondition, .outOfRange,
             .unimplemented, .unauthenticated:
             return true
         case .resourceExhausted:
-            // etcd's NOSPACE; from elsewhere it may also mean that the answer was too large.
-            return error.message.hasPrefix("etcdserver:")
+            // The store is full. From gRPC or a proxy, this code may also mean that the answer was too large.
+            return error.isFromStore
         default:
             return false
         }
     }
 
-    /// The connection was known to be gone before the call, or the server says that it did not look at the
-    /// stream (REFUSED_STREAM: RFC 9113, 8.7).
-    private static func isUnsent(_ error: RPCError) -> Bool {
-        guard error.code == .unavailable else { return false }
-        if error.message.hasPrefix(resetPrefix) { return error.message.contains("REFUSED_STREAM") }
-        // The words of `ClientConnection.open` in GRPC, which uses them for calls it never submitted.
-        return isConnectionLost(error.message)
-            && (error.message.hasSuffix(" is closed") || error.message.hasSuffix(" takes no more calls"))
-    }
-
-    /// Whether a watch's stream that ended so is worth another.
+    /// Whether a watch may go on after its stream has ended with this code.
     static func isWatchResumable(_ code: GRPCStatus.Code) -> Bool {
         switch code {
         case .invalidArgument, .permissionDenied, .unauthenticated, .unimplemented: false
@@ -46,15 +38,15 @@ enum RetryRules {
         }
     }
 
-    /// Whether a failure of this text means that the connection is of no use any more.
-    static func isConnectionLost(_ message: String) -> Bool { message.hasPrefix("the connection to ") }
+    /// Whether the connection can carry no more calls.
+    static func isConnectionLost(_ origin: RPCError.Origin) -> Bool {
+        origin == .neverSent || origin == .connectionLost
+    }
 
-    private static let resetPrefix = "stream terminated by RST_STREAM"
-
-    private static let refusedBeforeProposal: Set<String> = [
-        EtcdError.Reason.tooManyRequests.rawValue, EtcdError.Reason.notCapable.rawValue,
-        EtcdError.Reason.notSupportedForLearner.rawValue,
-    ]
+    /// Another member may accept these calls. Their codes differ between etcd's releases.
+    private static func isRefusedBeforeProposal(_ error: RPCError) -> Bool {
+        [.tooManyRequests, .notCapable, .notSupportedForLearner].contains(error.reason)
+    }
 }
 
 /// How long an endpoint is left alone after failures in a row: doubled each time, with jitter, so that many

@@ -120,7 +120,7 @@ actor WatchMultiplexer {
             if let end, !RetryRules.isWatchResumable(end.code) {
                 failAll(end)
             } else {
-                await pool.failed(pick, end?.message ?? "it ended the watches")
+                await pool.failed(pick, end ?? EtcdError(.unavailable, "it ended the watches"))
             }
         }
         runner = nil
@@ -200,7 +200,7 @@ actor WatchMultiplexer {
             if response.compactRevision != 0 {
                 finish(number, .compacted(response.compactRevision), nil)
             } else if response.canceled {
-                finish(number, nil, Self.refusal(response.cancelReason))
+                finish(number, nil, EtcdError(watchCancelledBecause: response.cancelReason))
             } else {
                 deliver(response, to: number, entry)
             }
@@ -219,7 +219,7 @@ actor WatchMultiplexer {
             return
         }
         if response.compactRevision != 0 { return finish(number, .compacted(response.compactRevision), nil) }
-        if isRefused { return finish(number, nil, Self.refusal(response.cancelReason)) }
+        if isRefused { return finish(number, nil, EtcdError(watchCancelledBecause: response.cancelReason)) }
         if response.header.clusterID != 0 {
             // The client may have noticed the other cluster before this watch was added.
             guard entry.clusterID ?? response.header.clusterID == response.header.clusterID else {
@@ -275,10 +275,5 @@ actor WatchMultiplexer {
         if let id = entry.wireID { numberOfWireID[id] = nil }
         if let last { _ = entry.feed.deliver(last) }
         entry.feed.end(error)
-    }
-
-    private static func refusal(_ reason: String) -> EtcdError {
-        let text = reason.isEmpty ? "the server ended the watch without a reason" : reason
-        return EtcdError(reason.hasSuffix("permission denied") ? .permissionDenied : .cancelled, text)
     }
 }

@@ -1,4 +1,5 @@
 import Foundation
+import HostPort
 import WebClient
 
 /// The URL of a gateway, perhaps with a path under which a balancer serves it.
@@ -18,8 +19,7 @@ public struct GatewayAddress: Hashable, Sendable, CustomStringConvertible {
     /// Whether credentials would cross a network as plain text.
     public var isExposed: Bool {
         guard let parts = URLComponents(string: description), parts.scheme?.lowercased() == "http" else { return false }
-        let host = parts.encodedHost ?? ""
-        return !["localhost", "[::1]"].contains(host) && !(host.hasPrefix("127.") && !host.contains(where: \.isLetter))
+        return !HostAndPort.isLoopback(HostAndPort.Parts(parts.encodedHost ?? "").host)
     }
 
     func url(_ path: [String], _ query: GatewayClient.Query) throws -> WebURL {

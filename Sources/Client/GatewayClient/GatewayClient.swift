@@ -12,6 +12,7 @@ import WebClient
 ///
 /// A call is tried again until its timeout, so that a restart of the gateway goes unnoticed. A change is sent again only
 /// if it has certainly not arrived. Redirects are not followed, because the credentials must go nowhere else.
+/// Calls go through the proxy that the process's environment names (`ProxyRules`).
 public struct GatewayClient: Sendable {
     public enum Method: String, Sendable {
         case get = "GET"
@@ -42,7 +43,10 @@ public struct GatewayClient: Sendable {
         self.address = address
         self.token = token
         self.timeout = min(timeout, .seconds(86_400))
-        web = WebClient(connectTimeout: TimeAmount(self.timeout)) { try TLSClient(authorities: authorities) }
+        let proxies = ProxyRules(environment: ProcessInfo.processInfo.environment)
+        web = WebClient(proxies: proxies, connectTimeout: TimeAmount(self.timeout)) {
+            try TLSClient(authorities: authorities)
+        }
     }
 
     /// Reads a document.
@@ -194,6 +198,8 @@ public struct GatewayClient: Sendable {
             failure = GatewayError(status: status, body: problem, location: location, from: address)
         } catch let error as WebClient.Failure {
             failure = GatewayError(error, from: address)
+        } catch let error as ProxyError {
+            throw GatewayError("\(address): \(error); to use no proxy for this gateway, add its host to NO_PROXY")
         } catch let error as TLSError {
             throw GatewayError(
                 "\(address): \(error); check the URL, and name a private authority by megam login --cacert or MEGAM_CACERT"

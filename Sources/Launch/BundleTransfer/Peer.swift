@@ -1,4 +1,5 @@
 import Bundles
+import Digests
 import EtcdClient
 import LaunchModel
 
@@ -32,7 +33,7 @@ extension [Peer] {
     /// Orders the peers by rendezvous hashing, so a node that comes or goes does not change the order of the others.
     package func ranked(for digest: String) -> [Peer] {
         let scored: [(score: [UInt8], peer: Peer)] = map { peer in
-            let hash = ContentHash()
+            let hash = SHA256()
             hash.add([UInt8]((digest + peer.name).utf8))
             return (hash.finish(), peer)
         }

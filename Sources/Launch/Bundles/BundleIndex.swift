@@ -1,4 +1,5 @@
 import ByteCoding
+import Digests
 
 /// The table of contents of a bundle.
 ///
@@ -62,7 +63,7 @@ struct BundleIndex {
         case .folder: return .folder
         case .link: return .link(try readText(&reader))
         case .file, .program:
-            guard let size = reader.littleEndian(UInt32.self), let digest = reader.slice(ContentHash.digestBytes)
+            guard let size = reader.littleEndian(UInt32.self), let digest = reader.slice(SHA256.digestBytes)
             else { throw BundleError.damaged }
             return .file(size: Int(size), digest: Array(digest), isExecutable: tag == .program)
         }

@@ -1,3 +1,4 @@
+import Digests
 import LaunchModel
 
 /// A packed tree in an open file.

@@ -49,7 +49,7 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
             self.init(.unreachable, "the store cannot be reached: \(error.message)\(doubt)")
         // Far beyond the store's limit, gRPC refuses the message before the store sees it.
         case .invalidArgument where error.reason == .requestTooLarge,
-            .resourceExhausted where isChange && error.message.contains("larger than max"):
+            .resourceExhausted where isChange && error.reason == .requestTooLarge:
             self.init(.tooLarge, "the store refuses a record of this size; make the assembly smaller")
         case .resourceExhausted where error.reason == .noSpace:
             self.init(

@@ -1,3 +1,5 @@
+import Digests
+
 /// Makes valid names of components, ports, volumes and policies out of TOSCA's free ones.
 enum Labels {
     /// `My_Server` becomes `my-server`.
@@ -15,7 +17,8 @@ enum Labels {
             for name in names {
                 let isFree = names.count == 1 || name == plain
                 labels[name] =
-                    isFree ? plain : "\(label(name, length: 54))-\(Checksum.sha256(Array(name.utf8)).prefix(8))"
+                    isFree
+                    ? plain : "\(label(name, length: 54))-\(Digest.sha256(Array(name.utf8)).hexadecimal.prefix(8))"
             }
         }
         return labels

@@ -1,4 +1,5 @@
 import Bundles
+import Digests
 import Lifecycle
 import TOSCAModel
 
@@ -69,7 +70,7 @@ final class Luggage {
             guard case .file(var bytes, _) = entry.content else { continue }
             if let expected = artifact.checksum {
                 let algorithm = artifact.checksumAlgorithm ?? "SHA-256"
-                guard let actual = Checksum.of(bytes, by: algorithm) else {
+                guard let actual = Digest.of(bytes, algorithm: algorithm)?.hexadecimal else {
                     throw EvaluationError("\(algorithm) is unknown; use SHA-256")
                 }
                 guard actual == expected.lowercased() else {
@@ -81,9 +82,9 @@ final class Luggage {
                 if !bytes.contains(0) { bytes = Self.withUnixLines(bytes) }
                 entries[index].content = .file(bytes, isExecutable: true)
             }
-            listing += "\(Checksum.sha256(bytes)) \(entry.path)\n"
+            listing += "\(Digest.sha256(bytes).hexadecimal) \(entry.path)\n"
         }
-        return (entries, Checksum.sha256(Array(listing.utf8)))
+        return (entries, Digest.sha256(Array(listing.utf8)).hexadecimal)
     }
 
     private static func withUnixLines(_ bytes: [UInt8]) -> [UInt8] {

@@ -1,3 +1,4 @@
+import Digests
 import Lifecycle
 import TOSCAModel
 
@@ -86,7 +87,7 @@ struct ScriptMaker {
 
     private func add(_ artifact: Topology.Artifact, at destination: String?, to script: inout Script, on host: Host) {
         guard let (entries, digest) = luggage.pack(artifact, for: host) else { return }
-        script.digest = Checksum.sha256(Array((script.digest + digest).utf8))
+        script.digest = Digest.sha256(Array((script.digest + digest).utf8)).hexadecimal
         guard let destination else { return }
         for entry in entries {
             guard case .file = entry.content else { continue }

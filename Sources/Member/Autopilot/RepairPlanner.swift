@@ -1,5 +1,6 @@
-import MemberIdentity
 import EtcdClient
+import HostPort
+import MemberIdentity
 import Voters
 
 /// Decides the next step of self-repair from the leader's view of the cluster. It does no I/O.
@@ -222,7 +223,7 @@ struct RepairPlanner {
     /// Whether only the same machine can reach these URLs.
     private func isLocal(_ urls: [String]) -> Bool {
         urls.compactMap { try? MemberURL($0) }.allSatisfy {
-            $0.scheme.isLocalSocket || EtcdEndpoint(host: $0.host, port: $0.port).isLoopback
+            $0.scheme.isLocalSocket || HostAndPort.isLoopback($0.host)
         }
     }
 }

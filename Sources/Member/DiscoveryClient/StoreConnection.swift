@@ -1,7 +1,8 @@
-import MemberIdentity
 import EtcdAPI
+import EtcdClient
 import GRPC
 import GulpdFlags
+import MemberIdentity
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
@@ -77,7 +78,7 @@ final class StoreConnection {
         do {
             let response: Etcdserverpb_AuthenticateResponse = try await send("Auth/Authenticate", login, to: client)
             metadata.append(("token", response.token))
-        } catch let error as RPCError where error.message == "etcdserver: authentication is not enabled" {
+        } catch let error as RPCError where error.loginReason == .authenticationNotEnabled {
             // etcd's clients go on without a login, too.
         }
         return client

@@ -21,7 +21,10 @@ struct URLRegistry: Registry {
         token = text
         self.url = url
         timeout = .nanoseconds(settings.requestTimeoutNanoseconds)
-        client = WebClient(proxy: proxy, connectTimeout: .nanoseconds(settings.dialTimeoutNanoseconds)) {
+        client = WebClient(
+            proxies: proxy.map(ProxyRules.always) ?? .direct,
+            connectTimeout: .nanoseconds(settings.dialTimeoutNanoseconds)
+        ) {
             try settings.makeTLSClient()
         }
     }
@@ -77,7 +80,8 @@ struct URLRegistry: Registry {
     func wait(after index: Int64) async throws {
         let watch = url.appending("", query: ["wait": "true", "recursive": "true", "waitIndex": "\(index &+ 1)"])
         // The token is read again however the wait ends, and that read reports a service that is away.
-        do { _ = try await client.request(watch, timeout: .seconds(30)) } catch is WebClient.Failure {}
+        do { _ = try await client.request(watch, timeout: .seconds(30)) } catch is WebClient.Failure {
+        } catch is ProxyError {}
     }
 
     private func request(_ url: WebURL, putting value: String? = nil) async throws -> WebClient.Answer {
@@ -88,6 +92,8 @@ struct URLRegistry: Registry {
                 throw ServiceAway(reason: "\(self.url): \(answer.summary)")
             }
             return answer
+        } catch let error as ProxyError {
+            throw DiscoveryError.badService(error.description)
         } catch let failure as WebClient.Failure {
             switch failure {
             case .unreachable(let reason): throw ServiceAway(reason: "\(self.url): \(reason)")

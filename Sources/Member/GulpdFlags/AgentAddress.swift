@@ -1,14 +1,15 @@
+import HostPort
 import MemberIdentity
 
 /// Where an agent's service (logs) listens, and where others are told to look for it and for the components on its machine.
 public struct AgentAddress: Hashable, Sendable {
-    /// The port is there; 0 takes a free one.
+    /// Port 0 takes a free port.
     public var listen: HostAndPort
     /// The machine, for those who look for its components.
     public var node: String
-    /// Without a port: the one that the service listens on.
+    /// Port 0 stands for the port that the service listens on.
     public var service: HostAndPort
-    /// What others cannot reach, and what to do about it.
+    /// Names an address that others cannot reach, and the fix.
     public var warning: String?
 }
 
@@ -22,17 +23,17 @@ extension MemberConfiguration {
         let member = memberAddress
         let listen = agent.listen ?? HostAndPort(host: member?.listen ?? Self.loopback, port: 0)
         // An address that was named for the service is the machine's.
-        let named = agent.listen.flatMap { $0.isLoopback || $0.isUnspecified ? nil : $0.host }
+        let named = agent.listen.flatMap { $0.isLocalhost || $0.isUnspecified ? nil : $0.host }
         let node = agent.advertise?.host ?? named ?? member?.advertised ?? listen.host
-        let service = agent.advertise ?? HostAndPort(host: listen.isLoopback ? listen.host : node, port: nil)
+        let service = agent.advertise ?? HostAndPort(host: listen.isLocalhost ? listen.host : node, port: 0)
         var address = AgentAddress(listen: listen, node: node, service: service)
-        if HostAndPort(host: node, port: nil).isLoopback {
+        if HostAndPort(host: node, port: 0).isLocalhost {
             if hasOtherMachines {
                 address.warning =
                     "this machine is announced as \(node), where others find neither its components nor their logs; "
                     + "name its address by --agent-listen-address ADDRESS:0"
             }
-        } else if listen.isLoopback, agent.advertise?.port == nil {
+        } else if listen.isLocalhost, service.port == 0 {
             address.warning =
                 "the logs of this machine's components are served at \(listen.host), where others cannot read them; "
                 + "name the machine's address by --agent-listen-address ADDRESS:0"
@@ -60,7 +61,7 @@ extension MemberConfiguration {
         ] {
             guard let host = advertised.compactMap(\.reachableHost).first else { continue }
             let hosts = listening.filter { !$0.scheme.isLocalSocket }.map(\.host)
-            let open = hosts.filter { !HostAndPort(host: $0, port: nil).isLoopback }
+            let open = hosts.filter { !HostAndPort(host: $0, port: 0).isLocalhost }
             return (host, open.contains(host) ? host : open.first ?? Self.loopback)
         }
         return nil
@@ -80,13 +81,7 @@ extension MemberConfiguration {
 extension MemberURL {
     /// The host, if others can find it there.
     fileprivate var reachableHost: String? {
-        let place = HostAndPort(host: host, port: nil)
-        return scheme.isLocalSocket || place.isLoopback || place.isUnspecified ? nil : host
+        let place = HostAndPort(host: host, port: 0)
+        return scheme.isLocalSocket || place.isLocalhost || place.isUnspecified ? nil : host
     }
-}
-
-extension HostAndPort {
-    /// Whether it stands for the machine that looks, whichever that is. Other addresses of 127.0.0.0/8 are chosen on purpose, by who
-    /// runs several hosts on one machine.
-    var isLoopback: Bool { ["127.0.0.1", "localhost", "::1"].contains(host) }
 }

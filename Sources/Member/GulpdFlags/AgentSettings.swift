@@ -1,5 +1,6 @@
-import MemberIdentity
 import GoValues
+import HostPort
+import MemberIdentity
 import SizeText
 
 /// What the agent of a gulpd is told: the part of it that starts, watches and reports the components on its machine.
@@ -145,13 +146,13 @@ public struct AgentSettings: Hashable, Sendable {
 
     private mutating func readAddresses(_ settings: Settings) throws(ConfigurationError) {
         if let text = settings.given("agent-listen-address") {
-            guard let address = HostAndPort(text), address.port != nil else {
+            guard let address = HostAndPort(flag: text) else {
                 throw settings.invalid("agent-listen-address", "write HOST:PORT")
             }
             listen = address
         }
         if let text = settings.given("agent-advertise-address") {
-            guard let address = HostAndPort(text), address.port != 0 else {
+            guard let address = HostAndPort(flag: text, isPortOptional: true) else {
                 throw settings.invalid("agent-advertise-address", "write HOST or HOST:PORT")
             }
             advertise = address
@@ -166,7 +167,7 @@ public struct AgentSettings: Hashable, Sendable {
             guard address.utf8.count - "unix://".count <= 107 else {
                 throw settings.invalid(flag, "the path of a socket has at most 107 bytes")
             }
-        } else if !address.hasPrefix("tcp://") || HostAndPort(String(address.dropFirst(6)))?.port ?? 0 == 0 {
+        } else if !address.hasPrefix("tcp://") || HostAndPort(flag: String(address.dropFirst(6)))?.port ?? 0 == 0 {
             throw settings.invalid(flag, "write unix:///PATH, or tcp://HOST:PORT of an engine without TLS")
         }
         containerEngine = address
@@ -207,7 +208,9 @@ public struct AgentSettings: Hashable, Sendable {
 
     private mutating func readCapacity(_ settings: Settings) throws(ConfigurationError) {
         if let text = settings.given("agent-cores") {
-            guard let cores = Double(text) ?? SizeText.millicores(text).map({ Double($0) / 1_000 }), cores >= 0.001, cores <= 1_000_000 else {
+            guard let cores = Double(text) ?? SizeText.millicores(text).map({ Double($0) / 1_000 }), cores >= 0.001,
+                cores <= 1_000_000
+            else {
                 throw settings.invalid("agent-cores", "write a number of cores above 0, such as 1.5")
             }
             millicores = Int64((cores * 1_000).rounded())

@@ -1,3 +1,4 @@
+import HostPort
 import MemberIdentity
 
 /// The settings of `gulpd gateway start` and `gulpd grpc-proxy start`. As with etcd, they come from flags alone.
@@ -137,9 +138,9 @@ extension Settings {
 
     fileprivate func listenURL(_ name: String) throws(ConfigurationError) -> MemberURL {
         let text = String(text(name).trimmingPrefix("http://"))
-        guard let address = HostAndPort(text.hasPrefix(":") ? "0.0.0.0" + text : text), let port = address.port else {
+        guard let address = HostAndPort(flag: text.hasPrefix(":") ? "0.0.0.0" + text : text) else {
             throw ConfigurationError("--\(name): \"\(text)\" is no address; write HOST:PORT")
         }
-        return .http(host: address.host, port: port)
+        return .http(host: address.host, port: address.port)
     }
 }

@@ -1,3 +1,4 @@
+import Digests
 import Raft
 
 /// A cluster's identity. Peers that name different clusters do not speak to each other. 0 stands for "not known yet".
@@ -14,7 +15,7 @@ public struct ClusterID: Hashable, Comparable, Sendable, CustomStringConvertible
         for member in members.sorted() {
             withUnsafeBytes(of: member.rawValue.bigEndian) { bytes.append(contentsOf: $0) }
         }
-        self.init(IdentityDigest.prefix64(of: bytes))
+        self.init(identifier(of: bytes))
     }
 
     /// The first 16 bits of a restored cluster's id. One in 65,536 founded clusters has them by chance.
@@ -37,7 +38,7 @@ extension MemberID {
     /// because all founders must compute it alike.
     public init(foundingMemberAt peerURLs: [MemberURL], token: String) {
         let joined = peerURLs.map(\.text).sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }.joined() + token
-        self.init(IdentityDigest.prefix64(of: Array(joined.utf8)))
+        self.init(identifier(of: Array(joined.utf8)))
     }
 
     /// Lower-case hexadecimal without leading zeros, as etcd prints it.
@@ -66,3 +67,6 @@ public struct ClusterMember: Hashable, Sendable {
         self.isLearner = isLearner
     }
 }
+
+/// Returns the first eight bytes of the SHA-1, big endian, as etcd computes its ids. Nothing secret depends on it.
+private func identifier(of bytes: [UInt8]) -> UInt64 { Digest.sha1(bytes).prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }

@@ -1,3 +1,5 @@
+import HostPort
+
 #if canImport(Glibc)
     import Glibc
 #elseif canImport(Musl)
@@ -51,20 +53,12 @@ public struct MemberURL: Hashable, Sendable, CustomStringConvertible {
         }
         if rest.contains("/") { throw MemberURLError(.path, text) }
         if rest.contains(where: { "?#@\\".contains($0) }) { throw MemberURLError(.hostAndPort, text) }
-        guard let colon = rest.lastIndex(of: ":") else { throw MemberURLError(.hostAndPort, text) }
-        let digits = rest[rest.index(after: colon)...]
-        guard !digits.isEmpty, digits.allSatisfy({ $0.isASCII && $0.isNumber }), let port = Int(digits),
-            port <= 65535
-        else { throw MemberURLError(.port, text) }
-        var host = rest[..<colon]
-        if host.hasPrefix("[") {
-            guard host.hasSuffix("]") else { throw MemberURLError(.hostAndPort, text) }
-            host = host.dropFirst().dropLast()
-            guard Self.isIPv6(String(host)) else { throw MemberURLError(.hostAndPort, text) }
-        } else if host.contains(where: { ":[]".contains($0) }) {
-            throw MemberURLError(.hostAndPort, text)
-        }
-        self.host = String(host)
+        let parts = HostAndPort.Parts(rest)
+        guard let digits = parts.portText else { throw MemberURLError(.hostAndPort, text) }
+        guard digits.allSatisfy(\.isNumber), let port = parts.port else { throw MemberURLError(.port, text) }
+        let isHost = parts.isBracketed ? Self.isIPv6(parts.host) : !parts.host.contains { ":[]".contains($0) }
+        guard isHost else { throw MemberURLError(.hostAndPort, text) }
+        host = parts.host
         self.port = port
     }
 
@@ -77,7 +71,7 @@ public struct MemberURL: Hashable, Sendable, CustomStringConvertible {
         scheme = .http
         self.host = host
         self.port = port
-        text = "http://\(host.contains(":") ? "[\(host)]" : host):\(port)"
+        text = "http://\(HostAndPort(host: host, port: port))"
     }
 
     /// Parses a list separated by commas, as flags take it.
@@ -116,7 +110,7 @@ public struct MemberURL: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What is wrong with a URL, in etcd's words where it has some.
+/// The fault of a URL, in etcd's words where etcd has the same error.
 public struct MemberURLError: Error, Equatable, CustomStringConvertible {
     public enum Reason: Sendable {
         case scheme, hostAndPort, port, path, characters, emptySocketPath, nameForBinding, emptyHost

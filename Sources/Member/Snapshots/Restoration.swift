@@ -1,4 +1,5 @@
 import ByteCoding
+import Digests
 import Replica
 import Storage
 
@@ -69,9 +70,7 @@ package struct Restoration {
         var bytes: [UInt8] = []
         for founder in founders { bytes.appendBigEndian(founder.id.rawValue) }
         for figure in [Int64(summary.itemsHash), summary.revision, compacted] { bytes.appendBigEndian(figure) }
-        var hash = SHA256()
-        hash.add(bytes)
-        return ClusterID(restoredWith: hash.finish().prefix(8).reduce(0) { $0 << 8 | UInt64($1) }).rawValue
+        return ClusterID(restoredWith: Digest.sha256(bytes).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }).rawValue
     }
 
     private func fill(_ storage: MemberStorage, from file: SnapshotFile, compacted: Int64) throws -> SnapshotSummary {

@@ -1,4 +1,5 @@
 import Bolt
+import Digests
 import Glibc
 import Storage
 
@@ -55,7 +56,7 @@ package final class SnapshotFile {
     private func compareChecksum() throws {
         guard hasChecksum else { throw BoltError.damaged("it does not end with a whole SHA-256") }
         let (end, step) = (fileBytes - SHA256.digestBytes, 1 << 20)
-        var hash = SHA256()
+        let hash = SHA256()
         for start in stride(from: 0, to: end, by: step) { hash.add(try read(start..<min(end, start + step))) }
         guard try read(end..<fileBytes) == hash.finish() else {
             throw BoltError.damaged("it does not match its SHA-256")

@@ -1,4 +1,5 @@
 import Bolt
+import Digests
 import Replica
 import Storage
 
@@ -29,7 +30,7 @@ package struct SnapshotSource<State: StoredState> {
     ) throws {
         let meta = try build(meta: nil) { _ in try checkCancellation() }
         var remaining = meta.fileBytes
-        var hash = SHA256()
+        let hash = SHA256()
         let written = try build(meta: meta) { pages in
             hash.add(pages)
             for start in stride(from: 0, to: pages.count, by: Self.partBytes) {

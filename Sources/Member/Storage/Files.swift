@@ -1,3 +1,4 @@
+import AtomicFiles
 import Glibc
 
 /// The file system calls that storage needs, with errors that name the path.
@@ -98,10 +99,9 @@ package enum Files {
 
     /// Writes a file whole or not at all: beside it first, synced, then renamed over it.
     static func replace(_ path: String, with bytes: [UInt8]) throws {
-        let temporary = path + ".new"
-        try write(bytes, to: temporary)
-        guard rename(temporary, path) == 0 else { throw error("rename \(temporary) to", path) }
-        try sync(parent(of: path))
+        do { try AtomicFile.replace(path, with: bytes, isDurable: true) } catch {
+            throw Self.error(error.action, error.path, error.number)
+        }
     }
 
     /// Writes a file and syncs it.
@@ -129,10 +129,7 @@ package enum Files {
 
     /// Makes a file's data, or a directory's names, durable.
     static func sync(_ path: String) throws {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw error("open", path) }
-        defer { close(descriptor) }
-        guard fsync(descriptor) == 0 else { throw error("sync", path) }
+        do { try AtomicFile.sync(path) } catch { throw Self.error(error.action, error.path, error.number) }
     }
 
     /// The path from the root, with no links in it.

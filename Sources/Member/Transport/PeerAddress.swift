@@ -1,3 +1,4 @@
+import HostPort
 import NIOCore
 
 /// Where a member listens for its peers, taken from a peer URL.
@@ -15,17 +16,14 @@ public enum PeerAddress: Hashable, Sendable, CustomStringConvertible {
             return
         }
         guard url.hasPrefix("http://") else { throw malformed("peers are reached by http:// or unix://") }
-        let authority = url.dropFirst("http://".count)
-        guard let colon = authority.lastIndex(of: ":"), let port = UInt16(authority[authority.index(after: colon)...])
-        else { throw malformed("it has no host:port") }
-        var host = authority[..<colon]
-        if host.hasPrefix("["), host.hasSuffix("]") { host = host.dropFirst().dropLast() }
-        self = .network(host: String(host), port: Int(port))
+        let parts = HostAndPort.Parts(url.dropFirst("http://".count))
+        guard let port = parts.port else { throw malformed("it has no host:port") }
+        self = .network(host: parts.host, port: port)
     }
 
     public var description: String {
         switch self {
-        case .network(let host, let port): host.contains(":") ? "http://[\(host)]:\(port)" : "http://\(host):\(port)"
+        case .network(let host, let port): "http://\(HostAndPort(host: host, port: port))"
         case .socket(let path): "unix://\(path)"
         }
     }

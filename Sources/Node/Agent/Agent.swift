@@ -1,4 +1,5 @@
 import EtcdClient
+import HostPort
 import LaunchModel
 import Logging
 import NodeKit
@@ -179,7 +180,7 @@ public final class Agent: Sendable {
         let host = configuration.advertiseServiceHost ?? configuration.advertiseHost
         var record = NodeRecord(
             name: configuration.nodeName, address: configuration.advertiseHost,
-            agentAddress: "\(host.contains(":") ? "[\(host)]" : host):\(configuration.advertisePort ?? port)",
+            agentAddress: HostAndPort(host: host, port: configuration.advertisePort ?? port).description,
             zone: configuration.zone, labels: configuration.labels, capacity: configuration.capacity,
             version: configuration.version, onlyUser: ComponentUser.canBeChanged ? nil : ComponentUser.ownNames)
         var features = [Feature.revisions]

@@ -1,3 +1,4 @@
+import AtomicFiles
 import Glibc
 
 /// An open file descriptor that is closed with its owner.
@@ -34,36 +35,17 @@ func readFile(_ path: String, limitBytes: Int = 8 << 20) throws(GuardError) -> [
     }
 }
 
-/// Makes `bytes` the content of a file in one step: a reader sees the old content or the new, never a part.
-/// `durable`: also after a power failure.
+/// Replaces a file in one step. The draft's name has the pid, because gulpd and the guard write some of the same files.
+/// - Parameter durable: whether the file must survive a power failure.
 func replaceFile(_ path: String, _ bytes: [UInt8], durable: Bool = false) throws(GuardError) {
-    let temporary = "\(path).new.\(getpid())"
-    do throws(GuardError) {
-        let file = try Descriptor(
-            open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600), cannot: "create", temporary)
-        var written = 0
-        while written < bytes.count {
-            let count = bytes.withUnsafeBytes {
-                write(file.number, $0.baseAddress?.advanced(by: written), $0.count - written)
-            }
-            if count < 0 && errno == EINTR { continue }
-            guard count > 0 else { throw GuardError(cannot: "write", temporary) }
-            written += count
-        }
-        if durable && fsync(file.number) < 0 { throw GuardError(cannot: "sync", temporary) }
-        guard rename(temporary, path) == 0 else { throw GuardError(cannot: "rename \(temporary) to", path) }
-    } catch {
-        unlink(temporary)
-        throw error
+    do { try AtomicFile.replace(path, with: bytes, isDurable: durable, draftSuffix: ".new.\(getpid())") } catch {
+        throw GuardError(error.description)
     }
-    if durable { try syncFolder(of: path) }
 }
 
-/// Makes the names in a file's folder durable.
+/// Makes the name of a file durable.
 func syncFolder(of path: String) throws(GuardError) {
-    let folder = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
-    let directory = try Descriptor(open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), cannot: "open", folder)
-    guard fsync(directory.number) == 0 else { throw GuardError(cannot: "sync", folder) }
+    do { try AtomicFile.syncFolder(of: path) } catch { throw GuardError(error.description) }
 }
 
 /// Whether the path exists.

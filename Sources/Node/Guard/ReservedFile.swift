@@ -1,7 +1,7 @@
 import Glibc
 
 /// A file that is written once, later in the run. Its space is reserved at the start, so a full disk cannot prevent
-/// that.
+/// that. `AtomicFile` would need new space at the moment of writing.
 struct ReservedFile: ~Copyable {
     private static let roomBytes: off_t = 16 << 10
     private let temporary: String

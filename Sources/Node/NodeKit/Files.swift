@@ -1,3 +1,4 @@
+import AtomicFiles
 import Foundation
 import Glibc
 
@@ -44,36 +45,14 @@ package func readAll(_ file: CInt, limitBytes: Int) -> [UInt8]? {
 package func replaceFile(_ path: String, _ bytes: [UInt8], mode: mode_t = 0o600, isDurable: Bool = false)
     throws(AgentError)
 {
-    let temporary = "\(path).new"
-    // The directory may be another user's, who could have put a link or a pipe under that name.
-    unlink(temporary)
-    let file = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-    guard file >= 0 else { throw AgentError(cannot: "create", temporary) }
-    fchmod(file, mode)
-    var written = 0
-    while written < bytes.count {
-        let count = bytes.withUnsafeBytes { write(file, $0.baseAddress?.advanced(by: written), $0.count - written) }
-        if count < 0 && errno == EINTR { continue }
-        guard count > 0 else {
-            let error = errno
-            close(file)
-            unlink(temporary)
-            throw AgentError(cannot: "write", temporary, error)
-        }
-        written += count
+    do { try AtomicFile.replace(path, with: bytes, mode: mode, isDurable: isDurable) } catch {
+        throw AgentError(error.description)
     }
-    close(file)
-    if isDurable { try syncFile(temporary) }
-    guard rename(temporary, path) == 0 else { throw AgentError(cannot: "rename \(temporary) to", path) }
-    if isDurable { try syncFile((path as NSString).deletingLastPathComponent) }
 }
 
 /// Makes a file's content, or the names in a directory, durable.
 package func syncFile(_ path: String) throws(AgentError) {
-    let file = open(path, O_RDONLY | O_CLOEXEC)
-    guard file >= 0 else { throw AgentError(cannot: "open", path) }
-    defer { close(file) }
-    guard fsync(file) == 0 else { throw AgentError(cannot: "sync", path) }
+    do { try AtomicFile.sync(path) } catch { throw AgentError(error.description) }
 }
 
 /// Returns the disk use of the files below a directory. It follows no links and skips unreadable files.

@@ -1,5 +1,6 @@
-import COpenSSL
+import Digests
 import GRPC
+import HostPort
 import LaunchModel
 import MessageQueues
 import NIOCore
@@ -42,7 +43,7 @@ final class ComponentPort: Sendable {
     func url(of assembly: String, at host: String) -> String {
         isNamed.store(true, ordering: .sequentiallyConsistent)
         let port = note.withLock { $0.ports.last ?? 0 }
-        return "http://\(host.contains(":") ? "[\(host)]" : host):\(port)/\(key(of: assembly))/\(assembly)"
+        return "http://\(HostAndPort(host: host, port: port))/\(key(of: assembly))/\(assembly)"
     }
 
     /// Serves until the task is cancelled.
@@ -121,16 +122,11 @@ final class ComponentPort: Sendable {
     private static func path(in data: DataDirectory) -> String { "\(data.path)/messaging" }
 
     private static func key(of assembly: String, secret: String) -> String {
-        let (secret, name) = (Array(secret.utf8), Array(assembly.utf8))
-        var code = [UInt8](repeating: 0, count: 32)
-        let result = HMAC(EVP_sha256(), secret, Int32(secret.count), name, name.count, &code, nil)
-        precondition(result != nil, "OpenSSL refused to compute an HMAC")
-        return code.prefix(16).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        Digest.hmacSHA256(of: assembly, key: secret).prefix(16).hexadecimal
     }
 
     private func isKey(_ given: String, of assembly: String) -> Bool {
-        let key = key(of: assembly)
-        return given.utf8.count == key.utf8.count && CRYPTO_memcmp(given, key, key.utf8.count) == 0
+        Digest.isEqualInConstantTime(given, key(of: assembly))
     }
 
     private static func read(_ path: String) -> Note? {

@@ -1,4 +1,5 @@
 internal import COpenSSL
+import Digests
 
 /// Random tokens, digests and signatures.
 public enum Cryptography {
@@ -9,21 +10,14 @@ public enum Cryptography {
     }
 
     /// Returns random bytes in hexadecimal.
-    public static func randomText(bytes count: Int) -> String { hex(randomBytes(count)) }
+    public static func randomText(bytes count: Int) -> String { randomBytes(count).hexadecimal }
 
     /// Returns the form in which a token is stored. A token has 256 random bits, so a fast hash is enough.
-    public static func digest(of token: String) -> String { hex(sha256(Array(token.utf8))) }
-
-    static func sha256(_ bytes: [UInt8]) -> [UInt8] { hash(bytes, by: EVP_sha256()) }
-    static func md5(_ bytes: [UInt8]) -> [UInt8] { hash(bytes, by: EVP_md5()) }
+    public static func digest(of token: String) -> String { Digest.sha256(Array(token.utf8)).hexadecimal }
 
     /// Compares `expected` with the HMAC-SHA256 in hexadecimal, in a time that does not tell where they differ.
     static func isHMAC(_ expected: String, of message: String, key: String) -> Bool {
-        var code = [UInt8](repeating: 0, count: 32)
-        guard HMAC(EVP_sha256(), key, Int32(key.utf8.count), message, message.utf8.count, &code, nil) != nil else {
-            return false
-        }
-        return expected.utf8.count == 64 && CRYPTO_memcmp(hex(code), expected, 64) == 0
+        Digest.isEqualInConstantTime(Digest.hmacSHA256(of: message, key: key).hexadecimal, expected)
     }
 
     /// Whether `bytes` encode a point on NIST's curve of that size.
@@ -34,16 +28,5 @@ public enum Cryptography {
         defer { EC_POINT_free(point) }
         defer { ERR_clear_error() }
         return EC_POINT_oct2point(group, point, bytes, bytes.count, nil) == 1
-    }
-
-    private static func hash(_ bytes: [UInt8], by method: OpaquePointer?) -> [UInt8] {
-        var digest = [UInt8](repeating: 0, count: Int(EVP_MD_get_size(method)))
-        let status = EVP_Digest(bytes, bytes.count, &digest, nil, method, nil)
-        precondition(status == 1, "OpenSSL lacks a digest of its default provider")
-        return digest
-    }
-
-    private static func hex(_ bytes: [UInt8]) -> String {
-        bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 }

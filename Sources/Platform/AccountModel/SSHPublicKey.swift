@@ -1,3 +1,4 @@
+import Digests
 import Foundation
 import REST
 import TextFile
@@ -20,7 +21,7 @@ public struct SSHPublicKey: Sendable {
 
     /// The fingerprint as `ssh-keygen -l` prints it.
     public var fingerprint: String {
-        "SHA256:" + Data(Cryptography.sha256(blob)).base64EncodedString().filter { $0 != "=" }
+        "SHA256:" + Data(Digest.sha256(blob)).base64EncodedString().filter { $0 != "=" }
     }
 
     /// Decodes a key's file, however it was saved. PowerShell writes UTF-16, and the comment may be in a legacy code page.

@@ -1,3 +1,4 @@
+import Digests
 import Foundation
 import LaunchModel
 import REST
@@ -35,7 +36,7 @@ public struct Signature: Sendable {
     /// Returns the one of `keys` that has signed the request. `target` is the path with its query, as it was sent.
     public func signer(among keys: [String], target: String, body: [UInt8]) -> String? {
         // Megam's clients differ in the alphabet of base64, and some leave out the digest of an empty body.
-        let plain = Data(Cryptography.md5(body)).base64EncodedString()
+        let plain = Data(Digest.md5(body)).base64EncodedString()
         let urlSafe = String(plain.map { $0 == "+" ? "-" : $0 == "/" ? "_" : $0 })
         let messages = ([urlSafe, plain] + (body.isEmpty ? [""] : [])).map { "\(date)\n\(target)\n\($0)" }
         return keys.first { key in messages.contains { Cryptography.isHMAC(code, of: $0, key: key) } }

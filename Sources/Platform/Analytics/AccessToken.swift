@@ -1,5 +1,6 @@
 import AnalyticsModel
-import COpenSSL
+import AtomicFiles
+import Digests
 import Foundation
 import REST
 
@@ -19,15 +20,13 @@ struct AccessToken: Authenticator {
         }
         // Swift's default generator reads the kernel's, which is fit for secrets.
         text = (0..<64).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
-        do { try text.write(toFile: file, atomically: true, encoding: .utf8) } catch {
-            throw Failure(description: "cannot write \(file): \(error.localizedDescription)")
+        do { try AtomicFile.replace(file, with: Array(text.utf8), isDurable: true) } catch {
+            throw Failure(description: "cannot write \(file): \(error.reason)")
         }
     }
 
     func authenticate(_ head: CallHead, body: @Sendable () async throws -> [UInt8]) async throws -> Caller {
-        guard let given = head.bearerToken, given.utf8.count == text.utf8.count,
-            CRYPTO_memcmp(given, text, text.utf8.count) == 0
-        else {
+        guard let given = head.bearerToken, Digest.isEqualInConstantTime(given, text) else {
             throw Problem.unauthorized(
                 "send the token of the store's key \(AnalyticsRecord.key), or use `megam search`")
         }

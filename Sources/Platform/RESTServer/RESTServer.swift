@@ -4,6 +4,7 @@
 /// stalled connections are closed, large bodies share one budget, and the work for a client ends when it leaves. Only a
 /// change runs to its end in any case.
 import Foundation
+import HostPort
 internal import HummingbirdCore
 import Logging
 internal import NIOCore
@@ -14,20 +15,20 @@ import REST
 public struct RESTServer: Sendable {
     /// The server's address and its rules for clients.
     public struct Configuration: Sendable {
-        public var listen: ListenAddress
+        public var listen: HostAndPort
         /// The URL by which clients reach the server; nil to take it from each request.
         public var publicURL: String?
         /// Other sites whose pages may call the API.
         public var allowedOrigins: [String] = []
         /// The balancers whose `X-Forwarded-For` is believed.
-        public var trustedProxies: [Network] = []
+        public var trustedProxies: [IPNetwork] = []
         /// The PEM files for HTTPS.
         public var identity: (certificate: String, key: String)?
         /// A connection is closed when it has sent no request or taken no bytes for this long. Balancers reuse idle
         /// connections for 60 s.
         public var idleTimeout = Duration.seconds(75)
 
-        public init(listen: ListenAddress) { self.listen = listen }
+        public init(listen: HostAndPort) { self.listen = listen }
 
         /// `http` or `https`.
         public var scheme: String { identity == nil ? "http" : "https" }

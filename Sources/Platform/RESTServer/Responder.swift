@@ -56,8 +56,8 @@ final class Responder: Sendable {
         }
         let host = request.head.authority ?? configuration.listen.description
         headers["host"] = host
-        let peer = Network.client(
-            peer: channel.remoteAddress?.ipAddress ?? "", forwardedFor: headers["x-forwarded-for"],
+        let peer = ForwardedFor.client(
+            peer: channel.remoteAddress?.ipAddress ?? "", header: headers["x-forwarded-for"],
             proxies: configuration.trustedProxies)
         return CallHead(
             method: request.method.rawValue, target: request.head.path ?? "", headers: headers, peer: peer,

@@ -28,9 +28,9 @@ import Release
 /// - `Invocation/` is the frame in which a command runs: global flags, help, the connection, child processes and signals.
 /// - `Output/` has the formats, each a pure function from a response to the bytes that etcdctl prints, and the exit statuses.
 /// - `Commands/`, `Discovery/`, `Snapshots/` and `Checks/` have the commands. `check data` is why gulpctl links RocksDB.
-public enum Gulpctl {
+package enum Gulpctl {
     /// The version that `gulpctl version` prints.
-    public static let version = Release.version
+    static let version = Release.version
 
     /// Runs one command line against real servers and the process's own input and output.
     ///
@@ -38,7 +38,7 @@ public enum Gulpctl {
     ///   - arguments: everything after the program's name, byte for byte: keys need not be UTF-8.
     ///   - environment: the process's variables.
     /// - Returns: the status to exit with.
-    public static func run(arguments: [[UInt8]], environment: [String: String]) async -> Int32 {
+    package static func run(arguments: [[UInt8]], environment: [String: String]) async -> Int32 {
         await run(arguments, environment, StandardConsole()) { options, console in
             try ClusterConnection(options, console: console)
         }

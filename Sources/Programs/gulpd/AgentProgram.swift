@@ -33,8 +33,9 @@ enum AgentProgram {
             nodeName: configuration.isNamed ? configuration.name : Agent.nodeName(dataDirectory: dataDirectory),
             dataDirectory: dataDirectory, endpoints: try endpoints(configuration, settings),
             guardExecutable: try guardPath(settings), listenHost: address.listen.host,
-            listenPort: address.listen.port ?? 0, advertiseHost: address.node,
-            advertiseServiceHost: address.service.host, advertisePort: address.service.port,
+            listenPort: address.listen.port, advertiseHost: address.node,
+            advertiseServiceHost: address.service.host,
+            advertisePort: address.service.port == 0 ? nil : address.service.port,
             zone: settings.zone, labels: settings.labels,
             capacity: Resources(
                 millicores: settings.millicores ?? detected.millicores,

@@ -3,6 +3,7 @@ import ArgumentParser
 import AssemblyFile
 import EtcdClient
 import Foundation
+import HostPort
 import Logging
 import REST
 import TimeText
@@ -49,17 +50,17 @@ struct Flags: ParsableCommand {
 
 /// The checked values of the flags.
 struct Settings {
-    let listen: ListenAddress
+    let listen: HostAndPort
     let endpoints: [EtcdEndpoint]
     let retention: Retention
     let searchTime: Duration
     let logLevel: Logger.Level
     let ganglia: Ganglia
-    private let advertised: ListenAddress
+    private let advertised: HostAndPort
 
     init(_ flags: Flags) throws {
-        listen = try readFlag("listen", flags.listen, "HOST:PORT", ListenAddress.init)
-        advertised = try readFlag("advertise", flags.advertise ?? flags.listen, "HOST:PORT", ListenAddress.init)
+        listen = try readFlag("listen", flags.listen, "HOST:PORT", HostAndPort.init)
+        advertised = try readFlag("advertise", flags.advertise ?? flags.listen, "HOST:PORT", HostAndPort.init)
         endpoints = try flags.endpoints.components(separatedBy: ",").map {
             try readFlag("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
         }

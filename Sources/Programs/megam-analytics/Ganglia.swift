@@ -1,6 +1,7 @@
 import AnalyticsModel
 import ArgumentParser
 import HealthExport
+import HostPort
 import LaunchModel
 import Logging
 import Prometheus
@@ -30,13 +31,13 @@ struct Ganglia: Sendable {
 
     private let push: GmondPush?
     private let interval: Duration
-    private let address: ListenAddress?
+    private let address: HostAndPort?
     private let cluster: String
     private let withInstances: Bool
 
     init(_ flags: GangliaFlags) throws {
-        func readAddress(_ flag: String, _ text: String) throws -> ListenAddress {
-            try readFlag(flag, text, "HOST:PORT") { ListenAddress($0).flatMap { $0.port > 0 ? $0 : nil } }
+        func readAddress(_ flag: String, _ text: String) throws -> HostAndPort {
+            try readFlag(flag, text, "HOST:PORT") { HostAndPort($0).flatMap { $0.port > 0 ? $0 : nil } }
         }
         push = try flags.gmond.map { try readAddress("gmond", $0) }.map { GmondPush(host: $0.host, port: $0.port) }
         address = try flags.gangliaListen.map { try readAddress("ganglia-listen", $0) }

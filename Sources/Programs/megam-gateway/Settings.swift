@@ -2,6 +2,7 @@ import ArgumentParser
 import EtcdClient
 import Foundation
 import GoValues
+import HostPort
 import Logging
 import REST
 import RESTServer
@@ -21,11 +22,11 @@ struct Settings: Sendable {
 
     init(_ flags: Flags) throws {
         let listen = Given("listen", flags.listen)
-        server = .init(listen: try listen.value(or: Self.defaultListen, "HOST:PORT", ListenAddress.init))
+        server = .init(listen: try listen.value(or: Self.defaultListen, "HOST:PORT", HostAndPort.init))
         let url = "a URL without a path, as https://megam.example.org"
         server.publicURL = try Given("public-url", flags.publicURL).value(url, Self.origin)
         server.allowedOrigins = try Given("allow-origin", flags.allowOrigin).list(url, Self.origin)
-        server.trustedProxies = try Given("trusted-proxy", flags.trustedProxy).list("IP or IP/BITS", Network.init)
+        server.trustedProxies = try Given("trusted-proxy", flags.trustedProxy).list("IP or IP/BITS", IPNetwork.init)
         let timeout = try Given("idle-timeout", flags.idleTimeout).value("a duration from 1s to 24h") { text in
             (try? GoDuration.parse(text)).flatMap { (Duration.seconds(1) ... .seconds(86_400)).contains($0) ? $0 : nil }
         }

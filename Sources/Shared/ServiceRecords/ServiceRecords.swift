@@ -1,6 +1,7 @@
 import CResolver
 import Dispatch
 import Glibc
+import HostPort
 
 /// Looks up DNS SRV records (RFC 2782) and addresses. The C library asks the servers of `/etc/resolv.conf` and parses their answers.
 public enum ServiceRecords {
@@ -10,8 +11,9 @@ public enum ServiceRecords {
     }
 
     /// Returns the records of a name such as `_etcd-server._tcp.example.org`, sorted by host and port; none if the name has none.
+    /// Hosts are in lower case, without the last dot.
     /// - Throws: ``NoAnswer``.
-    public static func lookUp(_ name: String) async throws -> [ServiceRecord] {
+    public static func lookUp(_ name: String) async throws -> [HostAndPort] {
         guard let records = await onOwnThread({ query(name) }) else {
             throw NoAnswer(description: "no name server gave the SRV records of \(name)")
         }
@@ -36,7 +38,7 @@ public enum ServiceRecords {
         }
     }
 
-    private static func query(_ name: String) -> Set<ServiceRecord>? {
+    private static func query(_ name: String) -> Set<HostAndPort>? {
         let capacity = Int(NS_MAXMSG)
         let answer = UnsafeMutablePointer<UInt8>.allocate(capacity: capacity)
         defer { answer.deallocate() }
@@ -44,7 +46,7 @@ public enum ServiceRecords {
         guard length >= 0 else { return [HOST_NOT_FOUND, NO_DATA].contains(cresolver_last_error()) ? [] : nil }
         var message = ns_msg()
         guard length <= capacity, ns_initparse(answer, length, &message) == 0 else { return nil }
-        var records: Set<ServiceRecord> = []
+        var records: Set<HostAndPort> = []
         for index in 0..<Int32(message._counts.1) {
             var record = ns_rr()
             guard ns_parserr(&message, ns_s_an, index, &record) == 0 else { return nil }
@@ -56,15 +58,8 @@ public enum ServiceRecords {
             else { return nil }
             let host = String(decoding: target.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
             // The root as target means that the service is not offered. Caches may change the case of a name.
-            if !host.isEmpty { records.insert(ServiceRecord(host: host.lowercased(), port: Int(ns_get16(data + 4)))) }
+            if !host.isEmpty { records.insert(HostAndPort(host: host.lowercased(), port: Int(ns_get16(data + 4)))) }
         }
         return records
     }
-}
-
-/// The place that an SRV record names.
-public struct ServiceRecord: Hashable, Sendable {
-    /// In lower case, without the last dot.
-    public let host: String
-    public let port: Int
 }

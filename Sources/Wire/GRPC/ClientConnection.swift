@@ -78,7 +78,7 @@ final class ClientConnection: HTTP2Connection {
     /// call on a dead host fails instead of hanging. One that owes an answer is asked sooner.
     private func checkLiveness() {
         lookout = nil
-        // Servers disconnect who asks without having a call.
+        // Servers disconnect a client that pings without an open call.
         guard session != nil, let interval = options.keepaliveInterval, !streams.isEmpty else { return }
         let now = NIODeadline.now()
         if awaitsPing, let lastPingAt {
@@ -91,7 +91,7 @@ final class ClientConnection: HTTP2Connection {
         }
         var due = max(lastReadAt, busySince) + interval
         if let askedAt, askedAt > lastReadAt { due = min(due, askedAt + Self.probeDelay) }
-        // Servers also disconnect who asks too often.
+        // Servers also disconnect a client that pings too often.
         if let lastPingAt { due = max(due, lastPingAt + interval) }
         guard now >= due else { return look(notAfter: due) }
         awaitsPing = true
@@ -115,7 +115,7 @@ final class ClientConnection: HTTP2Connection {
 
     func open(_ call: RPCClientStream, path: String, metadata: RPCClient.Metadata, timeout: TimeAmount?) {
         guard let session, !goneAway else {
-            call.deliverEnd(RPCError(.unavailable, "the connection to \(target) is closed"))
+            call.deliverEnd(RPCError(.unavailable, "the connection to \(target) is closed", origin: .neverSent))
             return
         }
         var headers: [(String, String)] = [
@@ -129,7 +129,8 @@ final class ClientConnection: HTTP2Connection {
             ClientStream(id: id, call: call, response: ResponseReader(maxMessageBytes: options.maxReceiveBytes))
         }
         guard let stream = opened else {
-            call.deliverEnd(RPCError(.unavailable, "the connection to \(target) takes no more calls"))
+            call.deliverEnd(
+                RPCError(.unavailable, "the connection to \(target) takes no more calls", origin: .neverSent))
             return
         }
         remember(stream)
@@ -137,7 +138,7 @@ final class ClientConnection: HTTP2Connection {
         noteAsked(opensCall: true)
         if let timeout {
             stream.timeout = eventLoop.assumeIsolated().scheduleTask(in: timeout) {
-                self.abandon(stream, RPCError(.deadlineExceeded, "context deadline exceeded"))
+                self.abandon(stream, RPCError(.deadlineExceeded, "context deadline exceeded", origin: .client))
             }
         }
         needsDrain()
@@ -159,7 +160,7 @@ final class ClientConnection: HTTP2Connection {
 
     func cancel(_ call: RPCClientStream) {
         guard let stream = calls[ObjectIdentifier(call)] else { return }
-        abandon(stream, RPCError(.cancelled, "context canceled"))
+        abandon(stream, RPCError(.cancelled, "context canceled", origin: .client))
     }
 
     /// The reader took messages that held this much of the stream's window.
@@ -277,7 +278,7 @@ final class ClientConnection: HTTP2Connection {
                 consume(windowBytes, of: stream)
                 return
             case .failure(let status):
-                abandon(stream, RPCError(status))
+                abandon(stream, RPCError(status.code, status.message, origin: .client))
                 return
             }
         }
@@ -292,8 +293,9 @@ final class ClientConnection: HTTP2Connection {
     override func goAwayReceived(code: UInt32) { goneAway = true }
 
     override func connectionEnded(_ open: [HTTP2Stream]) {
-        let error = RPCError(.unavailable, "the connection to \(target) was lost")
-        ready.take()?.fail(error)
+        let text = "the connection to \(target) was lost"
+        let error = RPCError(.unavailable, text, origin: .connectionLost)
+        ready.take()?.fail(RPCError(.unavailable, text, origin: .neverSent))
         lookout.take()?.task.cancel()
         for case let stream as ClientStream in open { conclude(stream, error) }
     }

@@ -56,21 +56,6 @@ public struct GRPCStatus: Error, Sendable, Hashable {
     }
 }
 
-/// What a client's call throws when it does not end with OK. Prints as Go's gRPC does.
-public struct RPCError: Error, Sendable, Hashable, CustomStringConvertible {
-    public var code: GRPCStatus.Code
-    public var message: String
-
-    public init(_ code: GRPCStatus.Code, _ message: String) {
-        self.code = code
-        self.message = message
-    }
-
-    init(_ status: GRPCStatus) { self.init(status.code, status.message) }
-
-    public var description: String { "rpc error: code = \(code.name) desc = \(message)" }
-}
-
 /// The `grpc-message` encoding: printable ASCII but `%` stands for itself, every other byte of the
 /// UTF-8 form is `%` and two hex digits (gRPC over HTTP/2, "Status-Message").
 enum PercentEncoding {

@@ -1,4 +1,5 @@
 import Glibc
+import HostPort
 import NIOCore
 import NIOPosix
 
@@ -49,7 +50,10 @@ public final class RPCClient: Sendable {
         group: any EventLoopGroup, host: String, port: Int, timeout: TimeAmount = .seconds(5),
         options: RPCClientOptions = RPCClientOptions()
     ) async throws -> RPCClient {
-        let target = "\(host.contains(":") ? "[\(host)]" : host):\(port)"
+        let target = HostAndPort(host: host, port: port).description
+        @Sendable func failure(_ reason: String) -> RPCError {
+            RPCError(.unavailable, "connecting to \(target): \(reason)", origin: .neverSent)
+        }
         let eventLoop = group.next()
         let ready = eventLoop.makePromise(of: NIOLoopBound<ClientConnection>.self)
         do {
@@ -67,7 +71,7 @@ public final class RPCClient: Sendable {
                 }
                 .connect(host: host, port: port).get()
             let expiry = eventLoop.scheduleTask(in: timeout) {
-                ready.fail(RPCError(.unavailable, "connecting to \(target): no HTTP/2 settings within the timeout"))
+                ready.fail(failure("no HTTP/2 settings within the timeout"))
             }
             defer { expiry.cancel() }
             do {
@@ -80,7 +84,7 @@ public final class RPCClient: Sendable {
             }
         } catch {
             ready.fail(error)
-            throw (error as? RPCError) ?? RPCError(.unavailable, "connecting to \(target): \(describe(error))")
+            throw (error as? RPCError) ?? failure(describe(error))
         }
     }
 
@@ -126,11 +130,13 @@ public final class RPCClient: Sendable {
         for try await message in stream.messages {
             guard answer == nil else {
                 stream.cancel()
-                throw RPCError(.internal, "the method answers one message and sent a second")
+                throw RPCError(.internal, "the method answers one message and sent a second", origin: .client)
             }
             answer = message
         }
-        guard let answer else { throw RPCError(.internal, "the method answers one message and sent none") }
+        guard let answer else {
+            throw RPCError(.internal, "the method answers one message and sent none", origin: .client)
+        }
         return answer
     }
 

@@ -36,7 +36,7 @@ struct ResponseReader {
             if grpcStatus != nil { return nil }
             guard httpStatus == 200 else { return Self.error(httpStatus: httpStatus) }
             guard contentType.hasPrefix("application/grpc") else {
-                return RPCError(.unknown, "unexpected content-type \"\(contentType)\"")
+                return RPCError(.unknown, "unexpected content-type \"\(contentType)\"", origin: .client)
             }
             return nil
         case .body, .trailers:
@@ -57,18 +57,19 @@ struct ResponseReader {
             guard grpcStatus == 0 else {
                 return RPCError(GRPCStatus.Code(rawValue: grpcStatus) ?? .unknown, grpcMessage)
             }
-            return reader.isWithinMessage ? RPCError(.internal, "the answer ended within a message") : nil
+            return reader.isWithinMessage
+                ? RPCError(.internal, "the answer ended within a message", origin: .client) : nil
         }
         let reason = "stream terminated by RST_STREAM with error code: \(HTTP2Session.describe(code: resetCode))"
         // gRPC over HTTP/2, "Errors".
         switch resetCode {
         case HTTP2Session.noError:
-            return RPCError(.internal, "server closed the stream without sending trailers")
-        case HTTP2Session.refusedStream: return RPCError(.unavailable, reason)
-        case HTTP2Session.cancel: return RPCError(.cancelled, reason)
-        case HTTP2Session.enhanceYourCalm: return RPCError(.resourceExhausted, reason)
-        case HTTP2Session.inadequateSecurity: return RPCError(.permissionDenied, reason)
-        default: return RPCError(.internal, reason)
+            return RPCError(.internal, "server closed the stream without sending trailers", origin: .client)
+        case HTTP2Session.refusedStream: return RPCError(.unavailable, reason, origin: .refusedStream)
+        case HTTP2Session.cancel: return RPCError(.cancelled, reason, origin: .reset)
+        case HTTP2Session.enhanceYourCalm: return RPCError(.resourceExhausted, reason, origin: .reset)
+        case HTTP2Session.inadequateSecurity: return RPCError(.permissionDenied, reason, origin: .reset)
+        default: return RPCError(.internal, reason, origin: .reset)
         }
     }
 
@@ -83,6 +84,6 @@ struct ResponseReader {
             case 429, 502, 503, 504: .unavailable
             default: .unknown
             }
-        return RPCError(code, "unexpected HTTP status code received from server: \(httpStatus)")
+        return RPCError(code, "unexpected HTTP status code received from server: \(httpStatus)", origin: .client)
     }
 }

@@ -1,5 +1,6 @@
-/// The digest by which the handshake is answered (RFC 3174); it protects nothing. Here, because clients use this module as well, and
-/// a library of ciphers would be one more thing that each machine needs.
+/// The digest in the answer to a WebSocket handshake (RFC 3174). It protects nothing.
+///
+/// It does not come from `Digests`, because every program that uses the `EtcdClient` library would then need OpenSSL.
 enum SHA1 {
     static func digest(_ message: [UInt8]) -> [UInt8] {
         var hash: [UInt32] = [0x6745_2301, 0xefcd_ab89, 0x98ba_dcfe, 0x1032_5476, 0xc3d2_e1f0]

@@ -1,7 +1,6 @@
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 import TLS
 
 extension WebClient {
@@ -28,45 +27,78 @@ extension WebClient {
         _ head: HTTPRequestHead, body: [UInt8] = [], to peer: Peer, patience: TimeAmount, bodyMayIdle: Bool = false,
         receive: (Piece) throws -> Void
     ) async throws {
-        try await stream(head, body, patience, bodyMayIdle, connect: { try await connect(to: peer) }, receive: receive)
+        let timeout = Timeout(patience, of: bodyMayIdle ? .head : .eachPiece)
+        try await exchange(head, body, timeout, connect: { try await connect(to: peer) }, receive: receive)
     }
 
-    /// Streams the answer of a URL in the same way, with TLS for `https`. It uses no proxy and follows no redirect.
+    /// Streams the answer of a URL in the same way, with TLS for `https` and through the URL's proxy.
     ///
     /// - Parameter onConnection: called before the first byte is sent. An earlier failure has not reached the server.
-    /// - Throws: also `TLSError`.
+    /// - Throws: also ``ProxyError`` and `TLSError`.
     public func stream(
         _ method: HTTPMethod, _ url: WebURL, headers: HTTPHeaders, body: [UInt8], patience: TimeAmount,
+        onConnection: () -> Void, receive: (Piece) async throws -> Void
+    ) async throws {
+        try await exchange(
+            method, url, headers, body, Timeout(patience, of: .eachPiece), onConnection: onConnection, receive: receive)
+    }
+
+    /// A time limit, and the part of an exchange that it applies to.
+    struct Timeout {
+        enum Scope { case head, eachPiece, wholeAnswer }
+
+        let amount: TimeAmount
+        let scope: Scope
+
+        init(_ amount: TimeAmount, of scope: Scope) {
+            self.amount = amount
+            self.scope = scope
+        }
+    }
+
+    func exchange(
+        _ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, _ body: [UInt8], _ timeout: Timeout,
         onConnection: () -> Void, receive: (Piece) async throws -> Void
     ) async throws {
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: url.target, headers: headers)
         head.headers.add(name: "Host", value: url.authority)
         if method != .GET { head.headers.add(name: "Content-Length", value: "\(body.count)") }
-        let tls = url.isSecure ? try tls() : nil
+        let proxy = try proxies.proxy(for: url)
+        // A proxy reads a plain request and forwards it. For https it only opens a tunnel.
+        let forwarder = url.isSecure ? nil : proxy
+        if let forwarder {
+            head.uri = url.description
+            head.headers.add(contentsOf: forwarder.proxyHeaders)
+        }
         let rejection = NIOLockedValueBox<TLSError?>(nil)
         func connectToURL() async throws -> Connection {
-            let connection = try await connect(to: .tcp(host: url.host, port: url.port)) { channel in
-                try tls?.secure(channel, host: url.host) { error in rejection.withLockedValue { $0 = error } }
+            let connection = try await connect(to: url, through: proxy, timeout: timeout.amount) { error in
+                rejection.withLockedValue { $0 = error }
             }
             onConnection()
             return connection
         }
-        do { try await stream(head, body, patience, false, connect: connectToURL, receive: receive) } catch {
+        do {
+            try await exchange(head, body, timeout, connect: connectToURL) { piece in
+                if let forwarder, case .head(407, _) = piece { throw ProxyError(forwarder, refuses: url, status: 407) }
+                try await receive(piece)
+            }
+        } catch {
             // A write that meets the closed connection knows less than the handshake.
             throw rejection.withLockedValue { $0 } ?? error
         }
     }
 
-    private func stream(
-        _ head: HTTPRequestHead, _ body: [UInt8], _ patience: TimeAmount, _ bodyMayIdle: Bool,
-        connect: () async throws -> Connection, receive: (Piece) async throws -> Void
+    private func exchange(
+        _ head: HTTPRequestHead, _ body: [UInt8], _ timeout: Timeout, connect: () async throws -> Connection,
+        receive: (Piece) async throws -> Void
     ) async throws {
         let hasTimedOut = NIOLockedValueBox(false)
         var result = Result<Void, any Error>.failure(Failure.unreachable("the connection was closed"))
         do {
             let connection = try await connect()
             func startTimer() -> Scheduled<Void> {
-                connection.channel.eventLoop.scheduleTask(in: patience) {
+                connection.channel.eventLoop.scheduleTask(in: timeout.amount) {
                     hasTimedOut.withLockedValue { $0 = true }
                     connection.channel.close(promise: nil)
                 }
@@ -79,13 +111,14 @@ extension WebClient {
                     try await request.write(.head(head))
                     for start in stride(from: 0, to: body.count, by: 1 << 16) {
                         try await request.write(.body(.byteBuffer(.init(bytes: body[start...].prefix(1 << 16)))))
+                        guard timeout.scope != .wholeAnswer else { continue }
                         timer.cancel()
                         timer = startTimer()
                     }
                     try await request.write(.end(nil))
                 } catch {}
                 for try await part in parts {
-                    timer.cancel()
+                    if timeout.scope != .wholeAnswer { timer.cancel() }
                     do {
                         switch part {
                         case .head(let head): try await receive(.head(status: Int(head.status.code), head.headers))
@@ -98,7 +131,7 @@ extension WebClient {
                         result = .failure(error)
                         return
                     }
-                    if !bodyMayIdle { timer = startTimer() }
+                    if timeout.scope == .eachPiece { timer = startTimer() }
                 }
             }
         } catch { result = .failure(Self.classify(error)) }
@@ -106,24 +139,5 @@ extension WebClient {
         // An answer without a length seems complete when the timer closes its connection.
         if hasTimedOut.withLockedValue({ $0 }) { throw Failure.timedOut }
         try result.get()
-    }
-
-    private typealias Connection = NIOAsyncChannel<HTTPClientResponsePart, HTTPClientRequestPart>
-
-    private func connect(to peer: Peer, secure: @escaping @Sendable (any Channel) throws -> Void = { _ in })
-        async throws -> Connection
-    {
-        let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(connectTimeout)
-        let channel =
-            switch peer {
-            case .unix(let path): bootstrap.connect(unixDomainSocketPath: path)
-            case .tcp(let host, let port): bootstrap.connect(host: host, port: port)
-            }
-        return try await channel.flatMapThrowing { channel in
-            guard channel.isActive else { throw Failure.unreachable("the connection was closed") }
-            try secure(channel)
-            try channel.pipeline.syncOperations.addHTTPClientHandlers()
-            return try Connection(wrappingChannelSynchronously: channel)
-        }.get()
     }
 }

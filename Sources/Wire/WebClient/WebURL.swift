@@ -41,6 +41,15 @@ public struct WebURL: Sendable, CustomStringConvertible {
         parts.user.map { "Basic " + Data("\($0):\(parts.password ?? "")".utf8).base64EncodedString() }
     }
 
+    /// The headers that log in at this URL as a proxy.
+    var proxyHeaders: [(String, String)] { authorization.map { [("Proxy-Authorization", $0)] } ?? [] }
+
+    func withDefaultPort(_ port: Int) -> WebURL {
+        var url = self
+        url.parts.port = parts.port ?? port
+        return url
+    }
+
     func resolving(_ location: String) -> WebURL? {
         URL(string: location, relativeTo: parts.url).flatMap { WebURL($0.absoluteString) }
     }

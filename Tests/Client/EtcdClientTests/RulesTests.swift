@@ -5,24 +5,50 @@ import Testing
 
 @Suite struct RetryRulesTests {
     @Test func aRequestThatWasNeverSentIsNotExecuted() {
-        for text in ["the connection to 127.0.0.1:1 is closed", "the connection to 127.0.0.1:1 takes no more calls"] {
-            #expect(RetryRules.isNotExecuted(RPCError(.unavailable, text)))
-            #expect(RetryRules.isTransient(RPCError(.unavailable, text)))
+        for origin in [RPCError.Origin.neverSent, .refusedStream] {
+            #expect(RetryRules.isNotExecuted(RPCError(.unavailable, "any text", origin: origin)))
+            #expect(RetryRules.isTransient(RPCError(.unavailable, "any text", origin: origin)))
         }
-        let refused = RPCError(.unavailable, "stream terminated by RST_STREAM with error code: REFUSED_STREAM")
-        #expect(RetryRules.isNotExecuted(refused))
+    }
+
+    /// A proxy may pass on the text of its own client's failure, after an earlier attempt has arrived.
+    @Test func aServersTextDoesNotProveThatNothingWasSent() {
+        for text in [
+            "the connection to a:1 is closed", "stream terminated by RST_STREAM with error code: REFUSED_STREAM",
+        ] {
+            #expect(!RetryRules.isNotExecuted(RPCError(.unavailable, text)))
+        }
+    }
+
+    @Test(arguments: [GRPCStatus.Code.cancelled, .permissionDenied, .internal])
+    func aResetIsTransientAndLeavesTheOutcomeOpen(code: GRPCStatus.Code) {
+        #expect(RetryRules.isTransient(RPCError(code, "", origin: .reset)))
+        #expect(!RetryRules.isNotExecuted(RPCError(code, "", origin: .reset)))
+    }
+
+    @Test func aRequestIsTooLargeOnlyIfTheServerSaysSo() {
+        let text = "grpc: received message larger than max (9 vs. 8)"
+        #expect(RPCError(.resourceExhausted, text).reason == .requestTooLarge)
+        #expect(RPCError(.resourceExhausted, text, origin: .client).reason == nil)
+    }
+
+    @Test func aDeniedWatchHasItsReasonWithAndWithoutACode() {
+        for prefix in ["", "rpc error: code = PermissionDenied desc = "] {
+            let error = EtcdError(watchCancelledBecause: prefix + "etcdserver: permission denied")
+            #expect(error.code == .permissionDenied && error.reason == .permissionDenied)
+        }
+        #expect(EtcdError(watchCancelledBecause: "").code == .cancelled)
     }
 
     @Test func aLostAnswerLeavesItOpen() {
         let errors = [
-            RPCError(.unavailable, "the connection to 127.0.0.1:1 was lost"),
+            RPCError(.unavailable, "", origin: .connectionLost),
             RPCError(.unavailable, "etcdserver: request timed out"),
             RPCError(.unavailable, "etcdserver: no leader"),
             RPCError(.unavailable, "etcdserver: leader changed"),
             RPCError(.unavailable, "etcdserver: server stopped"),
-            RPCError(.deadlineExceeded, "context deadline exceeded"),
-            RPCError(.cancelled, "stream terminated by RST_STREAM with error code: CANCEL"),
-            RPCError(.resourceExhausted, "received message larger than max"),
+            RPCError(.deadlineExceeded, "", origin: .client),
+            RPCError(.resourceExhausted, "grpc: received message larger than max (9 vs. 8)"),
         ]
         for error in errors { #expect(!RetryRules.isNotExecuted(error), "\(error)") }
     }

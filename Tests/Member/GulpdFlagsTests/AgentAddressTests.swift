@@ -22,14 +22,14 @@ import Testing
     @Test func onOneMachineAloneAllStaysOnLoopback() throws {
         let address = try address()
         #expect(address.listen.description == "127.0.0.1:0")
-        #expect(address.node == "127.0.0.1" && address.service.description == "127.0.0.1")
+        #expect(address.node == "127.0.0.1" && address.service.description == "127.0.0.1:0")
         #expect(address.warning == nil)
     }
 
     @Test func anAgentIsFoundWhereItsMemberIs() throws {
         let address = try addressBesideMember("--name=m1")
         #expect(address.listen.description == "0.0.0.0:0")
-        #expect(address.node == "10.0.0.1" && address.service.description == "10.0.0.1")
+        #expect(address.node == "10.0.0.1" && address.service.description == "10.0.0.1:0")
         #expect(address.warning == nil)
     }
 
@@ -37,7 +37,7 @@ import Testing
         let address = try address(
             "--listen-peer-urls=http://10.0.0.1:2380", "--initial-advertise-peer-urls=http://vm1.example:2380")
         #expect(address.listen.description == "10.0.0.1:0")
-        #expect(address.node == "vm1.example" && address.service.description == "vm1.example")
+        #expect(address.node == "vm1.example" && address.service.description == "vm1.example:0")
         #expect(address.warning == nil)
     }
 
@@ -52,11 +52,11 @@ import Testing
 
     @Test func logsThatOnlyThisMachineCanReadAreAnnouncedSoWithAWarning() throws {
         let address = try addressBesideMember("--agent-listen-address=127.0.0.1:0")
-        #expect(address.node == "10.0.0.1" && address.service.description == "127.0.0.1")
+        #expect(address.node == "10.0.0.1" && address.service.description == "127.0.0.1:0")
         #expect(address.warning?.contains("--agent-listen-address") == true)
         let forwarded = try self.address(
             "--listen-client-urls=http://127.0.0.1:2379", "--advertise-client-urls=http://10.0.0.1:2379")
-        #expect(forwarded.node == "10.0.0.1" && forwarded.service.description == "127.0.0.1")
+        #expect(forwarded.node == "10.0.0.1" && forwarded.service.description == "127.0.0.1:0")
         #expect(forwarded.warning?.contains("--agent-listen-address") == true)
     }
 
@@ -65,6 +65,6 @@ import Testing
         #expect(far.node == "127.0.0.1" && far.warning?.contains("--agent-listen-address") == true)
         #expect(try address("--agent-endpoints=127.0.0.1:2379").warning == nil)
         let named = try address("--agent-endpoints=10.0.0.1:2379", "--agent-listen-address=10.0.0.7:2390")
-        #expect(named.node == "10.0.0.7" && named.service.description == "10.0.0.7" && named.warning == nil)
+        #expect(named.node == "10.0.0.7" && named.service.description == "10.0.0.7:0" && named.warning == nil)
     }
 }

@@ -1,3 +1,4 @@
+import HostPort
 import MemberIdentity
 import Testing
 
@@ -84,7 +85,7 @@ private func resolve(
             configuration.agent
                 == AgentSettings(
                     endpoints: ["http://h:1", "h:2"], dataDirectory: "d", listen: HostAndPort(host: "::1", port: 7),
-                    advertise: HostAndPort(host: "n1.example", port: nil), labels: ["a": "b", "c": ""],
+                    advertise: HostAndPort(host: "n1.example", port: 0), labels: ["a": "b", "c": ""],
                     millicores: 1_500, memoryBytes: 1_610_612_736, leaseSeconds: 60, guardPath: "/g"))
     }
 

@@ -1,5 +1,6 @@
 import LaunchModel
 import Replica
+import SeededRandom
 import Testing
 
 @testable import MemberRuntime
@@ -27,6 +28,34 @@ import Testing
         #expect(reserve(put(Keys.kept("n1") + "x")) == .half)
         #expect(reserve(put(Keys.specification("shop")), put(Keys.wanted("shop"))) == .nothing)
         #expect(reserve(put("/other", state: "stopped"), deletion) == .nothing)
+    }
+
+    @Test(arguments: Report.State.allCases)
+    func onlyTheReportsOwnStateCounts(state: Report.State) {
+        let record = Report(
+            token: 1, generation: 1, state: state, since: .now, reason: #"\","state":"stopped"}\"#,
+            outputs: ["state": state == .stopped ? "running" : "stopped"])
+        let put = Operation.put(PutCommand(key: Array(report.utf8), value: record.json))
+        #expect(reserve(put) == (state == .stopped ? .whole : .half))
+    }
+
+    @Test func theStateIsReadInAnyLayout() {
+        func state(_ json: String) -> String? {
+            JSONField.string(Array("state".utf8), in: Array(json.utf8)).map { String(decoding: $0, as: UTF8.self) }
+        }
+        #expect(state("{\n  \"a\" : [{\"state\": \"x\"}],\n  \"state\" : \"stopped\"\n}") == "stopped")
+        #expect(state(#"{"a":"state","stopped":1}"#) == nil)
+        #expect(state(#"{"state":null,"stopped":1}"#) == nil)
+        #expect(state(#"{"state":["stopped"]}"#) == nil)
+    }
+
+    @Test func randomValuesAreReadSafely() {
+        var random = SplitMix64(seed: 1)
+        let pieces = ["{", "}", "[", "]", ":", ",", "\"", "\\", " ", #""state""#, #""stopped""#]
+        for _ in 0..<5_000 {
+            let text = (0..<random.next(below: 9)).map { _ in pieces[random.next(below: pieces.count)] }.joined()
+            if JSONField.string(Array("state".utf8), in: Array(text.utf8)) != nil { #expect(text.contains("state")) }
+        }
     }
 
     @Test func reportsCannotUseUpTheReserve() {

@@ -179,6 +179,8 @@ import Testing
         #expect(reader.outcome(resetCode: HTTP2Session.noError)?.code == .internal)
         #expect(reader.outcome(resetCode: HTTP2Session.refusedStream)?.code == .unavailable)
         #expect(reader.outcome(resetCode: HTTP2Session.cancel)?.code == .cancelled)
+        #expect(reader.outcome(resetCode: HTTP2Session.refusedStream)?.origin == .refusedStream)
+        #expect(reader.outcome(resetCode: HTTP2Session.cancel)?.origin == .reset)
         add("grpc-status", "5")
         add("grpc-message", "not%20here")
         #expect(reader.headersEnded(endsStream: true) == nil)

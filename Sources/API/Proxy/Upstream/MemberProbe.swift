@@ -69,7 +69,8 @@ struct MemberProbe: Sendable {
             }
             if status.isLearner { return .unusable("it is a learner") }
             return .voter(client, status, members: try? await members(by: client))
-        } catch let error as RPCError where error.message == Self.refusal.message {
+        } catch let error as RPCError where error.code == Self.refusal.code && !error.isFromStore {
+            // A member gives this code only with one of etcd's errors.
             return .proxy(members: (try? await members(by: client)) ?? [])
         } catch {
             return .unusable("\(error)")

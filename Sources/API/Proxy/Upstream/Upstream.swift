@@ -1,3 +1,4 @@
+import EtcdClient
 import GRPC
 import NIOCore
 
@@ -141,7 +142,8 @@ final class Upstream {
             let answer = call.onMessage == nil ? call.answer : ByteBuffer()
             return complete(call, answer.map { .success($0) } ?? .failure(.badAnswer))
         }
-        let status = GRPCStatus(error.code, error.message)
+        // A status cannot carry the origin, so a reset is passed on as etcd's error for an unknown outcome.
+        let status = error.origin == .reset ? .connectionLost : GRPCStatus(error.code, error.message)
         guard error.isLossOfMember else {
             if error.code == .unavailable { monitor.check() }
             return complete(call, .failure(status))
@@ -178,6 +180,6 @@ extension GRPCStatus {
 extension RPCError {
     /// Whether the connection has failed or its member is stopping.
     var isLossOfMember: Bool {
-        code == .unavailable && (!message.hasPrefix("etcdserver:") || message == GRPCStatus.serverStopped.message)
+        code == .unavailable && (!isFromStore || reason == .serverStopped)
     }
 }

@@ -8,7 +8,9 @@ package enum Platform {
     fileprivate static let reports = Array("/megam/reports/".utf8)
     fileprivate static let kept = Array("/megam/kept/".utf8)
     fileprivate static let applications = Array("/app/".utf8)
-    fileprivate static let stopped = Array(#""state":"stopped""#.utf8)
+    /// A report's field, and its value for a stopped instance.
+    fileprivate static let stateField = Array("state".utf8)
+    fileprivate static let stopped = Array("stopped".utf8)
     /// Sent by agents and engines (`EtcdClientOptions.isOfPlatform`).
     package static let header = "gulp-platform"
     /// Each agent has a key in this range.
@@ -46,7 +48,10 @@ extension PutCommand {
     }
 
     /// Whether this reports a stopped instance, which `megam stop` waits for.
-    fileprivate var reportsStop: Bool { hasPrefix(Platform.reports) && value.firstRange(of: Platform.stopped) != nil }
+    fileprivate var reportsStop: Bool {
+        hasPrefix(Platform.reports)
+            && JSONField.string(Platform.stateField, in: value)?.elementsEqual(Platform.stopped) == true
+    }
 
     /// Whether this publishes a component's endpoints, which the engine does in the transactions that heal assemblies.
     fileprivate var publishesEndpoints: Bool {

@@ -1,5 +1,6 @@
-import MemberIdentity
 import GulpdFlags
+import HostPort
+import MemberIdentity
 import Transport
 
 #if canImport(Glibc)
@@ -34,8 +35,8 @@ package enum AddressCheck {
                 }
             if let reason { throw PeerListenError(address: address, reason: reason) }
         }
-        if let listen = configuration.agent?.listen, let reason = reason(listen.host, listen.port ?? 0) {
-            throw MemberError.listen(url: "\(listen.host):\(listen.port ?? 0)", reason: reason)
+        if let listen = configuration.agent?.listen, let reason = reason(listen.host, listen.port) {
+            throw MemberError.listen(url: listen.description, reason: reason)
         }
     }
 

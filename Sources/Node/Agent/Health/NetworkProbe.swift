@@ -1,4 +1,5 @@
 import Glibc
+import HostPort
 import LaunchModel
 import NIOCore
 import NIOHTTP1
@@ -6,6 +7,8 @@ import NIOPosix
 import Synchronization
 
 /// Checks a port of this node by TCP or HTTP.
+///
+/// It does not use `WebClient`, because it must see who listens after it has connected and before it sends a request.
 final class NetworkProbe: Sendable {
     private let check: HealthCheck
     private let port: Int
@@ -45,7 +48,7 @@ final class NetworkProbe: Sendable {
         var refusal: String?
         var stranger: String?
         for host in candidates {
-            let authority = "\(host.contains(":") ? "[\(host)]" : host):\(port)"
+            let authority = HostAndPort(host: host, port: port).description
             do {
                 let address = try? SocketAddress(ipAddress: host, port: port)
                 let connected = address.map { bootstrap.connect(to: $0) } ?? bootstrap.connect(host: host, port: port)

@@ -1,6 +1,7 @@
 import Archives
 import AssemblySources
 import Bundles
+import Digests
 import Foundation
 import TOSCAModel
 import TextFile
@@ -64,18 +65,12 @@ struct PlanPackage {
             guard let path = tree.resolve(folder + name), let bytes = tree.contents[path]?.bytes else {
                 throw complaint("\(name.prefix(200)) is not in the package; add it, or remove the line")
             }
-            let digest = digests[path] ?? Self.digest(of: bytes)
+            let digest = digests[path] ?? Digest.sha256(bytes).hexadecimal
             digests[path] = digest
             guard line[close...].lowercased().filter({ !$0.isWhitespace }) == ")=\(digest)" else {
                 throw complaint(
                     "\(name) has the digest \(digest); it is damaged, or was changed after the manifest was made")
             }
         }
-    }
-
-    private static func digest(of bytes: [UInt8]) -> String {
-        let hash = ContentHash()
-        hash.add(bytes)
-        return hash.finish().map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
     }
 }

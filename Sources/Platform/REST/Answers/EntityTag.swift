@@ -1,4 +1,4 @@
-internal import COpenSSL
+import Digests
 
 /// An ETag is `"HASH"` or `"VERSION.HASH"`.
 ///
@@ -6,9 +6,7 @@ internal import COpenSSL
 /// and serves `If-Match`, so that the restart of an instance does not fail somebody's update.
 enum EntityTag {
     static func digest(of bytes: [UInt8]) -> String {
-        var hash = [UInt8](repeating: 0, count: 32)
-        EVP_Digest(bytes, bytes.count, &hash, nil, EVP_sha256(), nil)
-        return String(hash.prefix(12).reduce(UInt128.zero) { $0 << 8 | UInt128($1) }, radix: 36)
+        String(Digest.sha256(bytes).prefix(12).reduce(UInt128.zero) { $0 << 8 | UInt128($1) }, radix: 36)
     }
 
     /// Lists the tags of a header without quotes. It drops `W/`, which a balancer adds when it compresses.

@@ -1,8 +1,8 @@
 import Storage
 
 /// `gulpctl check …`: looks at something as it is and says whether it is sound.
-package enum CheckCommands {
-    package static let command = Command.group(
+enum CheckCommands {
+    static let command = Command.group(
         "check", "Find out whether something is sound", [data, DataScaleCheck.command, PerformanceCheck.command])
 
     private static let data = Command(

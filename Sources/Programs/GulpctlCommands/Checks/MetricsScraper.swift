@@ -1,44 +1,34 @@
 import EtcdClient
 import NIOCore
 import NIOHTTP1
-import NIOPosix
+import WebClient
 
-/// What a server says at `/metrics`, in Prometheus's text form.
+/// Reads a server's `/metrics`, in Prometheus's text form.
 enum MetricsScraper {
-    /// Gets the page by HTTP/1.1.
+    /// Returns the page.
     static func read(_ endpoint: EtcdEndpoint, timeout: Duration) async throws -> String {
-        typealias Exchange = NIOAsyncChannel<HTTPClientResponsePart, HTTPClientRequestPart>
-        let limit = TimeAmount.milliseconds(Int64(clamping: Int(min(timeout, .seconds(3600)) / .milliseconds(1))))
-        let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            .connectTimeout(limit)
-            .connect(host: endpoint.host, port: endpoint.port) { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHTTPClientHandlers()
-                    return try Exchange(wrappingChannelSynchronously: channel)
+        let limit = TimeAmount(min(timeout, .seconds(3600)))
+        let head = HTTPRequestHead(
+            version: .http1_1, method: .GET, uri: "/metrics", headers: ["host": "\(endpoint)", "connection": "close"])
+        var page: [UInt8] = []
+        do {
+            try await WebClient(connectTimeout: limit).stream(
+                head, to: .tcp(host: endpoint.host, port: endpoint.port), patience: limit
+            ) { piece in
+                switch piece {
+                case .head(200, _): break
+                case .head(let status, _):
+                    throw CommandFailure(
+                        "\(endpoint)/metrics answers \(HTTPResponseStatus(statusCode: status))", .error)
+                case .body(let bytes): page += Array(buffer: bytes)
                 }
             }
-        // A server that accepts and says nothing ends with the connection.
-        let expiry = channel.channel.eventLoop.scheduleTask(in: limit) { [channel = channel.channel] in
-            channel.close(promise: nil)
+        } catch WebClient.Failure.unreachable(let reason), WebClient.Failure.unacceptable(let reason) {
+            throw CommandFailure("\(endpoint)/metrics: \(reason)", .error)
+        } catch WebClient.Failure.timedOut {
+            throw CommandFailure("\(endpoint)/metrics: no answer within --command-timeout", .error)
         }
-        defer { expiry.cancel() }
-        return try await channel.executeThenClose { inbound, outbound in
-            let headers: HTTPHeaders = ["host": "\(endpoint)", "connection": "close"]
-            try await outbound.write(
-                .head(HTTPRequestHead(version: .http1_1, method: .GET, uri: "/metrics", headers: headers)))
-            try await outbound.write(.end(nil))
-            var page = ""
-            for try await part in inbound {
-                switch part {
-                case .head(let head) where head.status != .ok:
-                    throw CommandFailure("\(endpoint)/metrics answers \(head.status)", .error)
-                case .head: continue
-                case .body(let bytes): page += String(buffer: bytes)
-                case .end: return page
-                }
-            }
-            throw CommandFailure("\(endpoint)/metrics ended in the middle", .error)
-        }
+        return String(decoding: page, as: UTF8.self)
     }
 
     /// The value of a metric without labels.

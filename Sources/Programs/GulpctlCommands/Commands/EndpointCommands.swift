@@ -80,7 +80,7 @@ enum EndpointCommands {
         let begun = ContinuousClock.now
         do {
             _ = try await connection.call(.range, request, mayRepeat: false, at: endpoint.address)
-        } catch let error as RPCError where error.message == "etcdserver: permission denied" {
+        } catch let error as RPCError where error.reason == .permissionDenied {
             // The cluster agreed on that.
         } catch {
             health.error = CommandFailure(error).text

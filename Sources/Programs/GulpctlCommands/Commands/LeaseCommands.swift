@@ -69,7 +69,7 @@ enum LeaseCommands {
         if invocation.flags.bool("once") {
             let response = try await badConnection {
                 let response = try await connection.call(.leaseKeepAlive, request)
-                guard response.ttl > 0 else { throw RPCError(.notFound, "etcdserver: requested lease not found") }
+                guard response.ttl > 0 else { throw RPCError(.notFound, EtcdError.Reason.leaseNotFound.rawValue) }
                 return response
             }
             return invocation.console.write(try format.bytes(response))

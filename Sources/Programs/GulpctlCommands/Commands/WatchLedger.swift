@@ -1,4 +1,5 @@
 import EtcdAPI
+import EtcdClient
 import Foundation
 
 /// What a watch has received: an answer of the server, or the end that the client itself found.
@@ -19,10 +20,10 @@ struct WatchNotice: Equatable, Sendable {
     /// Why the watch ended; nil while it goes on.
     var cancellation: String? {
         if let closeReason { return closeReason }
-        if response.compactRevision != 0 { return "etcdserver: mvcc: required revision has been compacted" }
+        if response.compactRevision != 0 { return EtcdError.Reason.compacted.rawValue }
         guard response.canceled else { return nil }
         return response.cancelReason.isEmpty
-            ? "etcdserver: mvcc: required revision is a future revision" : response.cancelReason
+            ? EtcdError.Reason.futureRevision.rawValue : response.cancelReason
     }
 
     var isProgress: Bool {

@@ -1,4 +1,5 @@
 import EtcdAPI
+import EtcdClient
 import GRPC
 
 /// Runs watches over one stream at a time, and opens another when that one is lost.
@@ -45,7 +46,7 @@ actor WatchSession {
                 self.stream = nil
                 try Task.checkCancellation()  // the program ends: that is no news of the watches
                 let isElecting = !hasServed && (lostAt.map { ContinuousClock.now - $0 < Self.electionTime } ?? false)
-                if !Self.isWorthAnotherStream(error), !(isElecting && error.message == Self.noLeader) {
+                if !Self.isWorthAnotherStream(error), !(isElecting && error.reason == .noLeader) {
                     try await endAll(because: error.commandText)
                 }
             }
@@ -55,7 +56,6 @@ actor WatchSession {
         }
     }
 
-    private static let noLeader = "etcdserver: no leader"
     /// For so long after the loss of a server, others that have no leader are taken to be electing one, and a server
     /// that comes back not to have found it yet. (etcdctl ends its watches if it meets one then.)
     private static let electionTime = Duration.seconds(10)
@@ -77,6 +77,6 @@ actor WatchSession {
     /// A server that has lost its leader ends its watches, so that their owners know; other trouble with
     /// a server or the way to it may be over on the next stream.
     private static func isWorthAnotherStream(_ error: RPCError) -> Bool {
-        (error.code == .unavailable || error.code == .internal) && error.message != noLeader
+        (error.code == .unavailable || error.code == .internal) && error.reason != .noLeader
     }
 }

@@ -1,12 +1,12 @@
-import MemberIdentity
 import DiscoveryProtocol
 import EtcdAPI
 import Foundation
+import MemberIdentity
 import WebClient
 
 /// `gulpctl discovery …`: makes tokens in a running cluster, by which other clusters are founded.
-package enum DiscoveryCommands {
-    package static let command = Command.group(
+enum DiscoveryCommands {
+    static let command = Command.group(
         "discovery", "Make discovery URLs for new clusters", [new, ShowCommand.command])
 
     private static let new = Command(

@@ -1,42 +1,42 @@
 import GoValues
 
 /// A flag: its name, what kind of value it takes, its default, its line of help.
-package struct CommandFlag: Sendable {
-    package let name: String
-    package var letter: Character?
-    package let defaultValue: FlagValue
-    package let help: String
+struct CommandFlag: Sendable {
+    let name: String
+    var letter: Character?
+    let defaultValue: FlagValue
+    let help: String
     /// The values that a shell offers for this flag.
-    package var completion = ValueCompletion.none
+    var completion = ValueCompletion.none
 
-    package init(name: String, letter: Character? = nil, defaultValue: FlagValue, help: String) {
+    init(name: String, letter: Character? = nil, defaultValue: FlagValue, help: String) {
         self.name = name
         self.letter = letter
         self.defaultValue = defaultValue
         self.help = help
     }
 
-    package static func bool(_ name: String, letter: Character? = nil, _ help: String) -> CommandFlag {
+    static func bool(_ name: String, letter: Character? = nil, _ help: String) -> CommandFlag {
         CommandFlag(name: name, letter: letter, defaultValue: .bool(false), help: help)
     }
-    package static func int(_ name: String, _ help: String) -> CommandFlag {
+    static func int(_ name: String, _ help: String) -> CommandFlag {
         CommandFlag(name: name, defaultValue: .int(0), help: help)
     }
-    package static func string(_ name: String, letter: Character? = nil, _ value: String = "", _ help: String)
+    static func string(_ name: String, letter: Character? = nil, _ value: String = "", _ help: String)
         -> CommandFlag
     {
         CommandFlag(name: name, letter: letter, defaultValue: .string(value), help: help)
     }
 
     /// The same flag with one of a few words as its value.
-    package func oneOf(_ words: String...) -> CommandFlag {
+    func oneOf(_ words: String...) -> CommandFlag {
         var flag = self
         flag.completion = .words(words)
         return flag
     }
 
     /// The same flag with a path as its value.
-    package var path: CommandFlag {
+    var path: CommandFlag {
         var flag = self
         flag.completion = .files
         return flag
@@ -47,14 +47,14 @@ package struct CommandFlag: Sendable {
 }
 
 /// The possible values of a flag, for shells to complete.
-package enum ValueCompletion: Sendable, Equatable {
+enum ValueCompletion: Sendable, Equatable {
     case none
     case words([String])
     case files
 }
 
 /// A flag's value; the case is the flag's kind.
-package enum FlagValue: Sendable, Equatable {
+enum FlagValue: Sendable, Equatable {
     case bool(Bool)
     case int(Int64)
     case duration(Duration)
@@ -63,7 +63,7 @@ package enum FlagValue: Sendable, Equatable {
     case list([String])
 
     /// Reads a value of this value's kind.
-    package func reading(_ text: String) throws(GoSyntaxError) -> FlagValue {
+    func reading(_ text: String) throws(GoSyntaxError) -> FlagValue {
         switch self {
         case .bool: .bool(try GoSyntax.bool(text))
         case .int: .int(try GoSyntax.int64(text, base: 0))
@@ -73,5 +73,5 @@ package enum FlagValue: Sendable, Equatable {
         }
     }
 
-    package var isBool: Bool { if case .bool = self { true } else { false } }
+    var isBool: Bool { if case .bool = self { true } else { false } }
 }

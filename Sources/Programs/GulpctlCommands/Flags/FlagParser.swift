@@ -1,21 +1,21 @@
 import GoValues
 
 /// A command line that is not in the flags' language; the text is that of Go's pflag, which etcdctl uses.
-package struct FlagFailure: Error, Equatable {
-    package var text: String
+struct FlagFailure: Error, Equatable {
+    var text: String
 }
 
 /// Reads command lines in the language of etcdctl's flags, which is that of pflag: `--flag value`,
 /// `--flag=value`, `-f value`, `-fvalue`, `-f=value`; flags and arguments mixed in any order; a flag that
 /// is true or false takes a value only after `=`; everything after `--` is an argument.
-package struct FlagParser: Sendable {
+struct FlagParser: Sendable {
     private static let help = CommandFlag.bool("help", letter: "h", "show this help")
 
     private let flags: [CommandFlag]
 
-    package init(_ flags: [CommandFlag]) { self.flags = flags + [Self.help] }
+    init(_ flags: [CommandFlag]) { self.flags = flags + [Self.help] }
 
-    package func parse(_ arguments: [[UInt8]]) throws(FlagFailure) -> ParsedFlags {
+    func parse(_ arguments: [[UInt8]]) throws(FlagFailure) -> ParsedFlags {
         var parsed = ParsedFlags(flags)
         var rest = arguments[...]
         while let argument = rest.popFirst() {
@@ -85,16 +85,16 @@ package struct FlagParser: Sendable {
 }
 
 /// The flags and arguments of one command line.
-package struct ParsedFlags: Sendable {
+struct ParsedFlags: Sendable {
     /// What is no flag, in order.
-    package var arguments: [[UInt8]] = []
+    var arguments: [[UInt8]] = []
     /// How many of `arguments` stand before `--`; nil without one.
-    package var separator: Int?
+    var separator: Int?
 
     private let defaults: [String: FlagValue]
     private var given: [String: FlagValue] = [:]
 
-    package init(_ flags: [CommandFlag]) {
+    init(_ flags: [CommandFlag]) {
         defaults = Dictionary(flags.map { ($0.name, $0.defaultValue) }) { first, _ in first }
     }
 
@@ -112,15 +112,15 @@ package struct ParsedFlags: Sendable {
         }
     }
 
-    package func isGiven(_ name: String) -> Bool { given[name] != nil }
+    func isGiven(_ name: String) -> Bool { given[name] != nil }
 
-    package subscript(name: String) -> FlagValue? { given[name] ?? defaults[name] }
+    subscript(name: String) -> FlagValue? { given[name] ?? defaults[name] }
 
     /// The value of a flag of that kind. A flag that the command's table lacks reads as empty.
-    package func bool(_ name: String) -> Bool { if case .bool(let value)? = self[name] { value } else { false } }
-    package func int(_ name: String) -> Int64 { if case .int(let value)? = self[name] { value } else { 0 } }
-    package func duration(_ name: String) -> Duration {
+    func bool(_ name: String) -> Bool { if case .bool(let value)? = self[name] { value } else { false } }
+    func int(_ name: String) -> Int64 { if case .int(let value)? = self[name] { value } else { 0 } }
+    func duration(_ name: String) -> Duration {
         if case .duration(let value)? = self[name] { value } else { .zero }
     }
-    package func string(_ name: String) -> String { if case .string(let value)? = self[name] { value } else { "" } }
+    func string(_ name: String) -> String { if case .string(let value)? = self[name] { value } else { "" } }
 }

@@ -2,14 +2,14 @@ import Foundation
 import GoValues
 
 /// A program run to its end on our own standard output and error.
-package enum ChildProcess {
+enum ChildProcess {
     /// - Parameters:
     ///   - arguments: the program, looked up in `PATH` unless it names a path, and its arguments.
     ///   - variables: added to our environment, in place of those of the same name.
     ///   - onStart: gets the process id when the program has started.
     /// - Returns: what went wrong, in the words of Go's `os/exec`, and the status to end with because of it;
     ///   nil if it ended with status 0.
-    package static func run(
+    static func run(
         _ arguments: [[UInt8]], adding variables: [(name: String, value: String)],
         onStart: @escaping @Sendable (pid_t) -> Void = { _ in }
     ) async -> ChildFailure? {

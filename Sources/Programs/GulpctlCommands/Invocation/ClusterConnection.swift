@@ -6,17 +6,17 @@ import GRPC
 /// The cluster behind `--endpoints`. Calls go through the library's client, which finds a server that answers,
 /// repeats reads, and never repeats a write that may have been executed. `watch` takes a plain stream of it,
 /// since what it prints includes each answer's header.
-package actor ClusterConnection: EtcdConnection {
+actor ClusterConnection: EtcdConnection {
     private let options: GlobalOptions
     private let console: any Console
     private let endpoints: [Endpoint]
     private var client: EtcdClient
     private var isLoggedIn: Bool
-    /// What the cluster gave for `--user`, if it demands authentication.
+    /// The token for `--user`, if the cluster demands authentication.
     private var token: String?
     private var hasWarned = false
 
-    package init(_ options: GlobalOptions, console: any Console) throws {
+    init(_ options: GlobalOptions, console: any Console) throws {
         try options.checkServed()
         if options.isDebug { console.writeError(options.assignments) }
         endpoints = try Endpoint.list(options.endpoints)
@@ -27,7 +27,7 @@ package actor ClusterConnection: EtcdConnection {
         isLoggedIn = options.user.isEmpty
     }
 
-    package func call<Request, Response>(
+    func call<Request, Response>(
         _ method: EtcdMethod<Request, Response>, _ request: Request, mayRepeat: Bool, at endpoint: EtcdEndpoint?
     ) async throws -> Response {
         let deadline = ContinuousClock.now + options.commandTimeout
@@ -40,7 +40,7 @@ package actor ClusterConnection: EtcdConnection {
         }
     }
 
-    package func openWatchStream() async throws -> any WatchCall {
+    func openWatchStream() async throws -> any WatchCall {
         try await logIn()
         while true {
             do {
@@ -52,7 +52,7 @@ package actor ClusterConnection: EtcdConnection {
         }
     }
 
-    package func makeClient() async throws -> EtcdClient {
+    func makeClient() async throws -> EtcdClient {
         try await logIn()
         return try Self.client(of: endpoints, options, requireLeader: true, token: token)
     }
@@ -73,11 +73,11 @@ package actor ClusterConnection: EtcdConnection {
     /// The error in the words that etcdctl has for it. Whatever kept a call from being answered, when the time is
     /// up etcdctl says that it is up.
     private func rpcError(_ error: EtcdError, isTimeUp: Bool, isOfOneEndpoint: Bool) -> RPCError {
-        guard error.code == .unavailable, isTimeUp, !error.message.hasPrefix("etcdserver: ") else {
-            return RPCError(error.code, error.message)
+        guard error.code == .unavailable, isTimeUp, !error.isFromStore else {
+            return RPCError(error)
         }
         if !isOfOneEndpoint { warnOnce(error) }
-        return RPCError(.deadlineExceeded, error.message)
+        return RPCError(.deadlineExceeded, error.message, origin: .client)
     }
 
     /// Why nothing happens, said once.
@@ -102,10 +102,10 @@ package actor ClusterConnection: EtcdConnection {
             client = try Self.client(of: endpoints, options, requireLeader: false, token: token)
             self.token = token
             await former.close()
-        } catch let error as EtcdError where error.message == "etcdserver: authentication is not enabled" {
-            // Nobody is asked who they are.
+        } catch let error as EtcdError where error.loginReason == .authenticationNotEnabled {
+            // The cluster needs no login.
         } catch let error as EtcdError {
-            throw CommandFailure(RPCError(error.code, error.message).commandText, .badConnection)
+            throw CommandFailure(RPCError(error).commandText, .badConnection)
         }
         isLoggedIn = true
     }
@@ -121,6 +121,6 @@ private struct ClientWatchStream: WatchCall {
     func send(_ request: Etcdserverpb_WatchRequest) throws { try stream.send(request) }
 
     func next() async throws -> Etcdserverpb_WatchResponse? {
-        do { return try await stream.next() } catch { throw RPCError(error.code, error.message) }
+        do { return try await stream.next() } catch { throw RPCError(error) }
     }
 }

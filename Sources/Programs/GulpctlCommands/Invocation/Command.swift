@@ -1,21 +1,21 @@
 import EtcdClient
 
 /// A subcommand with its help, flags and action, or a group of subcommands, such as `lease`.
-package struct Command: Sendable {
+struct Command: Sendable {
     /// With the group's name before it: `lease grant`.
-    package let name: String
-    package let summary: String
+    let name: String
+    let summary: String
     /// The arguments, as in `KEY [RANGE_END]`.
-    package let arguments: String
+    let arguments: String
     let details: String
-    package let flags: [CommandFlag]
+    let flags: [CommandFlag]
     /// Of a group, its commands. They take the group's flags too.
-    package let subcommands: [Command]
+    let subcommands: [Command]
     /// The possible arguments, for shells to complete; empty: anything.
-    package let words: [String]
-    package let run: @Sendable (Invocation) async throws -> Void
+    let words: [String]
+    let run: @Sendable (Invocation) async throws -> Void
 
-    package init(
+    init(
         name: String, summary: String, arguments: String, details: String = "", flags: [CommandFlag],
         subcommands: [Command] = [], words: [String] = [],
         run: @escaping @Sendable (Invocation) async throws -> Void = { _ in }
@@ -31,9 +31,9 @@ package struct Command: Sendable {
     }
 
     /// The last word of the name.
-    package var word: Substring { name.split(separator: " ").last ?? "" }
+    var word: Substring { name.split(separator: " ").last ?? "" }
 
-    package static func group(_ name: String, _ summary: String, flags: [CommandFlag] = [], _ subcommands: [Command])
+    static func group(_ name: String, _ summary: String, flags: [CommandFlag] = [], _ subcommands: [Command])
         -> Command
     {
         Command(name: name, summary: summary, arguments: "COMMAND", flags: flags, subcommands: subcommands)
@@ -41,16 +41,16 @@ package struct Command: Sendable {
 }
 
 /// A command line that has been read, and the world in which it runs.
-package struct Invocation: Sendable {
-    package typealias Connect = @Sendable (GlobalOptions, any Console) throws -> any EtcdConnection
+struct Invocation: Sendable {
+    typealias Connect = @Sendable (GlobalOptions, any Console) throws -> any EtcdConnection
 
-    package let flags: ParsedFlags
-    package let options: GlobalOptions
+    let flags: ParsedFlags
+    let options: GlobalOptions
     let environment: [String: String]
-    package let console: any Console
-    package let connect: Connect
+    let console: any Console
+    let connect: Connect
 
-    package init(
+    init(
         flags: ParsedFlags, options: GlobalOptions, environment: [String: String], console: any Console,
         connect: @escaping Connect
     ) {
@@ -63,17 +63,17 @@ package struct Invocation: Sendable {
 
     /// The format asked for and a connection to the endpoints. Called when the command's own arguments have
     /// been found good, as their errors come first.
-    package func open() throws -> (any OutputFormat, any EtcdConnection) {
+    func open() throws -> (any OutputFormat, any EtcdConnection) {
         let format = try options.outputFormat()
         return (format, try connect(options, console))
     }
 
     /// An environment variable of gulpctl's, or the one of etcdctl's that it stands for.
-    package func variable(_ name: String) -> String? {
+    func variable(_ name: String) -> String? {
         let value = environment["GULPCTL_" + name] ?? environment["ETCDCTL_" + name]
         return value == "" ? nil : value
     }
 
     /// The argument at `index` as text.
-    package func argument(_ index: Int) -> String { String(decoding: flags.arguments[index], as: UTF8.self) }
+    func argument(_ index: Int) -> String { String(decoding: flags.arguments[index], as: UTF8.self) }
 }

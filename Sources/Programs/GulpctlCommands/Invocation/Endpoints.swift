@@ -1,14 +1,14 @@
 import EtcdClient
 
 /// One server of the cluster, and how the user wrote it.
-package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
-    package let text: String
-    package let address: EtcdEndpoint
+struct Endpoint: Sendable, Equatable, CustomStringConvertible {
+    let text: String
+    let address: EtcdEndpoint
 
-    package var description: String { address.description }
+    var description: String { address.description }
 
     /// Reads `host:port`, `[v6]:port`, `http://host:port`; a path after it means nothing, as for etcdctl.
-    package init(_ text: String) throws(CommandFailure) {
+    init(_ text: String) throws(CommandFailure) {
         self.text = text.trimmed
         guard !self.text.hasPrefix("https://") else {
             throw CommandFailure("endpoint \(text): TLS is not served yet; use http://", .badArguments)
@@ -17,7 +17,7 @@ package struct Endpoint: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// The endpoints that `--endpoints` lists, in order; empty places between commas are skipped.
-    package static func list(_ texts: [String]) throws(CommandFailure) -> [Endpoint] {
+    static func list(_ texts: [String]) throws(CommandFailure) -> [Endpoint] {
         var endpoints: [Endpoint] = []
         for text in texts where !text.trimmed.isEmpty { endpoints.append(try Endpoint(text)) }
         guard !endpoints.isEmpty else {

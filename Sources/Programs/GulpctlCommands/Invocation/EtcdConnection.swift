@@ -5,7 +5,7 @@ import EtcdClient
 ///
 /// Calls throw `RPCError` when the cluster refuses or does not answer in time, and `CommandFailure` when
 /// it cannot be asked at all.
-package protocol EtcdConnection: Sendable {
+protocol EtcdConnection: Sendable {
     /// - Parameters:
     ///   - mayRepeat: the request may be sent again although it may have been executed.
     ///   - endpoint: asks this server and no other.
@@ -19,7 +19,7 @@ package protocol EtcdConnection: Sendable {
 }
 
 extension EtcdConnection {
-    package func call<Request, Response>(
+    func call<Request, Response>(
         _ method: EtcdMethod<Request, Response>, _ request: Request, mayRepeat: Bool = false
     ) async throws -> Response {
         try await call(method, request, mayRepeat: mayRepeat, at: nil)
@@ -27,7 +27,7 @@ extension EtcdConnection {
 }
 
 /// One `Watch` call. Whoever reads `next` is one task; `send` may come from any.
-package protocol WatchCall: Sendable {
+protocol WatchCall: Sendable {
     func send(_ request: Etcdserverpb_WatchRequest) throws
     /// nil when the server ended the stream in good order.
     func next() async throws -> Etcdserverpb_WatchResponse?

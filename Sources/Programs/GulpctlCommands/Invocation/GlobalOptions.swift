@@ -5,17 +5,17 @@ import GoValues
 ///
 /// A flag's variable is its name in capitals with `GULPCTL_` or `ETCDCTL_` before it; the first wins, and a flag on the
 /// command line wins over both. (etcdctl refuses a flag whose variable is set.)
-package struct GlobalOptions: Sendable {
-    package var endpoints: [String] = []
+struct GlobalOptions: Sendable {
+    var endpoints: [String] = []
     /// How long one endpoint may take to answer a connection; zero: as long as the command may take.
     var dialTimeout: Duration
     /// How long one request may take.
-    package var commandTimeout: Duration
+    var commandTimeout: Duration
     var writeOut: String
     var isHex: Bool
     var isDebug: Bool
-    package var user: String
-    package var password: String
+    var user: String
+    var password: String
     /// How long a server may be silent, and how long it may then take to say that it lives.
     var keepaliveTime: Duration
     var keepaliveTimeout: Duration
@@ -24,7 +24,7 @@ package struct GlobalOptions: Sendable {
     /// The flags' texts as the command line and the environment set them, for `--debug` to show.
     private var texts: [(name: String, text: String)] = []
 
-    package static let flags: [CommandFlag] = [
+    static let flags: [CommandFlag] = [
         CommandFlag(name: "endpoints", defaultValue: .list(["127.0.0.1:2379"]), help: "servers to ask, tried in turn"),
         CommandFlag(
             name: "command-timeout", defaultValue: .duration(.seconds(5)),
@@ -60,7 +60,7 @@ package struct GlobalOptions: Sendable {
         "discovery-srv-name",
     ]
 
-    package init(_ parsed: ParsedFlags, _ environment: [String: String]) throws(CommandFailure) {
+    init(_ parsed: ParsedFlags, _ environment: [String: String]) throws(CommandFailure) {
         var values: [String: FlagValue] = [:]
         for flag in Self.flags {
             let value = try Self.value(of: flag, parsed, environment)
@@ -98,10 +98,10 @@ package struct GlobalOptions: Sendable {
     }
 
     /// How long connecting to one endpoint may take.
-    package var connectTimeout: Duration { dialTimeout > .zero ? dialTimeout : .seconds(3600) }
+    var connectTimeout: Duration { dialTimeout > .zero ? dialTimeout : .seconds(3600) }
 
     /// Whether the value of this flag is the argument after it. A flag that is not known takes one.
-    package static func takesNextArgument(_ argument: String, _ flags: [CommandFlag]) -> Bool {
+    static func takesNextArgument(_ argument: String, _ flags: [CommandFlag]) -> Bool {
         if argument.hasPrefix("--") {
             let name = argument.dropFirst(2)
             return !name.contains("=") && name != "help"
@@ -111,7 +111,7 @@ package struct GlobalOptions: Sendable {
         return argument.count == 2 && letter != "h" && !flags.contains { $0.letter == letter && $0.defaultValue.isBool }
     }
 
-    package func outputFormat() throws(CommandFailure) -> any OutputFormat {
+    func outputFormat() throws(CommandFailure) -> any OutputFormat {
         switch writeOut {
         case "simple": SimpleFormat(isHex: isHex)
         case "json": JSONFormat(isHex: isHex)

@@ -1,8 +1,8 @@
 import GoValues
 
 /// The help texts.
-package enum Help {
-    package static func overview(_ commands: [Command]) -> String {
+enum Help {
+    static func overview(_ commands: [Command]) -> String {
         let lines = commandLines(commands.flatMap { $0.subcommands.isEmpty ? [$0] : $0.subcommands })
         return """
             gulpctl speaks to a gulpd or etcd cluster.
@@ -19,7 +19,7 @@ package enum Help {
             """
     }
 
-    package static func text(of command: Command) -> String {
+    static func text(of command: Command) -> String {
         let subcommands =
             command.subcommands.isEmpty ? "" : "Commands:\n\(commandLines(command.subcommands))\n"
         let arguments = command.arguments.isEmpty ? "" : " \(command.arguments)"

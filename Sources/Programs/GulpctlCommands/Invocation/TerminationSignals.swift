@@ -3,7 +3,7 @@ import Foundation
 import Synchronization
 
 /// SIGINT and SIGTERM as something to wait for, so that what is held can be given back.
-package final class TerminationSignals: Sendable {
+final class TerminationSignals: Sendable {
     private struct State {
         var hasArrived = false
         var waiters: [Int: CheckedContinuation<Void, Never>] = [:]
@@ -13,7 +13,7 @@ package final class TerminationSignals: Sendable {
     private let state = Mutex(State())
 
     /// From here on neither signal ends the process by itself.
-    package init() {
+    init() {
         for number in [SIGINT, SIGTERM] {
             // The default action would end the process before the source is told.
             signal(number, SIG_IGN)
@@ -27,7 +27,7 @@ package final class TerminationSignals: Sendable {
     }
 
     /// Returns when one of them has come; throws when the task is cancelled.
-    package func wait() async throws {
+    func wait() async throws {
         let id = state.withLock { state in
             state.nextWaiter += 1
             return state.nextWaiter

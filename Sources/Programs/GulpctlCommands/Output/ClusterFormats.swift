@@ -2,7 +2,7 @@ import EtcdAPI
 import GoValues
 
 /// The part of a format that shows members and endpoints.
-package protocol ClusterFormat: MemberChangeFormat {
+protocol ClusterFormat: MemberChangeFormat {
     func bytes(_ response: Etcdserverpb_MemberListResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ statuses: [EndpointStatus]) throws(CommandFailure) -> [UInt8]
     func bytes(_ hashes: [EndpointHash]) throws(CommandFailure) -> [UInt8]
@@ -11,45 +11,35 @@ package protocol ClusterFormat: MemberChangeFormat {
 }
 
 /// What an endpoint says of itself.
-package struct EndpointStatus: Sendable {
-    package var endpoint: String
-    package var response: Etcdserverpb_StatusResponse
-
-    package init(endpoint: String, response: Etcdserverpb_StatusResponse) {
-        self.endpoint = endpoint
-        self.response = response
-    }
+struct EndpointStatus: Sendable {
+    var endpoint: String
+    var response: Etcdserverpb_StatusResponse
 }
 
 /// The hash of what an endpoint holds.
-package struct EndpointHash: Sendable {
-    package var endpoint: String
-    package var response: Etcdserverpb_HashKVResponse
-
-    package init(endpoint: String, response: Etcdserverpb_HashKVResponse) {
-        self.endpoint = endpoint
-        self.response = response
-    }
+struct EndpointHash: Sendable {
+    var endpoint: String
+    var response: Etcdserverpb_HashKVResponse
 }
 
 /// Whether an endpoint could do a read that needs the cluster.
-package struct EndpointHealth: Sendable, Equatable {
-    package var endpoint: String
-    package var took: Duration
+struct EndpointHealth: Sendable, Equatable {
+    var endpoint: String
+    var took: Duration
     /// What is wrong; empty for a healthy one.
-    package var error = ""
+    var error = ""
 
-    package init(endpoint: String, took: Duration, error: String = "") {
+    init(endpoint: String, took: Duration, error: String = "") {
         self.endpoint = endpoint
         self.took = took
         self.error = error
     }
 
-    package var isHealthy: Bool { error.isEmpty }
+    var isHealthy: Bool { error.isEmpty }
 }
 
 /// What the simple format and the table show, cell by cell.
-package enum ClusterRows {
+enum ClusterRows {
     static func of(_ response: Etcdserverpb_MemberListResponse) -> [[String]] {
         response.members.map { member in
             [
@@ -79,7 +69,7 @@ package enum ClusterRows {
     static func hex(_ id: UInt64) -> String { String(id, radix: 16) }
 
     /// Two digits, in powers of 1000: `9.5 kB`, `20 kB`.
-    package static func size(_ bytes: Int64) -> String {
+    static func size(_ bytes: Int64) -> String {
         guard bytes >= 10 else { return "\(max(bytes, 0)) B" }
         var scale: Int64 = 1
         var unit = 0
@@ -94,11 +84,11 @@ package enum ClusterRows {
 }
 
 extension SimpleFormat {
-    package func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] { lines(ClusterRows.of(response)) }
-    package func bytes(_ statuses: [EndpointStatus]) -> [UInt8] { lines(ClusterRows.of(statuses)) }
-    package func bytes(_ hashes: [EndpointHash]) -> [UInt8] { lines(ClusterRows.of(hashes)) }
+    func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] { lines(ClusterRows.of(response)) }
+    func bytes(_ statuses: [EndpointStatus]) -> [UInt8] { lines(ClusterRows.of(statuses)) }
+    func bytes(_ hashes: [EndpointHash]) -> [UInt8] { lines(ClusterRows.of(hashes)) }
 
-    package func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
+    func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
         healths.filter(\.isHealthy).flatMap { health in
             let took = GoDuration.text(of: health.took)
             return Array(
@@ -112,11 +102,11 @@ extension SimpleFormat {
 }
 
 extension TableFormat {
-    package func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] {
         table(["ID", "STATUS", "NAME", "PEER ADDRS", "CLIENT ADDRS", "IS LEARNER"], ClusterRows.of(response))
     }
 
-    package func bytes(_ statuses: [EndpointStatus]) -> [UInt8] {
+    func bytes(_ statuses: [EndpointStatus]) -> [UInt8] {
         let titles = [
             "ENDPOINT", "ID", "VERSION", "DB SIZE", "IS LEADER", "IS LEARNER", "RAFT TERM", "RAFT INDEX",
             "RAFT APPLIED INDEX", "ERRORS",
@@ -124,15 +114,15 @@ extension TableFormat {
         return table(titles, ClusterRows.of(statuses))
     }
 
-    package func bytes(_ hashes: [EndpointHash]) -> [UInt8] { table(["ENDPOINT", "HASH"], ClusterRows.of(hashes)) }
+    func bytes(_ hashes: [EndpointHash]) -> [UInt8] { table(["ENDPOINT", "HASH"], ClusterRows.of(hashes)) }
 
-    package func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
+    func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
         table(["ENDPOINT", "HEALTH", "TOOK", "ERROR"], ClusterRows.of(healths))
     }
 }
 
 extension FieldsFormat {
-    package func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         for member in response.members {
             lines.addMember(
@@ -142,7 +132,7 @@ extension FieldsFormat {
         return lines.bytes
     }
 
-    package func bytes(_ statuses: [EndpointStatus]) -> [UInt8] {
+    func bytes(_ statuses: [EndpointStatus]) -> [UInt8] {
         statuses.flatMap { status in
             let response = status.response
             var lines = FieldLines(response.header)
@@ -160,7 +150,7 @@ extension FieldsFormat {
         }
     }
 
-    package func bytes(_ hashes: [EndpointHash]) -> [UInt8] {
+    func bytes(_ hashes: [EndpointHash]) -> [UInt8] {
         hashes.flatMap { hash in
             var lines = FieldLines(hash.response.header)
             lines.add("Endpoint", QuotedBytes.quote(hash.endpoint))
@@ -170,7 +160,7 @@ extension FieldsFormat {
         }
     }
 
-    package func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
+    func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
         healths.flatMap { health in
             var lines = FieldLines()
             lines.add("Endpoint", QuotedBytes.quote(health.endpoint))
@@ -184,7 +174,7 @@ extension FieldsFormat {
 }
 
 extension JSONFormat {
-    package func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_MemberListResponse) -> [UInt8] {
         if isHex { return hexBytes(response) }
         var object = JSONObject()
         if response.hasHeader { object.add("header", response.header.json) }
@@ -216,7 +206,7 @@ extension JSONFormat {
         return object.line
     }
 
-    package func bytes(_ statuses: [EndpointStatus]) -> [UInt8] {
+    func bytes(_ statuses: [EndpointStatus]) -> [UInt8] {
         list(statuses) { status in
             let response = status.response
             var answer = JSONObject()
@@ -234,7 +224,7 @@ extension JSONFormat {
         }
     }
 
-    package func bytes(_ hashes: [EndpointHash]) -> [UInt8] {
+    func bytes(_ hashes: [EndpointHash]) -> [UInt8] {
         list(hashes) { hash in
             var answer = JSONObject()
             if hash.response.hasHeader { answer.add("header", hash.response.header.json) }
@@ -244,7 +234,7 @@ extension JSONFormat {
         }
     }
 
-    package func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
+    func bytes(_ healths: [EndpointHealth]) -> [UInt8] {
         list(healths) { health in
             var object = JSONObject()
             object.add("endpoint", JSONObject.quote(health.endpoint))
@@ -268,10 +258,10 @@ extension JSONFormat {
 }
 
 extension ProtobufFormat {
-    package func bytes(_ response: Etcdserverpb_MemberListResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_MemberListResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response)
     }
-    package func bytes(_ statuses: [EndpointStatus]) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
-    package func bytes(_ hashes: [EndpointHash]) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
-    package func bytes(_ healths: [EndpointHealth]) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ statuses: [EndpointStatus]) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ hashes: [EndpointHash]) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ healths: [EndpointHealth]) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
 }

@@ -2,7 +2,7 @@ import EtcdClient
 import GRPC
 
 /// The exit statuses of etcdctl.
-package enum ExitStatus: Int32, Sendable {
+enum ExitStatus: Int32, Sendable {
     case success = 0
     /// The server refused, or could not be reached in time.
     case error = 1
@@ -19,20 +19,20 @@ package enum ExitStatus: Int32, Sendable {
 }
 
 /// Why a command ends: what stands after `Error: `, and the exit status.
-package struct CommandFailure: Error, Equatable {
-    package var text: String
-    package var status: ExitStatus
+struct CommandFailure: Error, Equatable {
+    var text: String
+    var status: ExitStatus
 
-    package init(_ text: String, _ status: ExitStatus) {
+    init(_ text: String, _ status: ExitStatus) {
         self.text = text
         self.status = status
     }
 
-    package init(_ error: any Error) {
+    init(_ error: any Error) {
         switch error {
         case let failure as CommandFailure: self = failure
         case let error as RPCError: self.init(error.commandText, .error)
-        case let error as EtcdError: self.init(RPCError(error.code, error.message).commandText, .error)
+        case let error as EtcdError: self.init(RPCError(error).commandText, .error)
         case is CancellationError: self.init("context canceled", .error)
         default: self.init("\(error)", .error)
         }
@@ -40,37 +40,26 @@ package struct CommandFailure: Error, Equatable {
 }
 
 /// A program that we ran ended badly; we end with its status.
-package struct ChildFailure: Error, Equatable {
-    package var text: String
-    package var status: Int32
-
-    package init(text: String, status: Int32) {
-        self.text = text
-        self.status = status
-    }
+struct ChildFailure: Error, Equatable {
+    var text: String
+    var status: Int32
 }
 
 /// A command line that cannot be read; shown with the way to the help.
-package struct UsageFailure: Error {
-    package var text: String
+struct UsageFailure: Error {
+    var text: String
     /// The command that prints the help meant.
-    package var help: String
-
-    package init(text: String, help: String) {
-        self.text = text
-        self.help = help
-    }
+    var help: String
 }
 
 /// The command has printed its complaint already, and ends with status 1.
-package struct SilentFailure: Error {
-    package init() {}
+struct SilentFailure: Error {
 }
 
 extension RPCError {
     /// The error as etcdctl prints it: the store's own errors by their text alone, others with their gRPC code.
-    package var commandText: String {
-        if message.hasPrefix("etcdserver: ") { return message }
+    var commandText: String {
+        if isFromStore { return message }
         return code == .deadlineExceeded ? "context deadline exceeded" : description
     }
 }

@@ -1,7 +1,7 @@
 import Foundation
 
 /// Where a command's words go and where it reads: the process's own streams, or a test's.
-package protocol Console: Sendable {
+protocol Console: Sendable {
     /// Standard output, at once and unbuffered.
     func write(_ bytes: [UInt8])
     func writeError(_ text: String)
@@ -12,22 +12,20 @@ package protocol Console: Sendable {
 }
 
 extension Console {
-    package func write(_ text: String) { write(Array(text.utf8)) }
+    func write(_ text: String) { write(Array(text.utf8)) }
 }
 
-package struct StandardConsole: Console {
-    package init() {}
+struct StandardConsole: Console {
+    func write(_ bytes: [UInt8]) { Self.write(bytes, to: STDOUT_FILENO) }
+    func writeError(_ text: String) { Self.write(Array(text.utf8), to: STDERR_FILENO) }
 
-    package func write(_ bytes: [UInt8]) { Self.write(bytes, to: STDOUT_FILENO) }
-    package func writeError(_ text: String) { Self.write(Array(text.utf8), to: STDERR_FILENO) }
-
-    package func readToEnd() -> [UInt8] {
+    func readToEnd() -> [UInt8] {
         var input: [UInt8] = []
         while let chunk = Self.readChunk() { input += chunk }
         return input
     }
 
-    package func lines() -> AsyncStream<[UInt8]> {
+    func lines() -> AsyncStream<[UInt8]> {
         AsyncStream { lines in
             // A thread of its own: reading a terminal blocks for as long as its user thinks.
             Thread.detachNewThread {

@@ -2,10 +2,8 @@ import EtcdAPI
 import GoValues
 
 /// Every field of an answer on a line of its own, `"Name" : value`, byte strings quoted.
-package struct FieldsFormat: OutputFormat {
-    package init() {}
-
-    package func bytes(_ response: Etcdserverpb_RangeResponse) -> [UInt8] {
+struct FieldsFormat: OutputFormat {
+    func bytes(_ response: Etcdserverpb_RangeResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         for kv in response.kvs { lines.add(kv) }
         lines.add("More", response.more)
@@ -13,20 +11,20 @@ package struct FieldsFormat: OutputFormat {
         return lines.bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_PutResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_PutResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         if response.hasPrevKv { lines.add(response.prevKv, prefix: "Prev") }
         return lines.bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_DeleteRangeResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_DeleteRangeResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         lines.add("Deleted", response.deleted)
         for kv in response.prevKvs { lines.add(kv, prefix: "Prev") }
         return lines.bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_TxnResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_TxnResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         lines.add("Succeeded", response.succeeded)
         return lines.bytes
@@ -41,7 +39,7 @@ package struct FieldsFormat: OutputFormat {
             }
     }
 
-    package func bytes(_ response: Etcdserverpb_WatchResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_WatchResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         for event in response.events {
             lines.add("Type", event.type.name)
@@ -53,25 +51,25 @@ package struct FieldsFormat: OutputFormat {
 }
 
 /// Lines under construction.
-package struct FieldLines {
-    package private(set) var bytes: [UInt8] = []
+struct FieldLines {
+    private(set) var bytes: [UInt8] = []
 
-    package init() {}
+    init() {}
 
-    package init(_ header: Etcdserverpb_ResponseHeader) {
+    init(_ header: Etcdserverpb_ResponseHeader) {
         add("ClusterID", header.clusterID)
         add("MemberID", header.memberID)
         add("Revision", header.revision)
         add("RaftTerm", header.raftTerm)
     }
 
-    package mutating func add(_ name: String, _ value: some CustomStringConvertible) {
+    mutating func add(_ name: String, _ value: some CustomStringConvertible) {
         bytes += "\"\(name)\" : \(value)\n".utf8
     }
 
     mutating func addEmptyLine() { bytes.append(UInt8(ascii: "\n")) }
 
-    package mutating func addMember(
+    mutating func addMember(
         _ id: UInt64, _ name: String, _ peerURLs: [String], _ clientURLs: [String], isLearner: Bool
     ) {
         add("ID", id)
@@ -81,7 +79,7 @@ package struct FieldLines {
         add("IsLearner", isLearner)
     }
 
-    package mutating func add(_ kv: Mvccpb_KeyValue, prefix: String = "") {
+    mutating func add(_ kv: Mvccpb_KeyValue, prefix: String = "") {
         add(prefix + "Key", QuotedBytes.quote(kv.key))
         add(prefix + "CreateRevision", kv.createRevision)
         add(prefix + "ModRevision", kv.modRevision)

@@ -4,19 +4,19 @@ import Foundation
 /// JSON as Go's encoder makes it of etcd's messages: byte strings in base64, integers as numbers, fields in
 /// the messages' order, those at their default left out. That is not protobuf's JSON mapping, in which
 /// 64-bit integers are strings. A watch's answer has the field names of etcd's client library.
-package struct JSONFormat: OutputFormat {
+struct JSONFormat: OutputFormat {
     /// `--hex` was given; the members' list heeds it.
     var isHex = false
 
-    package init(isHex: Bool = false) {
+    init(isHex: Bool = false) {
         self.isHex = isHex
     }
 
-    package func bytes(_ response: Etcdserverpb_RangeResponse) -> [UInt8] { object(response).line }
-    package func bytes(_ response: Etcdserverpb_PutResponse) -> [UInt8] { object(response).line }
-    package func bytes(_ response: Etcdserverpb_DeleteRangeResponse) -> [UInt8] { object(response).line }
+    func bytes(_ response: Etcdserverpb_RangeResponse) -> [UInt8] { object(response).line }
+    func bytes(_ response: Etcdserverpb_PutResponse) -> [UInt8] { object(response).line }
+    func bytes(_ response: Etcdserverpb_DeleteRangeResponse) -> [UInt8] { object(response).line }
 
-    package func bytes(_ response: Etcdserverpb_TxnResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_TxnResponse) -> [UInt8] {
         var object = JSONObject()
         if response.hasHeader { object.add("header", response.header.json) }
         if response.succeeded { object.add("succeeded", "true") }
@@ -59,7 +59,7 @@ package struct JSONFormat: OutputFormat {
         return object
     }
 
-    package func bytes(_ response: Etcdserverpb_WatchResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_WatchResponse) -> [UInt8] {
         var object = JSONObject()
         object.add("Header", response.header.json)
         // An answer that the client made up itself, on the end of its stream, has neither header nor events.
@@ -73,44 +73,44 @@ package struct JSONFormat: OutputFormat {
 }
 
 /// A JSON object under construction. Names need no escaping: they are field names.
-package struct JSONObject {
+struct JSONObject {
     private var members: [String] = []
 
-    package init() {}
+    init() {}
 
     /// Begins with the fields of a header.
-    package init(_ header: Etcdserverpb_ResponseHeader) {
+    init(_ header: Etcdserverpb_ResponseHeader) {
         add("cluster_id", header.clusterID)
         add("member_id", header.memberID)
         add("revision", header.revision)
         add("raft_term", header.raftTerm)
     }
 
-    package var text: String { "{" + members.joined(separator: ",") + "}" }
-    package var line: [UInt8] { Array((text + "\n").utf8) }
+    var text: String { "{" + members.joined(separator: ",") + "}" }
+    var line: [UInt8] { Array((text + "\n").utf8) }
 
-    package mutating func add(_ name: String, _ json: String) { members.append("\"\(name)\":\(json)") }
+    mutating func add(_ name: String, _ json: String) { members.append("\"\(name)\":\(json)") }
 
     /// Left out when zero.
-    package mutating func add(_ name: String, _ number: some FixedWidthInteger) {
+    mutating func add(_ name: String, _ number: some FixedWidthInteger) {
         if number != 0 { add(name, "\(number)") }
     }
 
     /// Left out when empty.
-    package mutating func add(_ name: String, _ bytes: Data) {
+    mutating func add(_ name: String, _ bytes: Data) {
         if !bytes.isEmpty { add(name, "\"\(bytes.base64EncodedString())\"") }
     }
 
     /// Left out when empty.
-    package mutating func add(_ name: String, text: String) {
+    mutating func add(_ name: String, text: String) {
         if !text.isEmpty { add(name, Self.quote(text)) }
     }
 
-    package static func array(_ elements: [String]) -> String { "[" + elements.joined(separator: ",") + "]" }
-    package static func array(of texts: [String]) -> String { array(texts.map(quote)) }
+    static func array(_ elements: [String]) -> String { "[" + elements.joined(separator: ",") + "]" }
+    static func array(of texts: [String]) -> String { array(texts.map(quote)) }
 
     /// Text in quotes, escaped as Go's encoder does, which writes for HTML as well.
-    package static func quote(_ text: String) -> String {
+    static func quote(_ text: String) -> String {
         var quoted = "\""
         for scalar in text.unicodeScalars {
             switch scalar {

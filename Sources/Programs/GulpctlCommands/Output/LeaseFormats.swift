@@ -2,7 +2,7 @@ import EtcdAPI
 import GoValues
 
 /// The part of a format that shows what leases' commands were answered.
-package protocol LeaseFormat: Sendable {
+protocol LeaseFormat: Sendable {
     func bytes(_ response: Etcdserverpb_LeaseGrantResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) throws(CommandFailure) -> [UInt8]
     func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) throws(CommandFailure) -> [UInt8]
@@ -11,9 +11,9 @@ package protocol LeaseFormat: Sendable {
     func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) throws(CommandFailure) -> [UInt8]
 }
 
-package enum LeaseFormats {
+enum LeaseFormats {
     /// A lease's id as etcdctl prints it: 16 hexadecimal digits or, of one that is negative, a sign and 15 or more.
-    package static func id(_ lease: Int64) -> String {
+    static func id(_ lease: Int64) -> String {
         let digits = String(lease.magnitude, radix: 16)
         let sign = lease < 0 ? "-" : ""
         return sign + String(repeating: "0", count: max(0, 16 - sign.count - digits.count)) + digits
@@ -21,19 +21,19 @@ package enum LeaseFormats {
 }
 
 extension SimpleFormat {
-    package func bytes(_ response: Etcdserverpb_LeaseGrantResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseGrantResponse) -> [UInt8] {
         Array("lease \(LeaseFormats.id(response.id)) granted with TTL(\(response.ttl)s)\n".utf8)
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) -> [UInt8] {
         Array("lease \(LeaseFormats.id(lease)) revoked\n".utf8)
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) -> [UInt8] {
         Array("lease \(LeaseFormats.id(response.id)) keepalived with TTL(\(response.ttl))\n".utf8)
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) -> [UInt8] {
         let lease = "lease \(LeaseFormats.id(response.id))"
         if response.grantedTtl == 0, response.ttl == -1 { return Array("\(lease) already expired\n".utf8) }
         var line = Array("\(lease) granted with TTL(\(response.grantedTtl)s), remaining(\(response.ttl)s)".utf8)
@@ -44,32 +44,32 @@ extension SimpleFormat {
         return line + [UInt8(ascii: "\n")]
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) -> [UInt8] {
         let ids = response.leases.map { LeaseFormats.id($0.id) + "\n" }
         return Array("found \(ids.count) leases\n\(ids.joined())".utf8)
     }
 }
 
 extension FieldsFormat {
-    package func bytes(_ response: Etcdserverpb_LeaseGrantResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseGrantResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         lines.add("ID", response.id)
         lines.add("TTL", response.ttl)
         return lines.bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) -> [UInt8] {
         FieldLines(response.header).bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         lines.add("ID", response.id)
         lines.add("TTL", response.ttl)
         return lines.bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) -> [UInt8] {
         var lines = FieldLines(response.header)
         lines.add("ID", response.id)
         lines.add("TTL", response.ttl)
@@ -78,7 +78,7 @@ extension FieldsFormat {
         return lines.bytes
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) -> [UInt8] {
         var lines = FieldLines(response.header)
         for lease in response.leases { lines.add("ID", lease.id) }
         return lines.bytes
@@ -87,7 +87,7 @@ extension FieldsFormat {
 
 /// These answers have the field names of etcd's client library, after those of their header.
 extension JSONFormat {
-    package func bytes(_ response: Etcdserverpb_LeaseGrantResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseGrantResponse) -> [UInt8] {
         var object = JSONObject(response.header)
         object.add("ID", "\(response.id)")
         object.add("TTL", "\(response.ttl)")
@@ -95,20 +95,20 @@ extension JSONFormat {
         return object.line
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) -> [UInt8] {
         var object = JSONObject()
         if response.hasHeader { object.add("header", response.header.json) }
         return object.line
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) -> [UInt8] {
         var object = JSONObject(response.header)
         object.add("ID", "\(response.id)")
         object.add("TTL", "\(response.ttl)")
         return object.line
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) -> [UInt8] {
         var object = JSONObject(response.header)
         object.add("id", "\(response.id)")
         object.add("ttl", "\(response.ttl)")
@@ -118,7 +118,7 @@ extension JSONFormat {
         return object.line
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) -> [UInt8] {
         var object = JSONObject(response.header)
         object.add("leases", JSONObject.array(response.leases.map { #"{"id":\#($0.id)}"# }))
         return object.line
@@ -127,49 +127,49 @@ extension JSONFormat {
 
 /// etcdctl encodes no more of these than their header, and of a revocation not even that.
 extension ProtobufFormat {
-    package func bytes(_ response: Etcdserverpb_LeaseGrantResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseGrantResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response.header)
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) throws(CommandFailure)
+    func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) throws(CommandFailure)
         -> [UInt8]
     {
         throw Self.refusal
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response.header)
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) throws(CommandFailure)
+    func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) throws(CommandFailure)
         -> [UInt8]
     {
         try encode(response.header)
     }
 
-    package func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response.header)
     }
 }
 
 extension TableFormat {
-    package func bytes(_ response: Etcdserverpb_LeaseGrantResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseGrantResponse) throws(CommandFailure) -> [UInt8] {
         throw Self.refusal
     }
-    package func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) throws(CommandFailure)
+    func bytes(_ response: Etcdserverpb_LeaseRevokeResponse, revoked lease: Int64) throws(CommandFailure)
         -> [UInt8]
     {
         throw Self.refusal
     }
-    package func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseKeepAliveResponse) throws(CommandFailure) -> [UInt8] {
         throw Self.refusal
     }
-    package func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) throws(CommandFailure)
+    func bytes(_ response: Etcdserverpb_LeaseTimeToLiveResponse, showsKeys: Bool) throws(CommandFailure)
         -> [UInt8]
     {
         throw Self.refusal
     }
-    package func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_LeaseLeasesResponse) throws(CommandFailure) -> [UInt8] {
         throw Self.refusal
     }
 }

@@ -1,7 +1,7 @@
 import EtcdAPI
 
 /// The part of a format that shows alarms and a change of leader.
-package protocol MaintenanceFormat: Sendable {
+protocol MaintenanceFormat: Sendable {
     func bytes(_ response: Etcdserverpb_AlarmResponse) throws(CommandFailure) -> [UInt8]
     func bytes(
         _ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64
@@ -10,7 +10,7 @@ package protocol MaintenanceFormat: Sendable {
 
 extension Etcdserverpb_AlarmType {
     /// `NOSPACE` or `CORRUPT`; one that a newer server made up is its number.
-    package var name: String {
+    var name: String {
         switch self {
         case .none: "NONE"
         case .nospace: "NOSPACE"
@@ -21,7 +21,7 @@ extension Etcdserverpb_AlarmType {
 }
 
 extension SimpleFormat {
-    package func bytes(_ response: Etcdserverpb_AlarmResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_AlarmResponse) -> [UInt8] {
         response.alarms.flatMap { alarm in
             // Protobuf's text form, in which a field at its default is left out.
             let member = alarm.memberID == 0 ? "" : "memberID:\(alarm.memberID) "
@@ -30,13 +30,13 @@ extension SimpleFormat {
         }
     }
 
-    package func bytes(_ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64) -> [UInt8] {
         Array("Leadership transferred from \(String(leader, radix: 16)) to \(String(target, radix: 16))\n".utf8)
     }
 }
 
 extension FieldsFormat {
-    package func bytes(_ response: Etcdserverpb_AlarmResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_AlarmResponse) -> [UInt8] {
         var lines = response.hasHeader ? FieldLines(response.header) : FieldLines()
         for alarm in response.alarms {
             lines.add("MemberID", alarm.memberID)
@@ -46,7 +46,7 @@ extension FieldsFormat {
         return lines.bytes
     }
 
-    package func bytes(
+    func bytes(
         _ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64
     ) throws(CommandFailure) -> [UInt8] {
         throw CommandFailure("fields not supported as output format", .badFeature)
@@ -54,7 +54,7 @@ extension FieldsFormat {
 }
 
 extension JSONFormat {
-    package func bytes(_ response: Etcdserverpb_AlarmResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_AlarmResponse) -> [UInt8] {
         var object = JSONObject()
         if response.hasHeader { object.add("header", response.header.json) }
         let alarms = response.alarms.map { alarm in
@@ -67,7 +67,7 @@ extension JSONFormat {
         return object.line
     }
 
-    package func bytes(_ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64) -> [UInt8] {
         var object = JSONObject()
         if response.hasHeader { object.add("header", response.header.json) }
         return object.line
@@ -75,17 +75,17 @@ extension JSONFormat {
 }
 
 extension ProtobufFormat {
-    package func bytes(_ response: Etcdserverpb_AlarmResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_AlarmResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response)
     }
-    package func bytes(
+    func bytes(
         _ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64
     ) throws(CommandFailure) -> [UInt8] { try encode(response) }
 }
 
 extension TableFormat {
-    package func bytes(_ response: Etcdserverpb_AlarmResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
-    package func bytes(
+    func bytes(_ response: Etcdserverpb_AlarmResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(
         _ response: Etcdserverpb_MoveLeaderResponse, from leader: UInt64, to target: UInt64
     ) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
 }

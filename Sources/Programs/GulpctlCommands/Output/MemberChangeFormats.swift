@@ -2,7 +2,7 @@ import EtcdAPI
 import GoValues
 
 /// The answer to a change of the members.
-package enum MemberChangeAnswer: Sendable {
+enum MemberChangeAnswer: Sendable {
     /// The cluster does not know the name yet; it is only printed.
     case added(name: String, Etcdserverpb_MemberAddResponse)
     case removed(UInt64, Etcdserverpb_MemberRemoveResponse)
@@ -20,12 +20,12 @@ package enum MemberChangeAnswer: Sendable {
 }
 
 /// The part of a format that shows changes of the members.
-package protocol MemberChangeFormat: Sendable {
+protocol MemberChangeFormat: Sendable {
     func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8]
 }
 
 extension SimpleFormat {
-    package func bytes(_ answer: MemberChangeAnswer) -> [UInt8] {
+    func bytes(_ answer: MemberChangeAnswer) -> [UInt8] {
         func padded(_ id: UInt64) -> Substring {
             (String(repeating: " ", count: 16) + String(id, radix: 16)).suffix(16)
         }
@@ -60,7 +60,7 @@ extension SimpleFormat {
 }
 
 extension JSONFormat {
-    package func bytes(_ answer: MemberChangeAnswer) -> [UInt8] {
+    func bytes(_ answer: MemberChangeAnswer) -> [UInt8] {
         var object = JSONObject()
         object.add("header", answer.cluster.header.json)
         if case .added(_, let response) = answer { object.add("member", response.member.json) }
@@ -70,7 +70,7 @@ extension JSONFormat {
 }
 
 extension ProtobufFormat {
-    package func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8] {
         switch answer {
         case .added(_, let response): try encode(response)
         case .removed(_, let response): try encode(response)
@@ -81,13 +81,13 @@ extension ProtobufFormat {
 }
 
 extension FieldsFormat {
-    package func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8] {
         throw CommandFailure("fields not supported as output format", .badFeature)
     }
 }
 
 extension TableFormat {
-    package func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ answer: MemberChangeAnswer) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
 }
 
 extension Etcdserverpb_Member {

@@ -1,7 +1,7 @@
 import EtcdAPI
 
 /// How answers become bytes on standard output: one type for each value of `--write-out`.
-package protocol OutputFormat: LeaseFormat, ClusterFormat, MaintenanceFormat {
+protocol OutputFormat: LeaseFormat, ClusterFormat, MaintenanceFormat {
     func bytes(_ response: Etcdserverpb_RangeResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ response: Etcdserverpb_PutResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ response: Etcdserverpb_DeleteRangeResponse) throws(CommandFailure) -> [UInt8]
@@ -12,7 +12,7 @@ package protocol OutputFormat: LeaseFormat, ClusterFormat, MaintenanceFormat {
 
 extension Mvccpb_Event.EventType {
     /// `PUT` or `DELETE`; a type that a newer server made up is its number.
-    package var name: String {
+    var name: String {
         switch self {
         case .put: "PUT"
         case .delete: "DELETE"

@@ -1,19 +1,17 @@
 import EtcdAPI
 
 /// The answer's message itself, encoded, with nothing around it.
-package struct ProtobufFormat: OutputFormat {
-    package init() {}
-
-    package func bytes(_ response: Etcdserverpb_RangeResponse) throws(CommandFailure) -> [UInt8] {
+struct ProtobufFormat: OutputFormat {
+    func bytes(_ response: Etcdserverpb_RangeResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response)
     }
-    package func bytes(_ response: Etcdserverpb_PutResponse) throws(CommandFailure) -> [UInt8] { try encode(response) }
-    package func bytes(_ response: Etcdserverpb_DeleteRangeResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_PutResponse) throws(CommandFailure) -> [UInt8] { try encode(response) }
+    func bytes(_ response: Etcdserverpb_DeleteRangeResponse) throws(CommandFailure) -> [UInt8] {
         try encode(response)
     }
-    package func bytes(_ response: Etcdserverpb_TxnResponse) throws(CommandFailure) -> [UInt8] { try encode(response) }
+    func bytes(_ response: Etcdserverpb_TxnResponse) throws(CommandFailure) -> [UInt8] { try encode(response) }
 
-    package func bytes(_ response: Etcdserverpb_WatchResponse) throws(CommandFailure) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_WatchResponse) throws(CommandFailure) -> [UInt8] {
         var shown = Etcdserverpb_WatchResponse()
         shown.header = response.header
         shown.created = response.created
@@ -23,7 +21,7 @@ package struct ProtobufFormat: OutputFormat {
         return try encode(shown)
     }
 
-    package static let refusal = CommandFailure("protobuf not supported as output format", .badFeature)
+    static let refusal = CommandFailure("protobuf not supported as output format", .badFeature)
 
     func encode(_ message: some SwiftProtobuf.Message) throws(CommandFailure) -> [UInt8] {
         do { return try message.serializedBytes() } catch { throw CommandFailure("\(error)", .error) }

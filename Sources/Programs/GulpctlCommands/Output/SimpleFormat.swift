@@ -3,30 +3,30 @@ import Foundation
 import GoValues
 
 /// For people and shell scripts: keys and values as they are, a line each.
-package struct SimpleFormat: OutputFormat {
+struct SimpleFormat: OutputFormat {
     /// Keys and values as `\x` and two digits a byte.
     var isHex = false
     /// Of what `get` found, the values only.
-    package var showsValuesOnly = false
+    var showsValuesOnly = false
 
-    package init(isHex: Bool = false, showsValuesOnly: Bool = false) {
+    init(isHex: Bool = false, showsValuesOnly: Bool = false) {
         self.isHex = isHex
         self.showsValuesOnly = showsValuesOnly
     }
 
-    package func bytes(_ response: Etcdserverpb_RangeResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_RangeResponse) -> [UInt8] {
         response.kvs.flatMap { showsValuesOnly ? line($0.value) : lines($0) }
     }
 
-    package func bytes(_ response: Etcdserverpb_PutResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_PutResponse) -> [UInt8] {
         Array("OK\n".utf8) + (response.hasPrevKv ? lines(response.prevKv) : [])
     }
 
-    package func bytes(_ response: Etcdserverpb_DeleteRangeResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_DeleteRangeResponse) -> [UInt8] {
         Array("\(response.deleted)\n".utf8) + response.prevKvs.flatMap(lines)
     }
 
-    package func bytes(_ response: Etcdserverpb_TxnResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_TxnResponse) -> [UInt8] {
         let answers = response.responses.flatMap { operation -> [UInt8] in
             let answer: [UInt8] =
                 switch operation.response {
@@ -41,7 +41,7 @@ package struct SimpleFormat: OutputFormat {
         return Array((response.succeeded ? "SUCCESS\n" : "FAILURE\n").utf8) + answers
     }
 
-    package func bytes(_ response: Etcdserverpb_WatchResponse) -> [UInt8] {
+    func bytes(_ response: Etcdserverpb_WatchResponse) -> [UInt8] {
         response.events.flatMap { event in
             Array("\(event.type.name)\n".utf8) + (event.hasPrevKv ? lines(event.prevKv) : []) + lines(event.kv)
         }

@@ -2,21 +2,19 @@ import EtcdAPI
 
 /// A bordered table. Only members and endpoints have one; the rest is refused once the answer is there, as etcdctl
 /// does.
-package struct TableFormat: OutputFormat {
-    package init() {}
-
-    package func bytes(_ response: Etcdserverpb_RangeResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
-    package func bytes(_ response: Etcdserverpb_PutResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
-    package func bytes(_ response: Etcdserverpb_DeleteRangeResponse) throws(CommandFailure) -> [UInt8] {
+struct TableFormat: OutputFormat {
+    func bytes(_ response: Etcdserverpb_RangeResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ response: Etcdserverpb_PutResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ response: Etcdserverpb_DeleteRangeResponse) throws(CommandFailure) -> [UInt8] {
         throw Self.refusal
     }
-    package func bytes(_ response: Etcdserverpb_TxnResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
-    package func bytes(_ response: Etcdserverpb_WatchResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ response: Etcdserverpb_TxnResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
+    func bytes(_ response: Etcdserverpb_WatchResponse) throws(CommandFailure) -> [UInt8] { throw Self.refusal }
 
-    package static let refusal = CommandFailure("table not supported as output format", .badFeature)
+    static let refusal = CommandFailure("table not supported as output format", .badFeature)
 
     /// Titles in the middle of their columns, cells at the right.
-    package func table(_ titles: [String], _ rows: [[String]]) -> [UInt8] {
+    func table(_ titles: [String], _ rows: [[String]]) -> [UInt8] {
         let widths = titles.indices.map { column in
             ([titles] + rows).map { $0[column].count }.max() ?? 0
         }

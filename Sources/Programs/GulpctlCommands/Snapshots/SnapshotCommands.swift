@@ -1,6 +1,6 @@
 /// `gulpctl snapshot …`: the flags and the output of etcdctl's and etcdutl's commands over the module `Snapshots`.
-package enum SnapshotCommands {
-    package static let command = Command.group(
+enum SnapshotCommands {
+    static let command = Command.group(
         "snapshot", "Back a store up, restore it, and move it from or to etcd",
         [SaveCommand.save, StatusCommand.command, RestoreCommand.restore, RestoreCommand.import, SaveCommand.export])
 }

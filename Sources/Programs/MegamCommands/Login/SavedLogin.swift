@@ -1,3 +1,4 @@
+import AtomicFiles
 import Foundation
 import LaunchModel
 
@@ -40,23 +41,20 @@ struct LoginFile {
             atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         try check(access(folder, W_OK | X_OK) == 0)
         let bytes = try await logIn().json
-        let draft = "\(path).\(UInt64.random(in: 0 ... .max))"
-        let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        try check(descriptor >= 0)
-        defer {
-            close(descriptor)
-            unlink(draft)
+        let suffix = ".\(UInt64.random(in: 0 ... .max))"
+        do { try AtomicFile.replace(path, with: bytes, isDurable: true, draftSuffix: suffix) } catch {
+            throw failure(error.reason)
         }
-        try check(write(descriptor, bytes, bytes.count) == bytes.count && fsync(descriptor) == 0)
-        try check(rename(draft, path) == 0)
     }
 
     func remove() throws { try check(unlink(path) == 0) }
 
     private func check(_ hasWorked: Bool) throws {
-        if hasWorked { return }
-        let reason = String(cString: strerror(errno))
-        throw CommandFailure(.failed, "\(path) cannot be written: \(reason); XDG_CONFIG_HOME names another place")
+        if !hasWorked { throw failure(String(cString: strerror(errno))) }
+    }
+
+    private func failure(_ reason: String) -> CommandFailure {
+        CommandFailure(.failed, "\(path) cannot be written: \(reason); XDG_CONFIG_HOME names another place")
     }
 }
 

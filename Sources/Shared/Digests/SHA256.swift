@@ -1,9 +1,9 @@
-import COpenSSL
+internal import COpenSSL
 
-/// A running SHA-256, computed by OpenSSL.
-package final class ContentHash {
-    static let digestBytes = 32
-    private let context = EVP_MD_CTX_new()
+/// A SHA-256 of bytes that arrive in parts.
+package final class SHA256 {
+    package static let digestBytes = 32
+    private let context: OpaquePointer? = EVP_MD_CTX_new()
 
     package init() { check(EVP_DigestInit_ex(context, EVP_sha256(), nil)) }
 
@@ -19,8 +19,4 @@ package final class ContentHash {
     }
 
     private func check(_ result: Int32) { precondition(result == 1, "OpenSSL refused to compute a SHA-256") }
-}
-
-extension [UInt8] {
-    var hexadecimal: String { map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined() }
 }
