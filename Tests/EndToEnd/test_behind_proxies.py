@@ -78,6 +78,7 @@ def test_megam_sends_large_files_and_follows_streams(platform: Platform, front: 
         assert database.execute("SELECT COUNT(*) FROM upload_pieces").fetchone() == (0,)
 
 
+@pytest.mark.long
 def test_the_page_launches_a_large_archive(platform: Platform, front: str, processes: Processes) -> None:
     name = platform.site.name("dropped")
     (file := processes.directory / "large.zip").write_bytes(archive(name))

@@ -83,12 +83,14 @@ extension LaunchStore {
 
     func requireCapabilities(for specification: AssemblySpecification) async throws {
         if let complaint = try await capabilityComplaint(about: specification) {
-            throw OperationError(.refused, complaint)
+            throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
         }
     }
 
     func requireUpgrade(for subject: String) async throws {
-        if let complaint = try await upgradeComplaint(about: subject) { throw OperationError(.refused, complaint) }
+        if let complaint = try await upgradeComplaint(about: subject) {
+            throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
+        }
     }
 
     /// Returns a warning if no engine leads, or an old one. It never fails, because it follows a change that is made.

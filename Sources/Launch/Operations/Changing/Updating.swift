@@ -14,11 +14,13 @@ extension LaunchStore {
         try await writeRevision(of: specification.name, cause: .update, prepare: prepare) { assembly in
             if let earlier, ![earlier.inputs, specification.inputs].contains(assembly.specification.inputs) {
                 throw OperationError(
-                    .refused, "the inputs of \(assembly.name) were changed meanwhile; see megam history, and try again")
+                    .refused, "the inputs of \(assembly.name) were changed meanwhile; see megam history, and try again",
+                    cause: .init(.changed, .assembly, assembly.name))
             }
             if let basis = source.basis, basis != assembly.specification.revisionNumber {
                 throw OperationError(
-                    .refused, "\(assembly.name) was changed meanwhile; see megam history, and try again")
+                    .refused, "\(assembly.name) was changed meanwhile; see megam history, and try again",
+                    cause: .init(.changed, .assembly, assembly.name))
             }
             var draft = try await draft(specification, replacing: assembly)
             draft.source = source
@@ -57,11 +59,13 @@ extension LaunchStore {
             guard let settled = assembly.settledRevision else {
                 throw OperationError(
                     .refused,
-                    "no revision of \(name) has run yet, so there is none to roll back to; use megam update FILE")
+                    "no revision of \(name) has run yet, so there is none to roll back to; use megam update FILE",
+                    cause: .init(.conflict, .revision))
             }
             guard settled != assembly.specification.revisionNumber else {
                 throw OperationError(
-                    .refused, "no update of \(name) is under way; megam rollback \(name) takes a finished one back")
+                    .refused, "no update of \(name) is under way; megam rollback \(name) takes a finished one back",
+                    cause: .init(.conflict, .assembly, name))
             }
             return try await history(of: assembly).restoring(settled)
         }
@@ -77,7 +81,7 @@ extension LaunchStore {
                 throw OperationError(
                     .refused,
                     "\(name) has no earlier revision that ran and was not taken back; megam history \(name) lists all, "
-                        + "and --to N chooses one")
+                        + "and --to N chooses one", cause: .init(.conflict, .revision))
             }
             var draft = try history.restoring(target)
             if history.status(of: target) == .failed { draft.warnings.append("revision \(target) has failed before") }
@@ -95,7 +99,8 @@ extension LaunchStore {
                 throw OperationError(
                     .refused,
                     "policy \(policy.name) chooses the count of \(component), from \(rule.minimum) to \(rule.maximum); "
-                        + "change its minimum or maximum, or remove it (megam policy --help)")
+                        + "change its minimum or maximum, or remove it (megam policy --help)",
+                    cause: .init(.conflict, .policy, policy.name))
             }
             for (index, component) in specification.components.enumerated() {
                 specification.components[index].count = counts[component.name] ?? component.count
@@ -108,7 +113,8 @@ extension History {
     fileprivate func restoring(_ number: Int) throws(OperationError) -> RevisionDraft {
         guard let stored = revisions[number] else {
             throw OperationError(
-                .notFound, "\(current.name) has no revision \(number); megam history \(current.name) lists them")
+                .notFound, "\(current.name) has no revision \(number); megam history \(current.name) lists them",
+                cause: .init(.notFound, .revision, "\(number)"))
         }
         return RevisionDraft(specification: stored.value, origin: stored.bytes, restores: number)
     }

@@ -50,7 +50,9 @@ extension LaunchStore {
     public func destroy(_ name: String, withVolumes: Bool = false) async throws -> WantedChange {
         let cluster = try await inventory([.prefix(Keys.volumes)] + Inventory.engineRanges)
         if withVolumes, let complaint = cluster.oldEngineComplaint {
-            throw OperationError(.refused, "--volumes needs a newer megamd: \(complaint); \(Inventory.oldEngineAdvice)")
+            throw OperationError(
+                .refused, "--volumes needs a newer megamd: \(complaint); \(Inventory.oldEngineAdvice)",
+                cause: .init(.upgradeNeeded))
         }
         var volumes = cluster.volumeRows.filter { $0.instance.assembly == name }
         do {
@@ -64,7 +66,8 @@ extension LaunchStore {
         } catch let error as OperationError where error.kind == .notFound && !volumes.isEmpty {
             let names = Set(volumes.map(\.directory)).sorted().joined(separator: " ")
             throw OperationError(
-                .notFound, "\(name) is destroyed already; megam volumes rm \(names) deletes its volumes")
+                .notFound, "\(name) is destroyed already; megam volumes rm \(names) deletes its volumes",
+                cause: .init(.notFound, .assembly, name))
         }
     }
 
@@ -105,7 +108,9 @@ extension LaunchStore {
 extension Wanted {
     func refuseDestroyed(_ name: String) throws(OperationError) {
         if state == .destroyed {
-            throw OperationError(.refused, "\(name) is being destroyed; launch it anew when it is gone")
+            throw OperationError(
+                .refused, "\(name) is being destroyed; launch it anew when it is gone",
+                cause: .init(.beingDestroyed, .assembly, name))
         }
     }
 }

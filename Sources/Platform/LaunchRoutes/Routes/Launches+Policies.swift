@@ -2,6 +2,7 @@ import AnalyticsClient
 import AssemblyFile
 import AssemblySources
 import LaunchModel
+import LaunchRequests
 import LiveView
 import Operations
 import REST
@@ -17,21 +18,8 @@ extension Launches {
     }
 
     private struct PolicyFile: Decodable, Exemplified {
-        static let examples = [#"{"text": "policies:\n  mend:\n    heal: {after: 10s}\n"}"#]
+        static let examples = PolicyOrder.examples
         var text, base64, fileName: String?
-    }
-
-    private struct PolicyOrder: Decodable, Exemplified {
-        static let examples = PolicyFile.examples
-        var text, base64, fileName: String?
-        var remove: [String]?
-    }
-
-    private struct TrialOrder: Decodable, Exemplified {
-        static let examples = PolicyFile.examples
-        var text, base64, fileName, policy, since: String?
-        /// The output of `megam top -o json`.
-        var recording: String?
     }
 
     private struct TrialResult: Codable {

@@ -38,6 +38,7 @@ extension AssemblySpecification {
     public func policy(named wanted: String) throws -> Policy {
         if let policy = policies?.first(where: { $0.name == wanted }) { return policy }
         let known = policies?.map(\.name).joined(separator: ", ") ?? "none"
-        throw OperationError(.notFound, "\(name) has no policy \"\(wanted)\"; it has \(known)")
+        throw OperationError(
+            .notFound, "\(name) has no policy \"\(wanted)\"; it has \(known)", cause: .init(.notFound, .policy, wanted))
     }
 }
