@@ -1,8 +1,8 @@
-import MemberIdentity
 import DiscoveryProtocol
 import EtcdClient
 import GRPC
 import GulpdFlags
+import MemberIdentity
 import NIOCore
 import Synchronization
 
@@ -11,7 +11,8 @@ import Synchronization
 /// Every member serves the tokens in its store at `/TOKEN`; with `--discovery-serve` it also makes new ones at `/new`. The service keeps no
 /// state: for each request it is an ordinary client of its own member. ``DiscoveryRequest`` checks a request and ``TokenStore`` performs it.
 public enum DiscoveryService {
-    /// Each request holds a connection to the member. Those beyond the limit get a 503, after which members try again.
+    /// Each request holds a connection to the member. Requests beyond the limit get a 503, after which members try
+    /// again.
     private static let mostOpenRequests = 256
     private static let openRequests = Atomic(0)
 

@@ -10,7 +10,7 @@ public struct ClusterMember: Sendable, Hashable {
     public var isLearner: Bool
 }
 
-/// What one member says of itself.
+/// One member's status.
 public struct MemberStatus: Sendable, Hashable {
     public var header: ResponseHeader
     public var version: String
@@ -41,7 +41,7 @@ public struct Alarm: Sendable, Hashable {
         case noSpace
         /// Members differ in what they hold.
         case corrupt
-        /// One that this client does not know, by its number.
+        /// An alarm that this client does not know, by its number.
         case other(Int)
     }
     public var memberID: UInt64
@@ -75,7 +75,7 @@ extension EtcdClient {
         await pool.setEndpoints(givenEndpoints + others)
     }
 
-    /// What the member at `endpoint` says of itself; it answers without a leader too.
+    /// Returns the status of the member at `endpoint`, which answers without a leader too.
     public func status(of endpoint: EtcdEndpoint, timeout: Duration? = nil) async throws -> MemberStatus {
         let response = try await call(.status, Etcdserverpb_StatusRequest(), timeout: timeout, at: endpoint)
         return MemberStatus(
@@ -101,7 +101,7 @@ extension EtcdClient {
         try await call(.alarm, Etcdserverpb_AlarmRequest(), timeout: timeout).alarms.map(Alarm.init)
     }
 
-    /// Ends an alarm. What caused it should be mended first: the quota's alarm comes back with the next write that is too much.
+    /// Ends an alarm. Fix its cause first: the quota's alarm comes back with the next write that exceeds the quota.
     ///
     /// - Returns: whether it was raised.
     @discardableResult

@@ -14,7 +14,7 @@ extension EtcdClient {
         return (ClusterMember(response.member), response.members.map { ClusterMember($0) })
     }
 
-    /// Removes a member for good.
+    /// Removes a member permanently.
     /// - Returns: the members after the change.
     @discardableResult
     public func removeMember(_ id: UInt64, timeout: Duration? = nil) async throws -> [ClusterMember] {

@@ -51,8 +51,8 @@ import NIOPosix
 ///                 RPCClient (GRPC)
 /// ```
 ///
-/// **Endpoints.** Calls go round the members that answer. One that fails is left alone for a while that
-/// doubles with each failure; ``syncEndpoints(timeout:)`` follows the cluster's own list.
+/// **Endpoints.** Calls go round the members that answer. A member that fails is skipped for a time that doubles with
+/// each failure; ``syncEndpoints(timeout:)`` follows the cluster's own list.
 ///
 /// **Retries.** A read is asked again, of another member, until its time is up. A write is asked again only
 /// if it provably was not executed: it was never sent, or a member refused it before proposing it. Otherwise it
@@ -63,16 +63,17 @@ import NIOPosix
 /// `CancellationError`; the server is told, and a write may have been executed all the same.
 ///
 /// **Watches** go on across lost connections, dead members and changes of leader, without a gap and without a
-/// repetition. One whose reader is slow is bounded in memory and loses nothing.
+/// repetition. A watch with a slow reader uses bounded memory and loses nothing.
 ///
-/// **Leases** are kept by a ``LeaseKeeper``, which says until when they are certain. What is done under a lock or as a leader is
-/// safe only if the write itself demands that it still holds: by ``Lock/condition``, or by a read as above.
+/// **Leases** are kept by a ``LeaseKeeper``, which says until when they are certain. A write under a lock or as a
+/// leader is safe only if the write itself checks that the lock is still held: by ``Lock/condition``, or by a read as
+/// above.
 ///
 /// **A restored store** has another cluster id, and its revisions mean something else. At the first answer with another id, every
 /// watch ends with ``WatchUpdate/compacted(_:)`` and every ``LeaseKeeper`` loses its lease, so their users read again and start over.
 /// ``EtcdClientOptions/onStoreReplaced`` reports it.
 ///
-/// **What is not here** is asked by ``call(_:_:timeout:mayRepeat:needsLeader:at:)`` and ``open(_:needsLeader:timeout:)`` with the API's
+/// **Other calls** are made by ``call(_:_:timeout:mayRepeat:needsLeader:at:)`` and ``open(_:needsLeader:timeout:)`` with the API's
 /// own messages (module EtcdAPI).
 ///
 /// A client is safe to share between tasks; one a process is enough. End it with ``close()``.
@@ -165,7 +166,7 @@ public final class EtcdClient: Sendable {
         do { message = try request.serializedBytes() } catch {
             throw EtcdError(.invalidArgument, "the request cannot be encoded: \(error)")
         }
-        // Of earlier attempts.
+        // These describe the earlier attempts.
         var mayHaveBeenExecuted = false
         var lastFailure: RPCError?
         while true {

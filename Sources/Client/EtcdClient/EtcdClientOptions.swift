@@ -41,7 +41,7 @@ public struct EtcdClientOptions: Sendable {
 
     public init() {}
 
-    /// Those of a program that is to work on while any member can be reached, whichever endpoints it was given.
+    /// Options for a program that must keep working while any member is reachable, whichever endpoints it was given.
     public static var followingMembers: EtcdClientOptions {
         var options = EtcdClientOptions()
         options.endpointSyncInterval = .seconds(30)
@@ -56,7 +56,7 @@ public struct EtcdClientOptions: Sendable {
         return options
     }
 
-    /// What goes with a call.
+    /// Returns the metadata for a call.
     func metadata(requiresLeader: Bool) -> RPCClient.Metadata {
         var metadata: RPCClient.Metadata = requiresLeader ? [("hasleader", "true")] : []
         if isOfPlatform { metadata.append(("gulp-platform", "1")) }

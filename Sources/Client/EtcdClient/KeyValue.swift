@@ -28,7 +28,7 @@ public struct KeyValue: Sendable, Hashable {
     }
 }
 
-/// Who answered, and where the store stood.
+/// Identifies the member that answered, and the store's revision.
 public struct ResponseHeader: Sendable, Hashable {
     public var clusterID: UInt64
     public var memberID: UInt64
@@ -46,9 +46,9 @@ public struct ResponseHeader: Sendable, Hashable {
 
 /// How ``EtcdClient/get(_:options:timeout:)`` reads.
 public struct GetOptions: Sendable, Hashable {
-    /// What keys can be sorted by.
+    /// The field to sort keys by.
     public enum Target: Sendable, Hashable { case key, version, createRevision, modRevision, value }
-    /// Which way.
+    /// The direction of the sort.
     public enum Order: Sendable, Hashable { case ascending, descending }
 
     /// At most so many keys; 0: all.
@@ -82,7 +82,7 @@ public struct GetOptions: Sendable, Hashable {
     }
 }
 
-/// What a get read, with the options' limit.
+/// The keys that a get read, up to the options' limit.
 public struct GetResponse: Sendable, Hashable {
     public var header: ResponseHeader
     public var kvs: [KeyValue]
@@ -102,10 +102,10 @@ public struct GetResponse: Sendable, Hashable {
     }
 }
 
-/// What a put did.
+/// The result of a put.
 public struct PutResponse: Sendable, Hashable {
     public var header: ResponseHeader
-    /// What the key was before, if it was asked for and there was something.
+    /// The key's previous record, if it was asked for and existed.
     public var previous: KeyValue?
 
     init(_ message: Etcdserverpb_PutResponse) {
@@ -114,12 +114,12 @@ public struct PutResponse: Sendable, Hashable {
     }
 }
 
-/// What a delete did.
+/// The result of a delete.
 public struct DeleteResponse: Sendable, Hashable {
     public var header: ResponseHeader
     /// How many keys there were.
     public var deleted: Int64
-    /// What they were, if it was asked for.
+    /// The deleted records, if they were asked for.
     public var previous: [KeyValue]
 
     init(_ message: Etcdserverpb_DeleteRangeResponse) {

@@ -28,7 +28,7 @@ public struct LeaseStatus: Sendable, Hashable {
     public var granted: Duration
     /// The keys bound to it, if they were asked for.
     public var keys: [[UInt8]]
-    /// The term of the answer. The leader of a new term starts the remaining time anew.
+    /// The term of the answer. The leader of a new term starts the remaining time again.
     public var raftTerm: UInt64
 }
 

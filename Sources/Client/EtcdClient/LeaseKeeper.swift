@@ -7,7 +7,7 @@ import Synchronization
 /// cannot have ended the lease earlier, unless somebody revoked it. The clock runs on while the machine sleeps
 /// (CLOCK_BOOTTIME), and ``certainUntil`` is right even while the keeper's own task is held up.
 ///
-/// The keeper is over for good when the lease is lost. Whether the cluster still has a lease that could not be
+/// The keeper ends when the lease is lost. Whether the cluster still has a lease that could not be
 /// renewed in time is unknown; ``EtcdClient/keepLease(_:)`` with its number finds out.
 public final class LeaseKeeper: Sendable {
     /// Why a lease is not kept any longer.

@@ -1,8 +1,8 @@
 /// A lock that is held, for as long as its lease lives.
 ///
-/// A process can be paused for longer than its lease and not notice. What it writes while it thinks that it
-/// holds the lock is safe only in a transaction that compares ``condition``, or at a resource that
-/// refuses a ``fencingToken`` lower than one it has seen.
+/// A process can be paused for longer than its lease and not notice. Its writes are therefore safe only in a
+/// transaction that compares ``condition``, or at a resource that refuses a ``fencingToken`` lower than one it has
+/// seen.
 public struct Lock: Sendable, Hashable {
     let place: QueuePlace
 
@@ -24,8 +24,8 @@ extension EtcdClient {
     /// tasks that are to exclude each other need a lease each.
     ///
     /// - Throws: `CancellationError`, having left the queue; ``EtcdError`` if the lease was lost meanwhile. If the
-    ///   cluster could not be asked (`mayHaveBeenExecuted`), the lease may stand in the queue, or hold the
-    ///   lock, until it ends or asks again.
+    ///   cluster could not be asked (`mayHaveBeenExecuted`), the lease may be in the queue, or hold the lock, until it
+    ///   ends or asks again.
     public func lock(_ name: some EtcdBytes, under keeper: LeaseKeeper) async throws -> Lock {
         let queue = Queue(client: self, name: name.etcdBytes)
         let (place, isOwner) = try await queue.enter(keeper.lease, value: [])
@@ -68,8 +68,8 @@ extension EtcdClient {
                     return value
                 })
         } catch { result = .failure(error) }
-        // The end of the lease gives the lock back; in a task of its own, since this one may be cancelled. A lease that was lost needs no
-        // end, and whoever had the lock must hear of it before others have it.
+        // The end of the lease gives the lock back; in a task of its own, since this one may be cancelled. A lost lease
+        // is not revoked, because the lock's holder must learn of the loss before others take over.
         if keeper.loss == nil { await Task { try? await keeper.revoke() }.value }
         return try result.get()
     }

@@ -1,9 +1,8 @@
 import EtcdAPI
 
-/// The order that locks and elections stand in, laid out as etcd's own clients do, so that all of them can contend
-/// with each other: each contender has one key, `NAME/LEASE-IN-HEX`, bound to its lease, and the key that was
-/// created first is the owner's. A contender waits for the key just before its own, so that an owner
-/// that goes wakes one and not all.
+/// The queue of a lock or an election, laid out as etcd's own clients do, so that all of them can contend with each
+/// other: each contender has one key, `NAME/LEASE-IN-HEX`, bound to its lease, and the key that was created first is
+/// the owner's. A contender waits for the key just before its own, so that an owner that goes wakes one and not all.
 struct Queue: Sendable {
     let client: EtcdClient
     let prefix: [UInt8]
@@ -25,8 +24,7 @@ struct Queue: Sendable {
         let entering = Transaction.if(.isAbsent(key))
             .then(.put(key, value, lease: lease), owner)
             .else(.get(.key(key)), owner)
-        // In a task of its own, which is not cancelled: a key of which nobody knows would stand in the way
-        // for as long as the lease lives.
+        // In a task of its own, which is not cancelled: a forgotten key would block the queue until the lease ends.
         let entry = try await Task {
             try await client.commit(entering, timeout: timeout, mayRepeat: true)
         }.value
@@ -42,7 +40,7 @@ struct Queue: Sendable {
         .get(.prefix(prefix), options: .first(by: .createRevision))
     }
 
-    /// Returns when no key stands before this one.
+    /// Returns when no key is ahead of this one.
     func waitForTurn(_ place: QueuePlace) async throws {
         while let (before, readAt) = try await keyBefore(place) {
             let watch = client.watch(.key(before), from: readAt + 1)
@@ -83,8 +81,8 @@ struct Queue: Sendable {
                 try await group.next()
             }
         } catch {
-            // In a task of its own: this one may be cancelled, and the place would block those behind it. Not for long: if
-            // the cluster is away, the lease's end takes the place away.
+            // In a task of its own: this one may be cancelled, and the place would block those behind it. Not for long:
+            // if the cluster is unreachable, the lease's end takes the place away.
             if keeper.loss == nil { await Task { try? await place.leave(timeout: .seconds(2)) }.value }
             throw error
         }

@@ -4,8 +4,8 @@
 /// for try await page in client.pages(of: .prefix("users/")) { page.kvs.forEach(index) }
 /// ```
 ///
-/// There is always a first page, though it may be empty. If the revision is compacted between two pages, the next one throws
-/// `etcdserver: mvcc: required revision has been compacted`: begin anew.
+/// There is always a first page, though it may be empty. If the revision is compacted between two pages, the next one
+/// throws `etcdserver: mvcc: required revision has been compacted`: begin again.
 public struct RangePages: AsyncSequence, Sendable {
     public typealias Element = GetResponse
 
@@ -17,7 +17,7 @@ public struct RangePages: AsyncSequence, Sendable {
 
     public struct Iterator: AsyncIteratorProtocol {
         let client: EtcdClient
-        /// What has not been read yet; nil: nothing.
+        /// The unread part of the range; nil at the end.
         var rest: KeyRange?
         var options: GetOptions
 

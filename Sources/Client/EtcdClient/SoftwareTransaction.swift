@@ -10,10 +10,10 @@
 /// }
 /// ```
 ///
-/// What is written stays in memory until the body has returned. Then one transaction of the store writes it, on the
+/// Writes stay in memory until the body has returned. Then one transaction of the store writes it, on the
 /// condition that what was read has not changed; if it has, the body runs again on what stands now.
 public struct SoftwareTransaction: Sendable {
-    /// What others may do meanwhile without the body having to run again.
+    /// The concurrent changes that are allowed without running the body again.
     public enum Isolation: Sendable, Hashable {
         /// Nothing to the keys that were read, nor to those that are written. All reads see one revision.
         case serializableSnapshot
@@ -36,9 +36,9 @@ public struct SoftwareTransaction: Sendable {
     private let client: EtcdClient
     private let isolation: Isolation
     private let timeout: Duration?
-    /// What is known of keys that this attempt need not ask for, as they stood at `revision`.
+    /// The keys that this attempt need not read again, as of `revision`.
     private var known: [[UInt8]: KeyValue?]
-    /// Of the first read, and then of all if they are to see one; 0: nothing has been read.
+    /// The revision of the first read, and of all reads if the isolation demands one; 0 before any read.
     private var revision: Int64
     private var reads: [[UInt8]: KeyValue?] = [:]
     private var writes: [[UInt8]: Write] = [:]
@@ -124,7 +124,7 @@ public struct SoftwareTransaction: Sendable {
 
     /// - Returns: nil if it took effect; else the next attempt, which knows what stands now.
     fileprivate func commit() async throws -> SoftwareTransaction? {
-        // What was read at one revision was true together, at a moment after the call began.
+        // Reads at one revision were consistent, at a moment after the call began.
         if writes.isEmpty, isolation.readsOneRevision { return nil }
         let keys = reads.keys.sorted { $0.lexicographicallyPrecedes($1) }
         let result = try await client.commit(

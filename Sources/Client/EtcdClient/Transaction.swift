@@ -23,11 +23,11 @@ public struct Transaction: Sendable {
     /// More compares; all must hold.
     public func and(_ compares: [Compare]) -> Transaction { with { $0.compares += compares } }
 
-    /// What to do, in order, if the compares hold (or there are none).
+    /// Adds the operations to run, in order, if the compares hold (or there are none).
     public func then(_ operations: Operation...) -> Transaction { then(operations) }
     public func then(_ operations: [Operation]) -> Transaction { with { $0.success += operations } }
 
-    /// What to do, in order, if one does not hold.
+    /// Adds the operations to run, in order, if a compare fails.
     public func `else`(_ operations: Operation...) -> Transaction { `else`(operations) }
     public func `else`(_ operations: [Operation]) -> Transaction { with { $0.failure += operations } }
 
@@ -138,9 +138,9 @@ public struct Transaction: Sendable {
     }
 }
 
-/// What a transaction did.
+/// The result of a transaction.
 public struct TransactionResult: Sendable {
-    /// What one operation answered.
+    /// The answer of one operation.
     public enum Answer: Sendable {
         case get(GetResponse)
         case put(PutResponse)
@@ -154,7 +154,7 @@ public struct TransactionResult: Sendable {
     /// One for each operation of the branch that was done, in order.
     public var answers: [Answer]
 
-    /// What the branch's operation at `index` read, if it was a get.
+    /// Returns the result of the branch's operation at `index`, if it was a get.
     public func get(_ index: Int) -> GetResponse? {
         guard answers.indices.contains(index), case .get(let response) = answers[index] else { return nil }
         return response
@@ -180,7 +180,7 @@ extension EtcdClient {
     ///
     /// - Parameter mayRepeat: send it again when its answer was lost. Right for a transaction that does the same
     ///   when done twice, and for one whose compares fail once it was done, if the caller bears being told
-    ///   `succeeded == false` about its own success. One that only reads is always repeated.
+    ///   `succeeded == false` about its own success. A read-only transaction is always repeated.
     public func commit(
         _ transaction: Transaction, timeout: Duration? = nil, mayRepeat: Bool = false
     ) async throws -> TransactionResult {

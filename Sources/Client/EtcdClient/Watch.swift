@@ -9,9 +9,9 @@ public struct WatchEvent: Sendable, Hashable {
 
     /// Whether the key was written or deleted.
     public var kind: Kind
-    /// What was written; of a deletion, the key and the revision that deleted it (`modRevision`).
+    /// The written record; for a deletion, the key and the revision that deleted it (`modRevision`).
     public var kv: KeyValue
-    /// What the key was before, if it was asked for, existed, and has not been compacted.
+    /// The key's previous record, if it was asked for, existed, and has not been compacted.
     public var previous: KeyValue?
 
     init(_ message: Mvccpb_Event) {
@@ -21,7 +21,7 @@ public struct WatchEvent: Sendable, Hashable {
     }
 }
 
-/// What a watch tells.
+/// An update from a watch.
 public enum WatchUpdate: Sendable, Hashable {
     /// The watch stands: everything from this revision on will be told. Comes once.
     case started(from: Int64)
@@ -29,7 +29,7 @@ public enum WatchUpdate: Sendable, Hashable {
     case events([WatchEvent])
     /// Everything up to this revision has been told.
     case progress(Int64)
-    /// What was to be told next has been compacted away, up to this revision. The watch is over:
+    /// The next events have been compacted, up to this revision. The watch is over:
     /// read the range, and watch from the revision after the one that the read answered.
     ///
     /// A watch also ends so when the store was restored or replaced. The revision is then the new store's, and may be lower

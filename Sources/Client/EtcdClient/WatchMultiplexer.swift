@@ -34,7 +34,7 @@ actor WatchMultiplexer {
     private var isClosed = false
     private var runner: Task<Void, Never>?
 
-    // Of the current stream.
+    // The state of the current stream.
     private var stream: Stream?
     private var numberOfWireID: [Int64: UInt64] = [:]
     private var lastWireID: Int64 = 0

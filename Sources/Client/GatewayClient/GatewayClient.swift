@@ -38,7 +38,8 @@ public struct GatewayClient: Sendable {
 
     /// - Parameters:
     ///   - authorities: a PEM file with the certificates to trust; nil for those of the system.
-    ///   - timeout: how long the gateway may be away. One that has taken a call gets 20 seconds more to answer.
+    ///   - timeout: how long the gateway may be unreachable. A gateway that has accepted a call gets 20 seconds more to
+    ///     answer.
     public init(_ address: GatewayAddress, token: String?, authorities: String? = nil, timeout: Duration) {
         self.address = address
         self.token = token

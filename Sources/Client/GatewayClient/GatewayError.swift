@@ -14,7 +14,7 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     public private(set) var description: String
     /// A line for each fault of the request, with its place.
     public private(set) var faults: [String] = []
-    /// Whether the gateway, its store or its database is away, so that a later call may succeed.
+    /// Whether the gateway, its store or its database is unreachable, so that a later call may succeed.
     public private(set) var isOutage = false
     private(set) var mayHaveBeenDone = false
 

@@ -69,7 +69,7 @@ public struct MessageQueue: Sendable {
             let head = try read.get(0)?.first.map(QueueHead.init) ?? QueueHead()
             guard position <= head.next else {
                 throw QueueError(
-                    .invalid, "from is past the queue's end, \(head.next); if the queue was made anew, read from 0")
+                    .invalid, "from is past the queue's end, \(head.next); if the queue was recreated, read from 0")
             }
             let start = max(position, head.first)
             let messages = try zip(start..., read.get(1)?.kvs ?? []).map { position, stored in

@@ -42,7 +42,7 @@ public struct RepairBlocker: Hashable, Sendable, Codable, CustomStringConvertibl
                 "\(machine) failed to join; read its log, and check that its peer URLs can be reached"
             case .damagedLearner: "the learner \(machine) is damaged; remove it and add it again"
             case .tooManyLearners: "other learners have used up --max-learners; promote or remove one"
-            case .storeFull: "the store is full; make room, then run gulpctl alarm disarm"
+            case .storeFull: "the store is full; free some space, then run gulpctl alarm disarm"
             case .unreadableRecord: "the key \(RepairRecords.current) does not hold the record of a repair; delete it"
             case .requestFailed: "a request to the store has failed"
             }

@@ -103,7 +103,7 @@ package struct RoleChanges: Sendable {
             // Self-repair or another person was faster.
             return members.filter { $0.id != member.id }
         } catch let error as EtcdError where !error.mayHaveBeenExecuted || error.reason == .unhealthyCluster {
-            // A member that was removed meanwhile needs its marks, or it would stop for good.
+            // A member that was removed meanwhile needs its marks, or it would stop permanently.
             guard try await client.members().contains(where: { $0.id == member.id }) else {
                 return members.filter { $0.id != member.id }
             }

@@ -38,7 +38,7 @@ public struct VoterStatus: Hashable, Sendable, Codable {
     public var wanted: Int
     /// False if nobody has set the number, so that it follows the member list.
     public var isWantedSet: Bool
-    /// The machines by name, sorted. A member that has not started stands there by its id.
+    /// The machines by name, sorted. A member that has not started is listed by its id.
     public var voters: [String]
     public var learners: [String]
     public var idleProxies: [String]

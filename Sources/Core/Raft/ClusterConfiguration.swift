@@ -1,4 +1,4 @@
-/// Who belongs to the cluster, and the steps from one configuration to the next.
+/// The cluster's membership, and the steps from one configuration to the next.
 
 /// A membership: voters (in two halves while joint), learners, and learners to be.
 package struct ClusterConfiguration: Sendable, Equatable {

@@ -1,4 +1,4 @@
-/// Membership changes as they stand in the log: their values and their bytes.
+/// Membership changes as the log stores them: their values and their bytes.
 
 /// One step of a membership change.
 public struct MemberChange: Sendable, Equatable {

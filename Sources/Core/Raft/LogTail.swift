@@ -77,7 +77,7 @@ struct LogTail: Sendable {
         try require(
             initial.hardState.term.rawValue >= least,
             "term \(initial.hardState.term) is older than the last entry's \(previous.term)")
-        // What has been applied was committed, even if the commit index on disk lags behind.
+        // Applied entries were committed, even if the commit index on disk lags behind.
         commit = max(initial.hardState.commit, initial.applied)
         applied = initial.applied
         handedToApply = initial.applied
@@ -307,6 +307,6 @@ struct LogTail: Sendable {
 }
 
 extension Entry {
-    /// What an entry counts for against limits in bytes: its payload and what surrounds it.
+    /// The entry's size for limits in bytes: its payload plus a fixed overhead.
     var logBytes: Int { payload.count + 16 }
 }

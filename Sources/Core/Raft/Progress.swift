@@ -1,4 +1,4 @@
-/// What a leader knows of each member, and how it sends to it.
+/// The leader's record of each member's progress, and its flow control.
 
 /// Append messages under way to one follower: the index each ends at and its bytes, oldest first.
 package struct Inflights: Sendable {
@@ -170,8 +170,8 @@ package struct Progress: Sendable {
     /// Notes that the append after `rejected` was refused and that the logs may agree at `hint`;
     /// false when the refusal is an old one.
     mutating func rejected(at rejected: LogIndex, hint: LogIndex) -> Bool {
-        // What was acknowledged agrees. Only a late answer says otherwise, or a follower that lost what it had: asked
-        // again at once, that one would refuse again at once.
+        // Acknowledged entries match the leader's log. Only a late answer says otherwise, or a follower that lost what
+        // it had: asked again at once, that one would refuse again at once.
         guard rejected > match else { return false }
         if state == .replicate {
             next = match.next

@@ -1,6 +1,6 @@
 /// The arithmetic of majorities, single and joint. (Dissertation, 3.6 and 4.3.)
 
-/// What the votes counted so far say.
+/// The result of the votes counted so far.
 package enum VoteResult: Sendable {
     case pending, lost, won
 }

@@ -13,13 +13,13 @@
 ///      └───────────┘
 /// ```
 ///
-/// **What it promises.** The properties of figure 3.2 of Ongaro's dissertation ("Consensus: Bridging
+/// **Guarantees.** The properties of figure 3.2 of Ongaro's dissertation ("Consensus: Bridging
 /// Theory and Practice", 2014): at most one leader a term, a leader never overwrites its log, logs
 /// that agree on one entry agree on all before it, and what is committed is in every later leader's
 /// log. `committed` entries leave in log order, each exactly once, and only once they are durable
-/// here. Whatever a peer sends, `step` throws or ignores; it never traps.
+/// here. `step` throws on a bad message from a peer, or ignores it; it never traps.
 ///
-/// **What the driver owes it.**
+/// **The driver's duties.**
 /// - Readies are written in the order taken, and `messagesAfterAppend` leaves only when that Ready's
 ///   hard state, snapshot and entries, and all those of earlier Readies, are durable. A vote or an
 ///   acknowledgement that outruns its write loses data at the next power cut.
@@ -37,7 +37,7 @@
 ///   need that ticks missed in a pause are made up for before the next read.
 /// - The transport vouches for the members at its ends, and reports what it could not deliver (`reportUnreachable`).
 ///
-/// **What it leaves to others.** Bytes on the wire, the log's storage, the state machine, the
+/// **Left to the driver.** Bytes on the wire, the log's storage, the state machine, the
 /// snapshot's data (a `.snapshot` message carries only its metadata), retries of dropped proposals
 /// and reads, and the meaning of payloads.
 ///

@@ -110,16 +110,17 @@ public struct RaftConfiguration: Sendable {
     }
 }
 
-/// What a member knows when it starts: what its disk gave back, or the configuration it is bootstrapped with.
+/// A member's state at its start: recovered from disk, or the configuration it is bootstrapped with.
 public struct InitialState: Sendable {
     public var hardState: HardState
-    /// The membership as of `applied`: the founders', for one of them that starts anew; empty for a member that
-    /// joins, which asks its leader for a snapshot.
+    /// The membership as of `applied`: the founders, for a founder's first start; empty for a member that joins, which
+    /// asks its leader for a snapshot.
     public var configuration: ConfState
     /// The entry before `entries[0]`: (0, 0) for a log that is whole.
     public var base: (index: LogIndex, term: Term)
-    /// The log after `base`, contiguous, and all of it on the disk: the member vouches for it from the start. What a process that was killed had
-    /// written but not synced can be read back, and a power failure still takes it: write it again and sync it before it is given here.
+    /// The log after `base`, contiguous, and all of it on the disk: the member vouches for it from the start. A killed
+    /// process may leave writes that can be read but were not synced, and a power failure would lose them: write them
+    /// again and sync them first.
     public var entries: [Entry]
     /// The last entry the state machine contains; at least `base.index`. Committed entries after it
     /// are handed out again.

@@ -1,8 +1,8 @@
-/// What a member does with its leader's messages. (Dissertation, 3.5 and 5.)
+/// Handles the leader's messages on a follower. (Dissertation, 3.5 and 5.)
 
 extension RaftNode {
     mutating func receiveFromLeader(_ message: Message) throws(RaftError) {
-        // Whoever leads in this term has won its election. There is at most one. (3.4)
+        // The sender has won this term's election. There is at most one. (3.4)
         switch role {
         case .leader:
             throw .invalidMessage(message.kind, from: message.from, reason: "this member leads term \(term)")
@@ -36,13 +36,13 @@ extension RaftNode {
     }
 
     private mutating func receiveAppend(_ message: Message) throws(RaftError) {
-        // What is committed agrees with the leader's log already. (3.6.3: leader completeness)
+        // Committed entries already match the leader's log. (3.6.3: leader completeness)
         if message.index < log.commit {
             return send(Message(kind: .appendResponse, to: message.from, index: log.commit))
         }
-        // The members that founded the cluster stand in no entry. Whoever does not know them cannot make
-        // sense of the changes in the log; refusing even the log's start asks for a snapshot.
-        // Else the logs agree up to there, if they agree there. (3.5: log matching; figure 3.1, AppendEntries 2)
+        // No entry names the members that founded the cluster. A member that does not know them cannot apply the log's
+        // membership changes, so it rejects even the log's start to get a snapshot. Else the logs agree up to there, if
+        // they agree there. (3.5: log matching; figure 3.1, AppendEntries 2)
         let knowsMembers = !membership.configuration.voters.incoming.voters.isEmpty
         guard knowsMembers, log.term(at: message.index) == message.logTerm else { return rejectAppend(message) }
         guard log.reconcile(with: message.entries) else {
@@ -69,7 +69,7 @@ extension RaftNode {
 
     /// - Returns: whether the log now is the snapshot's.
     private mutating func restore(_ snapshot: SnapshotMetadata) -> Bool {
-        // What is committed here is never undone. (Chapter 5; figure 5.3, InstallSnapshot)
+        // A snapshot never undoes entries that are committed here. (Chapter 5; figure 5.3, InstallSnapshot)
         guard snapshot.index > log.commit, let members = try? ClusterConfiguration(snapshot.configuration) else {
             return false
         }
@@ -100,13 +100,13 @@ extension RaftNode {
         if role == .follower, configuration.readOnlyOption != .leaseBased { leader = .none }
     }
 
-    /// The leader's process has ended, as whoever carries the messages can tell: this member forgets the leader, and campaigns
-    /// within `ticks` unless it hears from one before. That it may be mistaken does no harm: members that hear from a leader
-    /// refuse its pre-vote, and so would its own next heartbeat end the wait. No effect where `forgetLeader()` has none.
+    /// The transport reports that the leader's process has ended: this member forgets the leader, and campaigns within
+    /// `ticks` unless it hears from one before. A wrong report does no harm: members that hear from a leader refuse the
+    /// pre-vote, and the leader's next heartbeat ends the wait. No effect where `forgetLeader()` has none.
     public mutating func leaderIsGone(campaignWithin ticks: Int) {
         forgetLeader()
         guard role == .follower, leader == .none else { return }
-        // Those that learn of it together must not campaign together.
+        // Followers that learn of it at the same time must not campaign at the same time.
         let wait = 1 + random.next(below: max(1, ticks))
         ticksSinceContact = max(ticksSinceContact, randomizedElectionTimeoutTicks - wait)
     }

@@ -3,10 +3,10 @@
 ///
 /// A member that hears from a leader grants nobody a vote for an election timeout. So when a majority has answered a
 /// heartbeat, no other leader can be elected for an election timeout from when that heartbeat was *sent*, if clocks run
-/// about equally fast. That the leader has not yet stepped down by check-quorum proves less: it looks at whole election
-/// timeouts, and may go on for nearly two after the last word from a majority.
+/// about equally fast. Check-quorum proves less: it looks at whole election timeouts, so a leader may go on for nearly
+/// two after it last heard from a majority.
 ///
-/// What could break the promise, and what is done about it:
+/// These cases could break the promise, and each has a defence:
 /// - Clocks run at different speeds, and ticks are coarse: a lease is shorter than the promise by a tenth and two ticks.
 /// - A member campaigns or forgets its leader at somebody's wish: refused while it hears one.
 /// - A message of a later term makes a member forget its leader: the promise is counted apart from that.

@@ -8,8 +8,8 @@ extension RaftNode {
         readIndex(ReadQueue.Request(from: id, context: context))
     }
 
-    /// What ``readIndex(context:)`` would answer at once, since nobody has to be asked: the commit index of a leader that is the
-    /// only voter and has committed an entry of its term. nil for every other member.
+    /// The index that ``readIndex(context:)`` would answer at once, without a round of heartbeats: the commit index of
+    /// a leader that is the only voter and has committed an entry of its term. nil for every other member.
     public var soleReadIndex: LogIndex? {
         guard role == .leader, membership.configuration.voters.isOnly(id), log.term(at: log.commit) == term else {
             return nil

@@ -153,7 +153,7 @@ extension RaftNode {
         switch old.state {
         case .probe: membership.progress.rows[position].becomeReplicate()
         case .snapshot:
-            // Whatever snapshot it was, what matters is that the log can take over from there.
+            // Any snapshot will do, if the log can continue from it.
             guard membership.progress.rows[position].match.next >= log.firstIndex else { break }
             membership.progress.rows[position].becomeProbe()
             membership.progress.rows[position].becomeReplicate()

@@ -10,7 +10,7 @@ extension RaftNode {
     static let largestNumber: UInt64 = 1 << 62
 
     /// Takes a message from another member (or one of this member's own, out of
-    /// `messagesAfterAppend`). Whatever it holds, the node stays consistent: what cannot be is refused.
+    /// `messagesAfterAppend`). The node stays consistent for any message, because it refuses impossible ones.
     /// The transport vouches for `from` alone: that it names the member at the connection's other end, but for what that one
     /// passes on for another.
     /// - Throws: `.localMessage`, `.unknownSender`, `.invalidMessage`, `.malformedConfChange`,
@@ -168,15 +168,15 @@ extension RaftNode {
 }
 
 extension Message.Kind {
-    /// What a member sends to itself; a wish to transfer leadership may name the leader as its origin, and what was
-    /// passed on to a member that no longer leads may be passed back to its origin, which now does.
+    /// Whether a member may send this kind to itself. A transfer request may name the leader as its origin, and a
+    /// message that was forwarded to a former leader may come back to its origin, which leads now.
     var canBeOwn: Bool {
         switch self {
         case .appendResponse, .voteResponse, .preVoteResponse, .transferLeader, .propose, .readIndex: true
         default: false
         }
     }
-    /// What a member may send in the name of another: it passes on to its leader what was asked of it.
+    /// Whether a member may send this kind in another's name, which it does when it forwards a request to its leader.
     package var canBePassedOn: Bool { self == .propose || self == .readIndex || self == .transferLeader }
     var isVoteRequest: Bool { self == .vote || self == .preVote }
     var isResponse: Bool {

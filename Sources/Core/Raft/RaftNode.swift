@@ -4,12 +4,12 @@ import SeededRandom
 public struct RaftNode: Sendable {
     let configuration: RaftConfiguration
 
-    // What survives a restart.
+    // Persistent state.
     var term: Term
     var vote: MemberID
     var log: LogTail
 
-    // What does not.
+    // Volatile state.
     var role = Role.follower
     var leader = MemberID.none
     var membership: Membership
@@ -26,7 +26,7 @@ public struct RaftNode: Sendable {
     /// The answers a candidate has, sorted by member.
     var votes: [(member: MemberID, granted: Bool)] = []
 
-    // What only a leader uses.
+    // The leader's state.
     var transferee = MemberID.none
     /// A transferee was asked to campaign in this term. That message may arrive whenever it likes.
     var hasAskedForElection = false
@@ -35,13 +35,13 @@ public struct RaftNode: Sendable {
     var pendingConfIndex = LogIndex.zero
     var uncommittedBytes = 0
     var reads = ReadQueue()
-    /// What followers are offered that need entries which are no longer in the log.
+    /// The snapshot for followers that need entries which are no longer in the log.
     var snapshot: SnapshotMetadata
 
     /// The members of the state that a pending snapshot will replace. That state may still be applying changes.
     var configurationBeforeSnapshot = ConfState()
 
-    // What the next Ready will hold, and what the last one said.
+    // The content of the next Ready, and the state that the last one reported.
     var messages: [Message] = []
     var messagesAfterAppend: [Message] = []
     var readStates: [ReadState] = []
@@ -155,7 +155,7 @@ public struct RaftNode: Sendable {
         log.wrote(term: term, index: index)
     }
 
-    /// The snapshot of a Ready is installed and durable, and the state machine stands at `index`.
+    /// The snapshot of a Ready is installed and durable, and the state machine is at `index`.
     public mutating func snapshotInstalled(index: LogIndex) {
         log.installed(snapshot: index)
     }
@@ -198,7 +198,7 @@ public struct RaftNode: Sendable {
     package var clusterConfiguration: ClusterConfiguration { membership.configuration }
     /// The entries held in memory.
     package var entriesInMemory: [Entry] { entries(after: log.baseIndex) }
-    /// Those of them after `index`.
+    /// The entries in memory after `index`.
     package func entries(after index: LogIndex) -> [Entry] {
         log.slice(from: max(index, log.baseIndex).next, through: log.lastIndex, maxBytes: .max).entries
     }

@@ -1,6 +1,6 @@
 /// A member's state at one moment, for operators, metrics and tests.
 public struct RaftStatus: Sendable, Equatable {
-    /// What a leader knows of one member.
+    /// The leader's view of one member.
     public struct Member: Sendable, Equatable {
         public enum Replication: Sendable {
             /// Looking for the point where the logs agree.

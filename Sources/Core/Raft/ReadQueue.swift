@@ -16,7 +16,7 @@ struct ReadQueue: Sendable {
         var index: LogIndex
         var round: UInt64
     }
-    /// Requests beyond this are dropped: whoever asked asks again.
+    /// Requests beyond this are dropped, and the caller retries.
     static let limit = 1 << 16
 
     private(set) var waiting: [Waiting] = []
@@ -55,7 +55,7 @@ struct ReadQueue: Sendable {
     /// When `round` was sent, or a little before; nil for a round that was not sent, or so long ago that it is forgotten.
     func tick(of round: UInt64) -> Int? { roundsByTick.last { $0.round <= round }?.tick }
 
-    /// What heartbeats carry: the current round while anybody waits for one, or if it is wanted anyway; else nothing.
+    /// The context for heartbeats: the current round while a read waits or if `always` is set, else empty.
     func heartbeatContext(always: Bool) -> [UInt8] {
         if waiting.isEmpty && !always { return [] }
         return (0..<8).map { UInt8(truncatingIfNeeded: round >> (8 * $0)) }

@@ -1,9 +1,9 @@
-/// What a member is in its term.
+/// A member's role in its term.
 public enum Role: UInt8, Sendable {
     case follower, preCandidate, candidate, leader
 }
 
-/// What is worth showing but need not survive a restart.
+/// The state that is worth showing but need not survive a restart.
 public struct SoftState: Sendable, Equatable {
     /// `.none` while no leader is known.
     public var leader: MemberID
@@ -24,7 +24,7 @@ public struct ReadState: Sendable, Equatable {
     }
 }
 
-/// What the node wants done. Readies are carried out in the order they were taken; within one, the
+/// The effects that the driver must perform. Readies are carried out in the order they were taken; within one, the
 /// fields below are in the order of their effects.
 public struct Ready: Sendable, Equatable {
     /// Set when leader or role changed.

@@ -67,7 +67,7 @@ public struct Entry: Sendable, Equatable {
     }
 }
 
-/// What a member must never forget: it is durable before any message that depends on it leaves.
+/// A member's persistent state. It is durable before any message that depends on it is sent.
 public struct HardState: Sendable, Equatable {
     public var term: Term
     public var vote: MemberID
@@ -100,7 +100,7 @@ public struct ConfState: Sendable, Equatable {
     }
 }
 
-/// What a snapshot stands for: everything up to and including `index`.
+/// Describes a snapshot, which covers all entries up to and including `index`.
 public struct SnapshotMetadata: Sendable, Equatable {
     public var index: LogIndex
     public var term: Term

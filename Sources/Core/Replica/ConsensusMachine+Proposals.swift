@@ -39,7 +39,7 @@ extension ConsensusMachine {
         heldProposals.removeAll { $0.leadingTerm != nil }
     }
 
-    /// Forgets proposals whose clients have given up. Those that have entered the log may still be applied, but not
+    /// Forgets proposals whose clients have given up. A proposal that has entered the log may still be applied, but not
     /// after a later proposal of this member.
     public mutating func withdraw(_ requests: Set<RequestID>) {
         heldProposals.removeAll { requests.contains($0.requestID) }

@@ -23,8 +23,9 @@ public struct ConsensusEffects: Sendable {
     public var messagesAfterAppend: [Message] = []
     /// The entries to apply. They come in log order, each exactly once, and are durable in the local log.
     public var committed: [Entry] = []
-    /// `committed` holds a membership change: neither it nor what follows is applied before this and all earlier hard
-    /// states are durable, lest a restarted member campaign with the old majority. (etcd-io/raft issues 456 and 469.)
+    /// `committed` holds a membership change. Neither it nor later entries are applied before this and all earlier hard
+    /// states are durable, or a restarted member could campaign with the old majority. (etcd-io/raft issues 456 and
+    /// 469.)
     public var commitMustBeDurableBeforeApply = false
     /// Messages to followers that need the state. The transport sends the state along with each message.
     public var snapshotsToSend: [Message] = []

@@ -97,7 +97,7 @@ struct ProposalSession: Sendable {
         }
         guard all.count > underWay.count else { return }
         all.sort { $0.sequence < $1.sequence }
-        // Stamp them anew: the log kept them in order, but they may reach another leader out of order.
+        // Stamp them again: the log kept them in order, but they may reach another leader out of order.
         let lowest = all[0].sequence
         for index in all.indices {
             let sequence = all[index].sequence

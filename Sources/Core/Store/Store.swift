@@ -9,9 +9,9 @@
 /// ```
 ///
 /// Every member applies the same commands in the same order and comes to the same state: nothing here reads a clock or a
-/// source of randomness, or depends on the order of a `Dictionary` or `Set`. What `apply` writes gathers in the history's batch;
-/// its owner commits it together with the applied index. A thrown error is the disk's (or a damaged record) and fatal for the
-/// member; what a client did wrong is an outcome.
+/// source of randomness, or depends on the order of a `Dictionary` or `Set`. The writes of `apply` collect in the
+/// history's batch; its owner commits it together with the applied index. A thrown error is the disk's (or a damaged
+/// record) and fatal for the member; what a client did wrong is an outcome.
 ///
 /// One thread owns a store. Others read through a `StoreView`.
 ///
@@ -101,7 +101,7 @@ public struct Store<History: HistoryLog> {
     }
 
     /// Answers a read, unless that takes more than so many keys to look at: then nil, and a view answers it on another thread.
-    /// What had to be read from the history stays in the cache.
+    /// Records that were read from the history stay in the cache.
     public mutating func range(_ query: RangeQuery, effort: Int) throws -> Result<RangeResult, StoreError>? {
         let (result, fetched) = try brieflyRead(query, effort)
         if !fetched.isEmpty { try core.remember(fetched) }
@@ -125,7 +125,7 @@ public struct Store<History: HistoryLog> {
         do {
             let result = try read(query) { revisions in
                 let records = try history.records(at: revisions)
-                // One that reads many must not push out of the cache what others read by name.
+                // A large read must not evict the records that other clients read singly.
                 if revisions.count <= 16 { fetched += records.compactMap(\.self) }
                 return records
             }

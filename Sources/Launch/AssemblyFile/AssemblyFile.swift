@@ -15,7 +15,7 @@ import Yams
 /// **Texts are taken as they are written.** YAML would make a truth value of `on` and a number of `8080`; here the field
 /// decides what it wants, so that `env: {PORT: 8080, ANSWER: on}` is what it looks like.
 ///
-/// **Inputs** stand in the components' values as `${name}`; `$${` stands for `${`. They are put into each word of a
+/// **Inputs** appear in the components' values as `${name}`; `$${` stands for `${`. They are put into each word of a
 /// command after it has been split, so that an input with spaces stays one argument.
 ///
 /// **Bounds.** A file comes from somebody else's hands as often as not: it has at most 1 MiB, it cannot nest deeply,

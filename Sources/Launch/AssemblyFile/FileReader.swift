@@ -6,7 +6,7 @@ import Yams
 struct Field {
     /// With the fields that it is in: `components.web.count`.
     var path: String
-    /// Of its key; of an element of a list, its own.
+    /// The position of its key, or its own for an element of a list.
     var mark: Mark?
     var node: Node
 
@@ -204,7 +204,7 @@ final class FileReader {
             }
     }
 
-    /// Puts the inputs into a text that stands in `field`.
+    /// Puts the inputs into a text from `field`.
     func substitute(_ text: String, for field: Field) throws(AssemblyFileError) -> String {
         var result = ""
         var rest = text[...]

@@ -16,7 +16,7 @@ final class ComponentFiles {
 
     /// - Parameters:
     ///   - file: the assembly's file. For standard input, paths are relative to the working directory.
-    ///   - tree: the upload that the file lies in; nil for the disk.
+    ///   - tree: the upload that holds the file; nil for the disk.
     init(beside file: String, in tree: FileTree?, stored: @escaping (_ digest: String) -> FileBundle?) {
         folder = file.lastIndex(of: "/").map { $0 == file.startIndex ? "/" : String(file[..<$0]) } ?? ""
         (self.tree, self.stored) = (tree, stored)

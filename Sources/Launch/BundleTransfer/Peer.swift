@@ -7,7 +7,7 @@ import LaunchModel
 package struct Peer: Hashable, Sendable {
     package var name: String
     package var address: String
-    /// Changes when the agent registers anew, perhaps with an empty disk.
+    /// Changes when the agent registers again, perhaps with an empty disk.
     var registration: Int64
 
     /// Reads all peers from the store, in the order of their names.

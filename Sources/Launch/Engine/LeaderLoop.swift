@@ -270,7 +270,7 @@ actor LeaderLoop {
         logger.warning(
             remedy == nil
                 ? "a transaction was not answered; trying again"
-                : "the store refuses a transaction, and nothing becomes of its subject until that is mended; trying again",
+                : "the store refuses a transaction, and its subject makes no progress until that is fixed; trying again",
             metadata: metadata)
     }
 }
@@ -282,13 +282,13 @@ extension EtcdError {
         return switch reason {
         case .tooManyRequests: nil
         case .noSpace:
-            "give the store room: compact and defragment it, or raise its --quota-backend-bytes, and disarm the alarm"
+            "free space in the store: compact and defragment it, or raise its --quota-backend-bytes, and disarm the alarm"
         case .requestTooLarge, .tooManyOperations:
             "raise the store's --max-request-bytes (1572864) and --max-txn-ops (128), or destroy the assembly and launch "
                 + "a smaller one"
         case .permissionDenied, .invalidAuthToken:
             "let the engine's user read and write everything under \(Keys.root) and /app/"
-        default: "mend what the reason says"
+        default: "fix the cause that the reason names"
         }
     }
 }

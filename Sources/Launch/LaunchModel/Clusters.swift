@@ -1,5 +1,5 @@
-/// Which cluster a store belongs to. It is written once, and is part of the store's snapshots, so a store that was founded anew
-/// has another one.
+/// Identifies the cluster that a store belongs to. It is written once, and is part of the store's snapshots, so a store
+/// that was founded again has another one.
 public struct ClusterIdentity: Record {
     /// A random name.
     public var id: String

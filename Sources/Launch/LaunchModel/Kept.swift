@@ -42,8 +42,8 @@ public struct KeptDirectory: Record {
     }
 }
 
-/// A person's order to delete what a node keeps. It waits for the node, however long that is away, and its agent removes the
-/// order when it has been carried out.
+/// A person's order to delete what a node keeps. It waits for the node, however long that is unreachable, and its agent
+/// removes the order when it has been carried out.
 ///
 /// It covers only directories whose token is lower than the revision that last wrote the order, so a later launch of
 /// the same name is safe.

@@ -1,4 +1,4 @@
-/// Where everything of a launch lies in the store.
+/// The store's keys for everything about a launch.
 public enum Keys {
     /// The prefix of all keys.
     public static let root = "/megam/"

@@ -55,7 +55,7 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
             self.init(
                 .refused,
                 """
-                the store is full; make room: delete what is not needed, or destroy assemblies; then gulpctl \
+                the store is full; free some space: delete what is not needed, or destroy assemblies; then gulpctl \
                 compaction REVISION, gulpctl defrag --cluster and gulpctl alarm disarm; or start its members with a \
                 larger --quota-backend-bytes
                 """, cause: RefusalCause(.storeFull))

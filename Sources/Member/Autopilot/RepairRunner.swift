@@ -174,7 +174,7 @@ package struct RepairRunner {
         case .replaced: logger.info("self-repair has replaced a voter", metadata: metadata)
         case .added: logger.info("self-repair has added a voter", metadata: metadata)
         case .removed: logger.info("self-repair has removed a voter", metadata: metadata)
-        case .calledOff: logger.info("self-repair is called off", metadata: metadata)
+        case .calledOff: logger.info("self-repair is cancelled", metadata: metadata)
         case nil where repair.successor == previous?.successor: break
         case nil where repair.successor == nil: logger.warning("self-repair gives up a successor", metadata: metadata)
         case nil where repair.reason == .vacancy: logger.info("self-repair adds a voter", metadata: metadata)

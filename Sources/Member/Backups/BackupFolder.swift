@@ -55,6 +55,6 @@ struct BackupFolder {
         guard free < bytes + Self.reservedBytes else { return }
         throw SnapshotError(
             "the member's own disk has \(free) bytes free, the backup takes \(bytes), and \(Self.reservedBytes) must "
-                + "stay for the member; make room, or put --backup-dir on another disk")
+                + "stay for the member; free some space, or put --backup-dir on another disk")
     }
 }

@@ -1,6 +1,6 @@
 import ByteCoding
 
-/// Walks an untrusted bbolt file. Whatever the file holds, a walk reads no more pages than the file has.
+/// Walks an untrusted bbolt file. For any content, a walk reads no more pages than the file has.
 package final class BoltReader {
     /// Returns exactly the bytes of a range, which lies inside the file.
     package typealias Read = (Range<Int>) throws -> [UInt8]
@@ -76,7 +76,7 @@ package final class BoltReader {
     }
 
     private func walk(page: UInt64, depth: Int, _ body: (BoltNode.Pair) throws -> Void) throws {
-        guard depth < Self.greatestDepth else { throw BoltError.damaged("page \(page) lies too deep in its tree") }
+        guard depth < Self.greatestDepth else { throw BoltError.damaged("page \(page) is too deep in its tree") }
         let children = try readNode(at: page).withUnsafeBytes { bytes in
             guard let node = BoltNode(bytes) else { throw BoltError.damaged("page \(page) is malformed") }
             try node.pairs.forEach(body)

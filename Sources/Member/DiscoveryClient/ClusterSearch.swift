@@ -1,13 +1,14 @@
-import MemberIdentity
 import GulpdFlags
 import Logging
+import MemberIdentity
 import TLS
 
 /// Finds the cluster by the discovery flags, and keeps the service informed afterwards.
 public enum ClusterSearch {
     /// Registers this gulpd and waits for the other founders. Call it only for a gulpd without data, before it listens.
     ///
-    /// A service that is away is asked again without end. Without a discovery flag the configuration comes back unchanged.
+    /// A service that is unreachable is asked again without end. Without a discovery flag the configuration comes back
+    /// unchanged.
     /// - Throws: ``DiscoveryError``, the error of a setting by which no member could start, or `CancellationError`.
     public static func run(_ configuration: MemberConfiguration, logger: Logger) async throws -> SearchOutcome {
         guard let source = configuration.discovery.source else { return .member(configuration) }
@@ -23,7 +24,7 @@ public enum ClusterSearch {
     /// marks the token as used.
     ///
     /// The leader calls it when it begins to lead and when the members change. It writes only a change, and does nothing without v2 or v3 discovery.
-    /// - Throws: ``DiscoveryError``, also after five attempts at a service that is away; `CancellationError`.
+    /// - Throws: ``DiscoveryError``, also after five attempts at a service that is unreachable; `CancellationError`.
     public static func announce(
         peerURLs: [String], of cluster: ClusterID, _ configuration: MemberConfiguration, logger: Logger
     ) async throws {

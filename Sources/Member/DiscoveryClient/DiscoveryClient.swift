@@ -1,4 +1,3 @@
-import MemberIdentity
 /// Finds the cluster of a gulpd that has no data. ``ClusterSearch`` is the entry point.
 ///
 /// ```
@@ -8,9 +7,10 @@ import MemberIdentity
 ///                  └─► DNSSearch                                   --discovery-srv
 /// ```
 ///
-/// The search writes no file. Each round reads the whole token and decides anew, so a restart or a lost answer needs no case of its own.
-/// docs/decisions/015-discovery.md says where this differs from etcd.
+/// The search writes no file. Each round reads the whole token and decides again, so a restart or a lost answer needs
+/// no case of its own. docs/decisions/015-discovery.md says where this differs from etcd.
 import GulpdFlags
+import MemberIdentity
 
 /// The part that a gulpd plays in the cluster that it has found.
 public enum SearchOutcome: Sendable, Equatable {

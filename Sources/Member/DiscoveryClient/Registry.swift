@@ -33,7 +33,7 @@ struct Listing {
 }
 
 extension DiscoverySettings {
-    /// Reads the files anew, because certificates are renewed while a member runs.
+    /// Reads the files again, because certificates are renewed while a member runs.
     func makeTLSClient() throws -> TLSClient {
         try TLSClient(
             authorities: authoritiesFile.isEmpty ? nil : authoritiesFile,

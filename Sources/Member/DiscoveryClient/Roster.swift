@@ -1,5 +1,5 @@
-import MemberIdentity
 import DiscoveryProtocol
+import MemberIdentity
 import Raft
 import Transport
 
@@ -75,7 +75,7 @@ struct Roster: Equatable {
         where founder.id != MemberID(foundingMemberAt: founder.member.peerURLs, token: token).hexText {
             throw DiscoveryError(
                 "the id \(founder.id) of \(founder.value) does not follow from this token: that member wrote it differently, "
-                    + "or the service lies; give all founders the same discovery flag, letter for letter, "
+                    + "or the service is faulty; give all founders the same discovery flag, letter for letter, "
                     + "and delete the registration \(founder.id) if its flag was the wrong one")
         }
         if isSeated { return isComplete ? .found : .wait }

@@ -8,7 +8,8 @@ import NIOCore
 import NIOPosix
 import TLS
 
-/// A connection to one of `--discovery-endpoints`, with TLS and a login. After a failure the next call takes the next endpoint and logs in anew.
+/// A connection to one of `--discovery-endpoints`, with TLS and a login. After a failure the next call takes the next
+/// endpoint and logs in again.
 final class StoreConnection {
     private let endpoints: [MemberURL]
     private let settings: DiscoverySettings
@@ -56,7 +57,7 @@ final class StoreConnection {
                 if response.canceled || !response.events.isEmpty { return }
             }
         } catch {
-            // The next call reports a store that is away.
+            // The next call reports a store that is unreachable.
             try Task.checkCancellation()
         }
     }

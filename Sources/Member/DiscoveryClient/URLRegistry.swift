@@ -79,7 +79,7 @@ struct URLRegistry: Registry {
 
     func wait(after index: Int64) async throws {
         let watch = url.appending("", query: ["wait": "true", "recursive": "true", "waitIndex": "\(index &+ 1)"])
-        // The token is read again however the wait ends, and that read reports a service that is away.
+        // The token is read again however the wait ends, and that read reports a service that is unreachable.
         do { _ = try await client.request(watch, timeout: .seconds(30)) } catch is WebClient.Failure {
         } catch is ProxyError {}
     }

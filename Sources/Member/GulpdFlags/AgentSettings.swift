@@ -3,7 +3,7 @@ import HostPort
 import MemberIdentity
 import SizeText
 
-/// What the agent of a gulpd is told: the part of it that starts, watches and reports the components on its machine.
+/// The settings of gulpd's agent, which starts, watches and reports the components on its machine.
 public struct AgentSettings: Hashable, Sendable {
     /// Where the store is, as `http://HOST:PORT` or `HOST:PORT`; nil: at this gulpd's own member.
     ///
@@ -17,7 +17,7 @@ public struct AgentSettings: Hashable, Sendable {
     public var advertise: HostAndPort?
     public var zone: String?
     public var labels: [String: String]
-    /// What the machine offers to components; nil: all that it has.
+    /// The capacity that the machine offers to components; nil for all of it.
     public var millicores: Int64?
     public var memoryBytes: Int64?
     /// For how long the store waits for the agent before its node counts as lost.
@@ -81,7 +81,7 @@ public struct AgentSettings: Hashable, Sendable {
         Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
     ]
 
-    /// What only a member takes; an agent without one refuses it rather than ignore it.
+    /// The flags that need a member. An agent without one refuses them rather than ignore them.
     private static let memberFlags = [
         "wal-dir", "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls",
         "initial-cluster", "initial-cluster-state", "initial-cluster-token", "snapshot-count",
@@ -181,7 +181,7 @@ public struct AgentSettings: Hashable, Sendable {
                 throw settings.invalid("agent-labels", "write KEY=VALUE separated by commas")
             }
             guard labels.updateValue(parts[1], forKey: parts[0]) == nil else {
-                throw settings.invalid("agent-labels", "\(parts[0]) stands there twice")
+                throw settings.invalid("agent-labels", "\(parts[0]) is given twice")
             }
         }
     }

@@ -1,9 +1,9 @@
 import GoValues
 
-/// What the cluster forgets by itself, by etcd's two rules.
+/// The history that the cluster compacts automatically, by etcd's two rules.
 public enum AutoCompaction: Hashable, Sendable {
     case off
-    /// What is older than this.
+    /// Compacts the history that is older than this.
     case periodic(nanoseconds: Int64)
     /// All but so many of the newest revisions.
     case revision(count: Int64)

@@ -1,5 +1,5 @@
-import MemberIdentity
 import GoValues
+import MemberIdentity
 
 /// One of etcd's flags: how its value reads, what it is when not given, and whether it is served.
 struct Flag: Sendable {
@@ -21,7 +21,7 @@ struct Flag: Sendable {
     let name: String
     let kind: Kind
     let defaultText: String
-    /// What the flag does, for `--help`; nil when it is not served.
+    /// The flag's description for `--help`; nil when it is not served.
     let help: String?
     /// Values that ask for what happens anyway, beside the default.
     var equivalents: [String] = []

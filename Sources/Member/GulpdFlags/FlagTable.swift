@@ -27,7 +27,7 @@ extension Flag {
         Flag(
             "initial-cluster-state", .choice(["new", "existing"]), "new",
             "'new' to found a cluster, 'existing' to join one."),
-        Flag("initial-cluster-token", .text, "etcd-cluster", "Tells clusters apart that are listed alike."),
+        Flag("initial-cluster-token", .text, "etcd-cluster", "Distinguishes clusters with the same members."),
         Flag("heartbeat-interval", .unsigned, "100", "Milliseconds between a leader's heartbeats."),
         Flag(
             "election-timeout", .unsigned, "1000",
@@ -163,7 +163,7 @@ extension Flag {
         Flag("experimental-wait-cluster-ready-timeout", .duration, "5s"),
         Flag("experimental-stop-grpc-service-on-defrag", .boolean, "false"),
         Flag("experimental-snapshot-catchup-entries", .unsigned, "5000"),
-        // What is never safe.
+        // Never safe.
         Flag("unsafe-no-fsync", .boolean, "false"),
         // Taken and ignored by etcd since its first versions.
         Flag("cluster-active-size", .ignored, ""),

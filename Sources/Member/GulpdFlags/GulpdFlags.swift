@@ -1,6 +1,6 @@
 import Release
 
-/// What a member was told: its settings, where they come from, and what is wrong with them.
+/// Reads a member's settings from all their sources, and checks them.
 ///
 ///     arguments ──── flags (Go's syntax) ──┐
 ///     GULPD_… ─────── environment ─────────┤ a flag wins over GULPD_…, GULPD_… over ETCD_…
@@ -9,14 +9,14 @@ import Release
 ///     --config-file ─ YAML, etcd's keys ───┘ (when given, nothing else is looked at)
 ///
 /// The flags, their defaults and their spelling are those of etcd 3.5, so that a unit file or a manifest written for
-/// etcd starts a member here. All of them stand in one table (`Flag.all`). One that has nothing to work on here is
-/// taken, and the log says why. One that is not served yet is taken as long as it asks for what it would do anyway; set away from
-/// its default it is an error that names it, because a setting silently ignored is worse than a refusal.
+/// etcd starts a member here. One table lists them all (`Flag.all`). A flag that has no effect here is accepted, and
+/// the log says why. A flag that is not served is accepted at its default. Any other value is an error that names the
+/// flag, because a silently ignored setting is worse than a refusal.
 ///
 /// Paths are bytes and stay what they are, in whatever encoding (``SystemText``).
 ///
 /// `MemberConfiguration.resolve` is a pure function of its arguments: it reads no clock, no directory and no file but
-/// by the closure it is given, and changes nothing. Whatever it refuses, it refuses before anything was touched.
+/// by the closure it is given, and changes nothing. So every refusal comes before anything is touched.
 public enum VersionText {
     /// This program's own version.
     public static let own = Release.version
@@ -25,13 +25,13 @@ public enum VersionText {
     /// The version of the cluster's protocol as a whole, as `/version` reports it.
     public static let cluster = "3.5.0"
 
-    /// What `--version` prints.
+    /// The output of `--version`.
     public static let report = "gulpd Version: \(own)\netcd Version: \(etcd)\n"
 }
 
 /// Why a member does not start: one line for the person who started it.
 public struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What is wrong, with what, and what to do.
+    /// Names the setting, the mistake and the fix.
     public var message: String
     /// 2 when the command line could not be understood, 1 when it could but cannot be followed, as etcd exits.
     public var exitCode: Int32

@@ -165,8 +165,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     }
 
     /// Refuses settings by which no member can begin: a list that is none or lacks this member, or one that has it at other
-    /// URLs than it advertises, where the others would look for it in vain. To be called before a member without data starts. One
-    /// that has some goes by that, whatever these settings say by now, as etcd's do.
+    /// URLs than it advertises, where the others would look for it in vain. To be called before a member without data
+    /// starts. A member with data ignores these settings, as in etcd.
     ///
     /// A name and an address are taken for the same host here, since only a resolver could tell.
     public func checkFounding() throws(ConfigurationError) {

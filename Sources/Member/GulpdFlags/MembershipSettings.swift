@@ -18,7 +18,7 @@ public struct MembershipSettings: Hashable, Sendable {
         Flag("experimental-max-learners", .integer, "1", "The former name of --max-learners."),
         Flag(
             "force-new-cluster", .boolean, "false",
-            "Keep the data and remove all other members. For one start, after a majority is lost for good."),
+            "Keep the data and remove all other members. For one start, after a majority is permanently lost."),
     ]
 
     init(_ settings: Settings) throws(ConfigurationError) {

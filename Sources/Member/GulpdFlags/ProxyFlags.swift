@@ -14,7 +14,7 @@ extension ProxyCommand.Kind {
         }
         lines += ["", "Flags of etcd that are taken and change nothing here:"]
         lines += flags.compactMap { flag in flag.idleReason.map { "  --\(flag.name): \($0)" } }
-        lines += ["", "Flags of etcd that are known but not served yet; set away from its default, each is an error:"]
+        lines += ["", "Flags of etcd that are known but not served yet; a value other than the default is an error:"]
         lines += flags.filter { !$0.isServed && $0.idleReason == nil }.map { "  --\($0.name) '\($0.defaultText)'" }
         return lines.joined(separator: "\n") + "\n"
     }

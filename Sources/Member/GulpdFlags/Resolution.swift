@@ -1,5 +1,5 @@
-import MemberIdentity
 import GoValues
+import MemberIdentity
 
 #if canImport(Glibc)
     import Glibc
@@ -10,7 +10,7 @@ import GoValues
 #endif
 
 extension MemberConfiguration {
-    /// What the person who started the program asked for.
+    /// The action that the command line asks for.
     public enum Resolution: Sendable, Equatable {
         /// Run a member. The warnings are lines for the log.
         case run(MemberConfiguration, warnings: [String])

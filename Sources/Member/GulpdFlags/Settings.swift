@@ -6,7 +6,7 @@ struct Settings {
         case variable(String)
         case file(key: String, path: String)
 
-        /// What the person who set a flag there calls it.
+        /// Returns the flag's name as it is spelled in this source.
         func name(of flag: Flag) -> String {
             switch self {
             case .flag: "--\(flag.name)"

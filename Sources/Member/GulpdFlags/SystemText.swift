@@ -2,9 +2,9 @@ import Foundation
 
 /// Arguments, variables and paths as the system has them: bytes, of which nobody promises that they are UTF-8.
 ///
-/// A `String` can hold only Unicode, and a path that was repaired names another file. Bytes that are not UTF-8 therefore stand in
-/// a text as characters of the last private plane (byte 0xE9 as U+10FEE9), and `bytes(of:)` gives them back. A text that
-/// has such characters of its own keeps them in the same way.
+/// A `String` can hold only Unicode, and a path that was repaired names another file. Bytes that are not UTF-8 are
+/// therefore stored in a text as characters of the last private plane (byte 0xE9 as U+10FEE9), and `bytes(of:)` gives
+/// them back. A text that has such characters of its own keeps them in the same way.
 public enum SystemText {
     private static let plane: UInt32 = 0x10fe00
 

@@ -1,4 +1,4 @@
-/// What `--help` prints.
+/// The output of `--help`.
 enum Usage {
     static let text: String = {
         var lines = [
@@ -17,7 +17,7 @@ enum Usage {
         lines.append("Flags of etcd that are taken and change nothing here:")
         for flag in Flag.idle { lines.append("  --\(flag.name): \(flag.idleReason ?? "")") }
         lines.append("")
-        lines.append("Flags of etcd that are known but not served yet; set away from its default, each is an error:")
+        lines.append("Flags of etcd that are known but not served yet; a value other than the default is an error:")
         for flag in Flag.unserved where flag.kind != .ignored {
             lines.append("  --\(flag.name) '\(flag.defaultText)'")
         }

@@ -11,8 +11,7 @@ import HostPort
 /// Where a member listens or is reached: `http://10.0.0.1:2380`, `https://[::1]:2379`, `unix:///run/gulpd.sock`.
 ///
 /// A value of this type is well formed: one of the four schemes, for the two of HTTP a host and a port, and no path,
-/// query or user. What the URL is used for decides whether it is also acceptable there (`checkBindable()`,
-/// `checkReachable()`).
+/// query or user. Each use has further checks (`checkBindable()`, `checkReachable()`).
 public struct MemberURL: Hashable, Sendable, CustomStringConvertible {
     public enum Scheme: String, Sendable {
         case http, https, unix, unixs

@@ -66,7 +66,7 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
         case .removed:
             "this member was removed from the cluster; leave it stopped, or run gulpctl member add and start it again"
         case .snapshotNotInstalled(let index):
-            "the snapshot at index \(index.rawValue) could not be installed; the reason stands before this line"
+            "the snapshot at index \(index.rawValue) could not be installed; the reason is logged before this line"
         case .listen(let url, let reason):
             "cannot listen on \(url): \(reason); choose an address that this machine has and that no other program uses"
         }

@@ -83,7 +83,7 @@ public final class Database: @unchecked Sendable {
         // Data written without a log is flushed by RocksDB as it closes.
         rocksdb_close(handle)
         if isDestroyedWhenClosed.load(ordering: .relaxed) {
-            // What cannot be removed now is found and removed by whoever owns the directory's parent.
+            // The owner of the parent directory later removes any files that cannot be removed now.
             var message: UnsafeMutablePointer<CChar>?
             rocksdb_destroy_db(options, path, &message)
             rocksdb_free(message)

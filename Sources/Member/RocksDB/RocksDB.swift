@@ -5,9 +5,9 @@
 ///                ├── Snapshot        a point in time; keeps the database open
 ///                └── get, flush, checkpoint, properties
 ///
-/// What it promises: no handle outlives the database it belongs to (each keeps it alive, and the last one
-/// released closes it), every failure is a `RocksDBError` that names the database's path, and borrowed bytes
-/// do not leave the closure they were lent to.
+/// Guarantees: no handle outlives the database it belongs to (each keeps it alive, and the last one released closes
+/// it), every failure is a `RocksDBError` that names the database's path, and borrowed bytes do not leave the closure
+/// they were lent to.
 ///
 /// A database has one column family, RocksDB's default one. With several, writes that skip the write-ahead log
 /// may come back from a crash at different points in each, and the C API can flush only one at a time; and
@@ -17,7 +17,7 @@
 public struct RocksDBError: Error, Sendable, CustomStringConvertible {
     /// The database's directory.
     public let path: String
-    /// What was being done, as a verb: "open", "write".
+    /// The failed operation, as a verb: "open", "write".
     public let operation: String
     /// RocksDB's own words. They name the damaged file when it knows it.
     public let message: String

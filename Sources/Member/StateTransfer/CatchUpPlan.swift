@@ -2,9 +2,9 @@ import Raft
 
 /// Decides what a leader sends next to one follower that is far behind.
 ///
-/// When nothing moves, the plan probes with an empty append at the last index sent. The follower acknowledges it if only
-/// an answer was lost, rejects it if data was lost, and says nothing while it is away or installs the snapshot. So data
-/// is sent again only after a rejection.
+/// When nothing moves, the plan probes with an empty append at the last index sent. The follower acknowledges it if
+/// only an answer was lost, rejects it if data was lost, and says nothing while it is unreachable or installs the
+/// snapshot. So data is sent again only after a rejection.
 struct CatchUpPlan {
     enum Step: Equatable {
         case wait

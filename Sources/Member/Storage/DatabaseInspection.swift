@@ -1,4 +1,4 @@
-/// What a database's directory holds, found before RocksDB opens it and changes it.
+/// The contents of a database's directory, read before RocksDB opens and changes it.
 struct DatabaseInspection {
     /// A manifest whose last record was being written when the machine stopped.
     struct TornFile: Equatable {
@@ -6,7 +6,7 @@ struct DatabaseInspection {
         var offset: Int
         var name: String { Files.name(of: path) }
 
-        /// What to tell the operator when the record is dropped from a file of `size` bytes.
+        /// Returns the operator's notice for dropping the record from a file of `size` bytes.
         func notice(size: Int, kept: String? = nil) -> String {
             "the last record of \(path), at byte \(offset), is not whole, as when the machine stops during a write; "
                 + "nothing shows that it was in use, and it \(kept == nil ? "is" : "was") dropped (\(size - offset) bytes\(kept.map { "; the file as it was: \($0)" } ?? ""))"

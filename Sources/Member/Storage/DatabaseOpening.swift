@@ -85,7 +85,7 @@ private func suspects(_ error: RocksDBError, in path: String) -> String {
 }
 
 extension StorageError {
-    /// What RocksDB found while it read from the log or the state.
+    /// Wraps an error that RocksDB met while it read the log or the state.
     init(reading what: String, _ error: RocksDBError) {
         let advice = error.isCorruption ? Self.adviceAfterLoss : "look at the disk"
         self.init(

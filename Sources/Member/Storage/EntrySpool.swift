@@ -25,7 +25,7 @@ package final class EntrySpool {
     private var beforeTail: (index: LogIndex, term: Term)
 
     /// Makes no file until the first block is full.
-    /// - Parameter state: the directory of a state. The spool lies beside it.
+    /// - Parameter state: the directory of a state. The spool is stored beside it.
     package init(after mark: AppliedMark, beside state: String) {
         path = Files.parent(of: state) + "/" + Self.namePrefix + String(UInt64.random(in: 0 ... .max), radix: 16)
         beforeTail = (mark.index, mark.term)
@@ -89,7 +89,7 @@ package final class EntrySpool {
             throw StorageError(
                 .system, path,
                 "the entries kept for the follower take \(start) bytes, and the disk of \(Files.parent(of: path)) has "
-                    + "only \(free) left; make room there, or raise --catch-up-bytes-per-second")
+                    + "only \(free) left; free some space there, or raise --catch-up-bytes-per-second")
         }
         try bytes.withUnsafeBytes { try Files.writeAll($0, to: openFile(), at: start, path) }
         blocks.append(Block(previous: beforeTail, place: start..<start + bytes.count))

@@ -40,7 +40,7 @@ package enum Files {
         var path = directory
         while path != "/", path != "." {
             path = parent(of: path)
-            // One that cannot be read was not made by this program.
+            // This program did not create a parent directory that it cannot read.
             guard stat(path, &status) == 0, status.st_dev == device, access(path, R_OK) == 0 else { return }
             try sync(path)
         }

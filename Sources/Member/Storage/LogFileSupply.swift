@@ -139,7 +139,7 @@ final class LogFile: Sendable {
     func resize(to size: Int) throws {
         guard ftruncate(descriptor, off_t(size)) == 0 else { throw Files.error("set the size of", path) }
         let failure = posix_fallocate(descriptor, 0, off_t(size))
-        guard failure == 0 else { throw Files.error("take \(size) bytes of room for", path, failure) }
+        guard failure == 0 else { throw Files.error("allocate \(size) bytes for", path, failure) }
         guard fsync(descriptor) == 0 else { throw Files.error("sync", path) }
     }
 

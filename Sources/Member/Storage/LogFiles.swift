@@ -1,4 +1,4 @@
-/// Where the parts of a log lie in its directory.
+/// The paths of a log's parts in its directory.
 ///
 ///     records/   its files (`LogSegment`)
 ///     damaged/   a file as it was before a torn record was cut off
@@ -20,7 +20,7 @@ struct LogFiles {
     var records: String { directory + "/records" }
     var damaged: String { directory + "/damaged" }
 
-    /// What became of the note.
+    /// The state of the witness note.
     enum Witness: Equatable {
         case missing, damaged
         case valid(WitnessNote)
@@ -44,13 +44,13 @@ package struct StorageChecks: OptionSet, Sendable {
     package let rawValue: Int
     package init(rawValue: Int) { self.rawValue = rawValue }
 
-    /// Of RocksDB's files before it opens them.
+    /// Scans RocksDB's files before it opens them.
     package static let scan = StorageChecks(rawValue: 1)
-    /// That each record of the log is what was written, after the one before it.
+    /// Checks that each record of the log is what was written, after the one before it.
     package static let chain = StorageChecks(rawValue: 2)
-    /// That the log reaches as far as its witness saw it.
+    /// Checks that the log reaches as far as its witness saw it.
     package static let witness = StorageChecks(rawValue: 4)
-    /// That log and state fit each other.
+    /// Checks that log and state fit each other.
     package static let reconciliation = StorageChecks(rawValue: 8)
     package static let all: StorageChecks = [.scan, .chain, .witness, .reconciliation]
 }

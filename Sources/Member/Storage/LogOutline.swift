@@ -1,6 +1,6 @@
 import Raft
 
-/// What a log holds, without its entries: enough to write the next record, to trim anywhere, and to begin another file.
+/// A log's summary without its entries: enough to write the next record, to trim anywhere, and to begin another file.
 struct LogOutline {
     private(set) var base = LogRecord.Position()
     private(set) var last = LogRecord.Position()
@@ -8,12 +8,12 @@ struct LogOutline {
     private(set) var metadata: [UInt8]?
     /// The last record before the log was last reset to a snapshot; 0 if it never was.
     private(set) var sequenceBeforeReset: UInt64 = 0
-    /// Of the last record.
+    /// The mark of the last record.
     var mark = RecordMark()
     /// Where each term begins, after the base.
     private var termStarts: [(first: LogIndex, term: Term)] = []
 
-    /// What a file begins with, so that the log can be read without those before it.
+    /// The first record of a file, so that the log can be read without the earlier files.
     var summary: LogRecord {
         LogRecord(
             hardState: hardState, base: base,
@@ -24,7 +24,7 @@ struct LogOutline {
 
     init() {}
 
-    /// What a file's first record says of the log before it.
+    /// Reads the summary of the earlier log from a file's first record.
     init(_ end: LogRecord.End, of record: LogRecord, _ mark: RecordMark) {
         base = record.base ?? LogRecord.Position()
         last = end.last
@@ -32,11 +32,11 @@ struct LogOutline {
         metadata = record.metadata
         sequenceBeforeReset = end.sequenceBeforeReset
         self.mark = mark
-        // Of the terms between, whoever asks later knows from the entries, or they have been trimmed.
+        // The terms in between are known from their entries, unless these have been trimmed.
         if last.index > base.index { termStarts = [(last.index, last.term)] }
     }
 
-    /// What is different after a record that is not a file's first.
+    /// Applies a record that is not a file's first.
     mutating func apply(_ record: LogRecord, _ mark: RecordMark) {
         if let hardState = record.hardState { self.hardState = hardState }
         if let metadata = record.metadata { self.metadata = metadata }

@@ -1,7 +1,7 @@
 import Raft
 
-/// All that a log's files hold, read without changing them, and checked: each record follows the one before it, through all
-/// files.
+/// The content of a log's files, read without changing them, and checked: each record follows the one before it,
+/// through all files.
 ///
 /// Each record was synced before the next was begun. So one that is not whole was being written when the machine stopped if it is the last
 /// and nothing shows that its sync had returned; else it is damage.
@@ -11,7 +11,7 @@ struct LogReading {
         var path: String
         var offset: Int
 
-        /// What to tell the operator.
+        /// Returns the notice for the operator.
         /// - Parameter kept: where the file is as it was, if it is being repaired.
         func notice(kept: String? = nil) -> String {
             "the last record of \(path), at byte \(offset), is not whole, as when the machine stops during a write; nothing shows that "
@@ -180,7 +180,7 @@ struct LogReading {
         recovered.entries.removeFirst(min(recovered.entries.count, Int(next.rawValue - first.rawValue)))
     }
 
-    /// What the witness note is to say now.
+    /// The witness note for the log as it is now.
     var witness: WitnessNote { WitnessNote(outline) }
 
     /// Throws if the log holds less than its witness saw; answers what to tell the operator of other differences.

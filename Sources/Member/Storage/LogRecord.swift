@@ -205,8 +205,8 @@ struct LogRecord: Equatable {
     }
 }
 
-/// Which record the next one has to follow. Sequence numbers alone would still look whole if a part of the log were that of
-/// another time.
+/// Identifies the record that the next one has to follow. Sequence numbers alone would still look whole if a part of
+/// the log were that of another time.
 struct RecordMark: Equatable {
     var sequence: UInt64 = 0
     var checksum: UInt32 = 0

@@ -4,7 +4,7 @@ import Raft
 /// A file of the log. It has its full size from the beginning, so that a sync need not make a new size durable, and is used
 /// again when the log has been trimmed beyond it: overwriting is twice as fast as appending (docs/decisions/010-log-files.md).
 ///
-/// What it begins with, before its records:
+/// Its header, before the records:
 ///
 ///     format        1, 1
 ///     checksum      4, CRC-32C of what follows
@@ -20,7 +20,7 @@ struct LogSegment {
     /// The newest entry in it, or in an older one, that is not in a newer one: when the log is trimmed up to there, it can go.
     var last = LogIndex.zero
 
-    /// Of the file's start.
+    /// The start of the file.
     struct Header: Equatable {
         static let size = 40
         var number: UInt64
@@ -63,7 +63,7 @@ struct LogSegment {
     }
 
     static let suffix = ".log"
-    /// Of a file that is being made.
+    /// The suffix of a file that is being made.
     static let newSuffix = ".new"
 
     static func name(_ number: UInt64) -> String { Files.digits(number) + suffix }
@@ -75,7 +75,7 @@ struct LogSegmentReader {
         case record(mark: RecordMark, parts: UInt8, content: Range<Int>)
         /// Zeros, or no room for one more.
         case end
-        /// What stands there is no record, or not the one that is due.
+        /// The bytes there are no record, or not the expected one.
         case invalid
     }
 
@@ -85,7 +85,7 @@ struct LogSegmentReader {
     private(set) var mark: RecordMark
     /// Where the next record begins.
     private(set) var offset = LogSegment.Header.size
-    /// False to believe what stands there, for a test that shows what the checksums are for.
+    /// False to skip the checks, for a test that shows what the checksums are for.
     private let checks: Bool
 
     init(_ bytes: UnsafeRawBufferPointer, _ header: LogSegment.Header, checks: Bool = true) {

@@ -1,7 +1,7 @@
 import ByteCoding
 import Raft
 
-/// Whose data a directory holds.
+/// The cluster and the member that a directory belongs to.
 public struct MemberIdentity: Sendable, Equatable {
     public var clusterID: UInt64
     public var memberID: MemberID
@@ -44,7 +44,7 @@ public struct MemberIdentity: Sendable, Equatable {
     }
 }
 
-/// What a member starts with, after its log and its state were checked against each other.
+/// A member's recovered data, after its log and its state were checked against each other.
 public struct MemberRecovery: Sendable {
     /// True in a directory that was made just now.
     public var isNew: Bool
@@ -73,8 +73,8 @@ public final class MemberStorage: Sendable {
         self.lock = lock
     }
 
-    /// Whose data is in a data directory; nil when it holds no member. Changes nothing and takes no lock, so that a
-    /// mismatch can be refused before anything is touched.
+    /// Returns the identity in a data directory; nil when it holds no member. Changes nothing and takes no lock, so
+    /// that a mismatch can be refused before anything is touched.
     public static func storedIdentity(dataDirectory: String) throws -> MemberIdentity? {
         let path = dataDirectory + "/member/identity"
         return Files.exists(path) ? try MemberIdentity(contentsOf: path) : nil
@@ -82,7 +82,7 @@ public final class MemberStorage: Sendable {
 
     /// Opens what is stored, or makes a new member's storage under `newIdentity`. An identity that is already
     /// stored stays; whether it is the right one is the caller's question, answered by `storedIdentity` before or
-    /// `identity` after. One that is refused leaves the files as they were.
+    /// `identity` after. A refused open leaves the files as they were.
     ///
     /// - Parameters:
     ///   - initialConfiguration: what a new member's state begins with at index 0.
@@ -202,8 +202,9 @@ public final class MemberStorage: Sendable {
 }
 
 extension RecoveredLog {
-    /// What is applied is committed. A commit index past the log's end is of another log, a snapshot's that never
-    /// came say, and proves nothing about the entries that are here: Raft finds out again.
+    /// Raises the commit index to the applied one, since applied entries are committed. A commit index past the log's
+    /// end is of another log, a snapshot's that never came say, and proves nothing about the entries that are here:
+    /// Raft finds out again.
     mutating func settleCommitIndex(applied: LogIndex) {
         hardState.commit = hardState.commit <= last.index ? max(applied, hardState.commit) : applied
     }

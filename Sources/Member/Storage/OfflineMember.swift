@@ -17,9 +17,9 @@ public final class OfflineMember: Sendable {
     public let witness: LogWitness?
     /// How far the state is applied, and the configuration then.
     public let applied: AppliedMark
-    /// Of the log, the state and our own notes, in this order.
+    /// The files of the log, the state and our own notes, in this order.
     public let files: [File]
-    /// What an opening would say to its operator.
+    /// The notices that opening the data would give the operator.
     public let notices: [String]
     /// The state as it is on the disk. It has no writer: what is appended to it stays in memory.
     public let state: StateFiles
@@ -89,7 +89,7 @@ extension OfflineMember.File {
     init(_ path: String) throws { self.init(path: path, size: try Files.size(of: path)) }
 }
 
-/// What the witness note says: the last entry that was synced, and the last vote.
+/// The content of the witness note: the last entry that was synced, and the last vote.
 public struct LogWitness: Sendable, Equatable {
     public var lastTerm: Term
     public var lastIndex: LogIndex

@@ -17,7 +17,7 @@ struct OpeningCopy {
         self.copy = copy
     }
 
-    /// Takes the files of `database`. Those named `written` are about to be changed in place.
+    /// Takes the files of `database`. The files named in `written` are about to be changed in place.
     init(of database: String, at copy: String, written: [String]) throws {
         self.init(database: database, copy: copy)
         let partial = copy + ".partial"

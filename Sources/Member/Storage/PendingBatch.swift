@@ -1,6 +1,6 @@
 import Store
 
-/// What the uncommitted batch would change, for reads through the writer.
+/// The changes of the uncommitted batch, for reads through the writer.
 ///
 /// Revisions are appended in rising order, so an array that stays sorted finds them faster than a hash table.
 struct PendingBatch {

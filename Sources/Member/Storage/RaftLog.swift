@@ -2,14 +2,14 @@ import Glibc
 import Raft
 import Synchronization
 
-/// What a log held when it was opened.
+/// A log's content when it was opened.
 public struct RecoveredLog: Sendable {
     public var hardState = HardState()
     /// The entry before `entries[0]`: the last one trimmed, or a snapshot's. (0, 0) in a log that was never trimmed.
     public var base: (index: LogIndex, term: Term) = (.zero, .zero)
     /// Contiguous, from `base.index + 1`.
     public var entries: [Entry] = []
-    /// What `setMetadata` stored, if anything: whose log it is.
+    /// The value that `setMetadata` stored, if any. It identifies the log's owner.
     public var metadata: [UInt8]?
     /// Sentences for the operator about what was repaired, such as a torn record that was dropped.
     public var notices: [String] = []
@@ -123,12 +123,13 @@ private struct Contents {
     private var file: LogFile?
     private var end: Int
     private var salt: LogSalt
-    /// What has to be mended before the next write, and what has to be written again.
+    /// The torn record to repair before the next write, and the tail to write again.
     private var torn: LogReading.TornRecord?
     private var tail: LogTailBytes?
-    /// Of the first write or sync that failed. What the disk holds since then is unknown, and a later sync would say nothing of it.
+    /// The error of the first write or sync that failed. After it the disk's content is unknown, and a later sync would
+    /// prove nothing.
     private var failure: (any Error)?
-    /// What was mended, for the operator.
+    /// Describes the repairs for the operator.
     private var notices: [String] = []
     private let unused: [String]
     private var witnessFile: WitnessFile?

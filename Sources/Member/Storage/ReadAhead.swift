@@ -26,7 +26,8 @@ final class ReadAhead: Sendable {
     private let room = DispatchSemaphore(value: 0)
     private let filled = DispatchSemaphore(value: 0)
 
-    /// Calls `body` with each record of the files' history, in order, until it answers false. What it is given is borrowed.
+    /// Calls `body` with each record of the files' history, in order, until it answers false. Its arguments are
+    /// borrowed.
     static func scan(
         _ files: StateFiles, _ body: (_ key: HistoryKey, _ record: UnsafeRawBufferPointer) throws -> Bool
     ) throws {
@@ -35,7 +36,8 @@ final class ReadAhead: Sendable {
         let reader = WorkerThread(name: "read-ahead") { ahead.read(files) }
         defer {
             ahead.abandon()
-            // Not only until nothing is read: whoever holds the files last closes them, and that must not be the reader.
+            // Wait for the thread's end, not only its last read: the last holder of the files closes them, and that
+            // must not be the reader.
             reader.join()
         }
         while let part = try ahead.next() {

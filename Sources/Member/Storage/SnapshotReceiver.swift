@@ -11,7 +11,7 @@ public final class SnapshotReceiver: Sendable {
     private let path: String
     private let progress: Mutex<Progress>
 
-    /// Goes on with the part in `path` if that is of the snapshot `id` and can be opened, and else begins anew.
+    /// Goes on with the part in `path` if that is of the snapshot `id` and can be opened, and else begins again.
     init(into path: String, of directory: StateDirectory, id: SnapshotID?) throws {
         var progress = Progress(path: path, id: id)
         if !progress.resume() { try Files.remove(path) }
@@ -28,7 +28,7 @@ public final class SnapshotReceiver: Sendable {
     /// Whether more chunks are expected.
     var isReceiving: Bool { progress.withLock { $0.phase == .receiving } }
 
-    /// What the snapshot stands for, once the first chunk has come.
+    /// The snapshot's applied mark, once the first chunk has come.
     public var mark: AppliedMark? { progress.withLock { $0.mark } }
 
     /// Takes the next chunk, whole. True when it was the last and everything checks.
@@ -55,8 +55,8 @@ public final class SnapshotReceiver: Sendable {
     }
 
     /// Makes the received state the live one, by a rename, durably, and answers its files. The former state's files
-    /// stay for whoever still reads them and go with the last reader. The log is then to be reset unless it holds the
-    /// mark's (index, term); a crash before that is made good at the next start.
+    /// stay until their last reader has finished. The log is then to be reset unless it holds the mark's (index, term);
+    /// a crash before that is made good at the next start.
     public func install() throws -> StateFiles {
         try progress.withLock { progress in
             try progress.seal()

@@ -85,7 +85,7 @@ public final class StateDatabase: HistoryLog, StoredState {
         removedRecords += 1
     }
 
-    /// The files are being rewritten (`StateFiles.compact`): counts anew.
+    /// The files are being rewritten (`StateFiles.compact`): counts again.
     public func compactionStarted() { removedRecords = 0 }
 
     public func setNote(_ key: [UInt8], _ value: [UInt8]?) {
@@ -119,7 +119,7 @@ public final class StateDatabase: HistoryLog, StoredState {
         applied.index.rawValue - flushedIndex.rawValue >= policy.entries || bytesSinceFlush >= policy.bytes
     }
 
-    /// Counts anew towards the next flush.
+    /// Counts again towards the next flush.
     public func flushStarted() {
         flushedIndex = applied.index
         bytesSinceFlush = 0

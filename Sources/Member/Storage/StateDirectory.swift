@@ -46,7 +46,7 @@ public final class StateDirectory: Sendable {
         live = Mutex((Self.generation(of: opening.path), files))
     }
 
-    /// The directory of the live generation, or of the first one. One that is just being put back counts.
+    /// The directory of the live generation, or of the first one. A generation that is being put back counts too.
     static func live(in path: String) throws -> String {
         let names = Files.exists(path) ? try Files.list(path) : []
         let generations = names.compactMap {

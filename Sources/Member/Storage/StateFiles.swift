@@ -60,7 +60,7 @@ public final class StateFiles: Sendable {
             guard free >= inUse else {
                 throw StorageError(
                     .system, path,
-                    "the files in \(path) were not rewritten: that takes \(inUse) bytes of room for a while, and the disk has \(free)"
+                    "the files in \(path) were not rewritten: that takes \(inUse) bytes of space for a while, and the disk has \(free)"
                 )
             }
         }
@@ -83,8 +83,8 @@ public final class StateFiles: Sendable {
         }
     }
 
-    /// The records of several puts, in the order of `revisions`. In the files they lie in the order of their revisions, so that
-    /// those of keys that were written together are found in a few steps from one to the next.
+    /// The records of several puts, in the order of `revisions`. The files hold records in the order of their
+    /// revisions, so keys that were written together are a few cursor steps apart.
     func records(at revisions: [Revision], of snapshot: Snapshot? = nil) throws -> [[UInt8]?] {
         guard revisions.count > 4, let first = revisions.min(), let last = revisions.max() else {
             return try revisions.map { try record(HistoryKey($0, tombstone: false), of: snapshot) }

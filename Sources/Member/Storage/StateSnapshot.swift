@@ -15,7 +15,7 @@ import Synchronization
 ///                data (kind 1): pairs of key length 4, value length 4, key, value, in key order
 ///                end  (kind 2, the last): the number of pairs 8, CRC-32C of all former chunks' checksums 4
 public final class StateSnapshot: Sendable {
-    /// What the snapshot stands for.
+    /// The snapshot's applied index, term and configuration.
     public let mark: AppliedMark
     /// Tells this snapshot from all others.
     public let id = SnapshotID(.random(in: 1 ... .max))

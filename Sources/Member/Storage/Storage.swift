@@ -7,16 +7,16 @@
 ///         log/          RaftLog: files of our own, every write synced   (--wal-dir moves it)
 ///         state/000001/ StateDatabase: a RocksDB database written without a log of its own; the Raft log replays it
 ///
-/// What it promises. `RaftLog.append` returns when its entries are on the disk. What an open returns is what was
-/// acknowledged, whole, or the open fails: the log's records carry checksums and follow each other by number and checksum, RocksDB's list of
-/// its files is scanned before it sees it, since its recovery drops data silently after several kinds of damage, and a note beside the log
-/// witnesses how far it once reached. An open that fails leaves every file as it was. `StateDatabase` comes back from
-/// a crash at the end of some batch, with the applied index, term and membership of that same batch. Snapshots go in
-/// and out as streams of checked chunks, and are installed by one rename.
+/// Guarantees: `RaftLog.append` returns when its entries are on the disk. An open returns all acknowledged data, or
+/// fails: the log's records carry checksums and follow each other by number and checksum, RocksDB's list of its files
+/// is scanned before it sees it, since its recovery drops data silently after several kinds of damage, and a note
+/// beside the log witnesses how far it once reached. An open that fails leaves every file as it was. `StateDatabase`
+/// comes back from a crash at the end of some batch, with the applied index, term and membership of that same batch.
+/// Snapshots go in and out as streams of checked chunks, and are installed by one rename.
 ///
 /// The formats, the rules for crashes, and what becomes of each kind of damage: docs/storage.md.
 ///
-/// What it leaves to others: which entries to write, when to trim, what a record means. No decision about
+/// The caller decides which entries to write, when to trim, and what a record means. No decision about
 /// consensus is made here.
 
 /// A failure of a member's disk, in words for its operator: what happened, on what, and what to do.
@@ -42,9 +42,9 @@ public struct StorageError: Error, Sendable, CustomStringConvertible {
     /// Whether the data itself is harmed, as opposed to a setting that may point to the wrong place.
     public let isDamage: Bool
 
-    /// What to do about a directory that lost something.
+    /// The advice for a directory that has lost data.
     package static let adviceAfterLoss =
-        "remove this member and add it again (gulpctl member remove, member add; see members.md); at its next start it joins anew and keeps the old files"
+        "remove this member and add it again (gulpctl member remove, member add; see members.md); at its next start it joins again and keeps the old files"
 
     init(_ kind: Kind, _ path: String, _ description: String, mayBeMisplaced: Bool = false) {
         isDamage = (kind == .corruption || kind == .missingEntries) && !mayBeMisplaced

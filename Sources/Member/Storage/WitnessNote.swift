@@ -36,7 +36,7 @@ struct WitnessNote: Equatable {
                 + "\(place). This member must not vote: \(StorageError.adviceAfterLoss)")
     }
 
-    /// What to say when a log that covers `witness` lacks its last records nevertheless; nil when it does not.
+    /// Returns a notice if a log that covers `witness` still lacks its last records, else nil.
     func notice(ofLosing witness: WitnessNote, in path: String) -> String? {
         guard records < witness.records else { return nil }
         return
@@ -58,7 +58,7 @@ struct WitnessNote: Equatable {
 
     init() {}
 
-    /// Of a log that holds this.
+    /// Makes the note for a log with this outline.
     init(_ outline: LogOutline) {
         lastTerm = outline.last.term
         lastIndex = outline.last.index

@@ -32,7 +32,7 @@ package final class WorkerThread: Sendable {
         handle = thread
     }
 
-    /// What `top -H` and `perf` show. Without it the thread only has the program's name.
+    /// Sets the name that `top -H` and `perf` show. Without it the thread only has the program's name.
     private static func nameThisThread(_ name: String) {
         guard let file = fopen("/proc/thread-self/comm", "w") else { return }
         fputs(name, file)

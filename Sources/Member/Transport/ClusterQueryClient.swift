@@ -29,7 +29,7 @@ extension PeerTransport {
             ask(address, from: member, timeout: timeout, loop: loop, options: options).map { answer in
                 first.succeed(answer.report)
             }.flatMapErrorThrowing { error in
-                // There is a cluster, and whoever asks is about to found one if nobody answers.
+                // There is a cluster, and the caller would found another if nobody answered.
                 if let refusal = error as? HandshakeRefusal, refusal.reason == .noCommonVersion { first.fail(refusal) }
                 logger.debug(
                     "no answer about the cluster",

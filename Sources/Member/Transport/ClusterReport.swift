@@ -1,7 +1,7 @@
 import NIOCore
 import Raft
 
-/// What a member knows of its cluster, told to one that does not know it yet.
+/// A member's description of its cluster, for a member that does not know it yet.
 public struct ClusterReport: Sendable, Equatable {
     public struct Member: Sendable, Equatable {
         public var id: MemberID
@@ -10,7 +10,8 @@ public struct ClusterReport: Sendable, Equatable {
         public var peerURLs: [String]
         public var clientURLs: [String]
         public var isLearner: Bool
-        /// Whether the member has ever made itself known to the cluster. One that has must not found it again.
+        /// Whether the member has ever made itself known to the cluster. A member that has done so must not found it
+        /// again.
         public var hasStarted: Bool
 
         public init(

@@ -9,10 +9,10 @@ import Raft
     import Musl
 #endif
 
-/// Which end of a connection a member is.
+/// A member's end of a connection.
 public enum ConnectionSide: Sendable { case dialler, listener }
 
-/// Who the other end of a connection has proven to be.
+/// The proven identity of a connection's other end.
 public struct PeerIdentity: Sendable, Hashable {
     /// The names its certificate carries; none when the connection has no proof of identity.
     public var names: [String]
@@ -32,7 +32,7 @@ final class ConnectionRegistry: Sendable {
 
     var isClosed: Bool { state.withLockedValue { $0.isClosed } }
 
-    /// Members whose inflow outlives their streams. Whoever connects may call itself by any id.
+    /// Members whose inflow outlives their streams. The limit is needed because a dialler may claim any id.
     private static let mostInflows = 1000
 
     /// Keeps `channel` until it closes.
@@ -60,13 +60,13 @@ final class ConnectionRegistry: Sendable {
 
     /// Makes `channel` the stream of `member`.
     ///
-    /// - Returns: the stream it replaces. The member has dialled anew, so that one is dead even if it does not know.
+    /// - Returns: the stream it replaces. The member has dialled again, so that one is dead even if it does not know.
     func replaceStream(of member: MemberID, with channel: Channel) -> Channel? {
         state.withLockedValue { $0.streams.updateValue(channel, forKey: member) }
     }
 
-    /// The same for all streams of `member`. It dials anew when nothing was read for `unacknowledgedTimeout`, and must get no
-    /// more room by that.
+    /// The same for all streams of `member`. It dials again when nothing was read for `unacknowledgedTimeout`, and must
+    /// get no more room by that.
     func inflow(from member: MemberID, limit: Int) -> Inflow {
         state.withLockedValue { state in
             if let inflow = state.inflows[member] { return inflow }

@@ -1,7 +1,7 @@
 import NIOCore
 import Raft
 
-/// What a connection is for. Raw values are the protocol's.
+/// A connection's purpose. Raw values are the protocol's.
 enum ConnectionKind: UInt8 {
     /// Messages from the dialler, for as long as both live.
     case stream = 1
@@ -191,7 +191,7 @@ struct Welcome: Equatable {
     }
 }
 
-/// What both halves of the handshake share: the magic that tells a peer from anything else that connects, and a length.
+/// The framing of both halves of the handshake: a magic that distinguishes a peer from other programs, and a length.
 private enum HandshakeCodec {
     static let magic = Array("gulppeer".utf8)
     static let maxBytes = 1024
@@ -205,7 +205,7 @@ private enum HandshakeCodec {
     }
 
     static func read(_ buffer: inout ByteBuffer) throws(WireError) -> WireReader? {
-        // Refused at the first wrong byte, so that whoever speaks something else need not be waited for.
+        // Refuse at the first wrong byte, so that a client of another protocol is not waited for.
         guard buffer.readableBytesView.prefix(magic.count).elementsEqual(magic.prefix(buffer.readableBytes)) else {
             throw WireError("not a peer: the first bytes are not those of the peer protocol")
         }

@@ -147,7 +147,7 @@ final class InboundHandler: ChannelDuplexHandler {
     private func watchSnapshot(_ context: NIOLoopBound<ChannelHandlerContext>) {
         let patience = transport.options.snapshotStallTimeout
         timeout = context.value.eventLoop.assumeIsolated().scheduleTask(in: patience) {
-            // What holds it up may also be this side, which has no room yet or is keeping what came.
+            // This side may be the cause of the stall, if its buffer is full or it is still storing chunks.
             let isAwaited = if case .snapshot(let receiver) = self.phase { receiver.isAwaited } else { true }
             if isAwaited && .now() - self.lastReadAt >= patience {
                 context.value.close(promise: nil)

@@ -102,7 +102,7 @@ final class IncomingSnapshot: Sendable {
 
     private func run() {
         guard let sink = transport.delegate.beginSnapshot(message, from: member) else {
-            return refuse("the receiver does not want a snapshot now")
+            return refuse("the receiver does not accept a snapshot now")
         }
         if isResumable { reply(.snapshotPosition, sink.position) }
         do {

@@ -1,7 +1,7 @@
 import Raft
 import Synchronization
 
-/// What has come from one member over its streams, one after the other: in all, and how much of it waits to be taken.
+/// Counts the bytes from one member over its successive streams: the total, and the part that waits to be taken.
 ///
 /// Past a limit no more is read from the member until some was taken. That delays nothing: what is not read would have to
 /// wait behind the rest. And the sender notices, as it would not if messages were dropped here.

@@ -76,8 +76,8 @@ final class OutboundHandler: ChannelInboundHandler {
 
     func close() { context?.close(promise: nil) }
 
-    /// Writes what waits, in slices, until the socket's buffer is full; then waits for it to have room. What is not
-    /// written yet stays in the queue, where something urgent may still overtake it.
+    /// Writes what waits, in slices, until the socket's buffer is full; then waits for it to have room. Unwritten
+    /// messages stay in the queue, where an urgent one may still overtake them.
     func pump() {
         guard phase == .established, let context else { return }
         var wrote = false

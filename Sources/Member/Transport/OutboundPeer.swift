@@ -11,9 +11,9 @@ import Retry
 ///      └─ handshake ──────┤ refused, broken
 ///             └─ accepted: the queue is drained ─┘
 final class OutboundPeer: Sendable {
-    /// What waits to be sent. Before the first attempt to connect has failed messages wait for its outcome, so that
-    /// the first votes of a new cluster are not lost; later ones are dropped while there is no connection, since Raft
-    /// would not want them late.
+    /// The messages that wait to be sent. Before the first attempt to connect has failed messages wait for its outcome,
+    /// so that the first votes of a new cluster are not lost; later ones are dropped while there is no connection,
+    /// since Raft would not want them late.
     private struct SendQueue {
         var isOpen = true
         var isStopped = false
@@ -51,7 +51,7 @@ final class OutboundPeer: Sendable {
         /// The connection was lost, and no attempt to open another has failed since. An attempt that a process on its way out still
         /// accepted does not count as one: only the next tells whether somebody listens there.
         var wasJustLost = false
-        /// What was logged as reasons for there being no connection, since there was one.
+        /// The reasons for connection failures that were logged since the last connection.
         var loggedReasons: Set<String> = []
     }
 

@@ -1,7 +1,7 @@
 import NIOCore
 import Raft
 
-/// What one member says to another.
+/// A message from one member to another.
 public enum PeerMessage: Sendable, Equatable {
     /// A step of consensus. Its `from` is the member that sends it, unless it passes the message on for another.
     case raft(Message)
@@ -24,7 +24,7 @@ public enum PeerMessage: Sendable, Equatable {
         }
     }
 
-    /// Roughly the memory that it takes, having come in `frame`. What is small takes several times its bytes there.
+    /// Roughly the memory that it takes, having come in `frame`. A small message takes several times its encoded size.
     func estimatedMemory(from frame: Frame) -> Int {
         let entryCount = if case .raft(let message) = self { message.entries.count } else { 0 }
         let arrayHeaderBytes = 32

@@ -4,11 +4,11 @@ import NIOCore
 import NIOPosix
 import Raft
 
-/// What a member's transport tells its owner. Calls come from event loops and must return soon, except
+/// Receives the events of a member's transport. Calls come from event loops and must return soon, except
 /// `beginSnapshot`, which comes from a thread of its own.
 public protocol PeerTransportDelegate: Sendable {
-    /// What one read of `member`'s stream brought, in the order of each of its two lanes. The messages are well formed
-    /// but not trusted further: their contents are the sender's word.
+    /// Delivers the messages of one read of `member`'s stream, in the order of each of its two lanes. The messages are
+    /// well formed but not trusted further: their contents are the sender's word.
     /// - Parameter load: to be kept until the messages are taken: too much that waits stops the reading from `member`.
     func received(_ messages: [PeerMessage], from member: MemberID, load: Backlog.Load)
     /// Messages to `member` now reach it.
@@ -21,7 +21,7 @@ public protocol PeerTransportDelegate: Sendable {
     func removedFromCluster()
     /// How long a message to `member` and its acknowledgement take, as the system measures it. Told every few seconds.
     func measuredRoundTrip(to member: MemberID, nanoseconds: Int64)
-    /// What to answer one that asks who the cluster is; nil while that is not known, and the asker goes elsewhere.
+    /// Answers a query about the cluster; nil while the cluster is not known, and the asker goes elsewhere.
     func answer(query: ClusterQuery) -> ClusterReport?
     /// A snapshot begins to arrive. `message` is the Raft message it belongs to, to be stepped once the snapshot is
     /// kept. nil refuses it.
@@ -35,7 +35,7 @@ extension PeerTransportDelegate {
 
 /// A question who the cluster is.
 public struct ClusterQuery: Sendable, Equatable {
-    /// The one that asks, or `.none`.
+    /// The asking member, or `.none`.
     public var from: MemberID
     /// Set if the asker says that it has moved.
     public var move: MoveNotice?
@@ -57,7 +57,7 @@ public enum Departure: Sendable {
 ///
 /// Every method may be called from any thread. The delegate is kept for the transport's life.
 public final class PeerTransport: Sendable {
-    /// Who this member is. Peers are held to it in every handshake.
+    /// This member's identity. Peers are held to it in every handshake.
     public struct Identity: Sendable, Hashable {
         public var clusterID: UInt64
         public var memberID: MemberID
@@ -71,13 +71,14 @@ public final class PeerTransport: Sendable {
     public struct Options: Sendable {
         /// The largest payload of a frame that is sent or accepted. It must exceed the largest Raft message.
         public var maxFrameBytes = 64 << 20
-        /// What may wait for a member before more is dropped.
+        /// The most bytes that may be queued for a member; further messages are dropped.
         public var maxQueuedBytes = 64 << 20
         /// The memory that messages of a member may take while they wait for the delegate's side, before no more is read.
         public var maxWaitingBytes = 64 << 20
-        /// What is handed to a connection at once. Heartbeats wait for no more than this and the socket's buffer.
+        /// The most bytes that are handed to a connection at once. Heartbeats wait for no more than this and the
+        /// socket's buffer.
         public var writeSliceBytes = 256 << 10
-        /// What of a snapshot may wait for its sink before no more is read from the network.
+        /// The most bytes of a snapshot that may wait for its sink before reading pauses.
         public var maxSnapshotBufferBytes = 4 << 20
         /// How long a connection may take to be made, and its handshake after it.
         public var connectTimeout = TimeAmount.seconds(3)
@@ -90,8 +91,8 @@ public final class PeerTransport: Sendable {
         /// The wait before a connection is tried again: from the first, doubled each time, up to the second, with
         /// jitter.
         public var backoff = TimeAmount.milliseconds(20)...TimeAmount.seconds(1)
-        /// Adds the handlers of a secure channel to a new connection, below everything else. What they find out about
-        /// the other side they announce by an inbound user event that is a `PeerIdentity`.
+        /// Adds the handlers of a secure channel to a new connection, below everything else. They announce the other
+        /// side's identity by an inbound user event that is a `PeerIdentity`.
         public var secure: (@Sendable (Channel, ConnectionSide) throws -> Void)?
         public init() {}
     }
@@ -170,8 +171,8 @@ public final class PeerTransport: Sendable {
         }
     }
 
-    /// Says who the other members are and where. Those that are no longer among them are disconnected, new ones dialled,
-    /// and this member itself is passed over.
+    /// Says who the other members are and where. Former members are disconnected, new ones are dialled, and this member
+    /// itself is skipped.
     public func setPeers(_ addresses: [MemberID: [PeerAddress]]) {
         guard !registry.isClosed else { return }
         let removed = peers.withLockedValue { peers in
@@ -194,7 +195,7 @@ public final class PeerTransport: Sendable {
         for peer in removed { peer.stop() }
     }
 
-    /// Sends messages, in order, without waiting. Those to a member that is unknown, out of reach or too slow are
+    /// Sends messages, in order, without waiting. Messages to a member that is unknown, unreachable or too slow are
     /// dropped.
     public func send(_ messages: [(MemberID, PeerMessage)], _ departure: Departure = .soon) {
         let peers = self.peers.withLockedValue { $0 }
@@ -249,7 +250,8 @@ public final class PeerTransport: Sendable {
         }
     }
 
-    /// Closes everything and returns when nothing is called any more. What was sent but not yet written is lost.
+    /// Closes everything and returns when nothing is called any more. Queued messages that were not yet written are
+    /// lost.
     public func shutdown() async {
         let connections = registry.close()
         let stopped = peers.withLockedValue { peers in
@@ -264,7 +266,7 @@ public final class PeerTransport: Sendable {
     }
 }
 
-/// What happened between this member and a peer since the peer became known.
+/// The counters for one peer, since it became known.
 public struct PeerStatistics: Sendable, Equatable {
     public var isConnected = false
     public var sentMessages: UInt64 = 0

@@ -44,7 +44,8 @@ extension PeerTransport {
     /// - Parameters:
     ///   - message: the Raft message of kind `.snapshot` the bytes belong to; the receiver gets it first.
     ///   - chunks: returns the next bytes, or nil at the end. Called in order on a thread where it may take its time,
-    ///     and not any more once the snapshot has failed. What it throws ends the snapshot. Each arrives as one, so it may have
+    ///     and not any more once the snapshot has failed. An error that it throws ends the snapshot. Each arrives as
+    ///     one, so it may have
     ///     `maxFrameBytes` at most.
     ///   - completion: called once, on some thread: success when the receiver has made the snapshot durable.
     public func sendSnapshot(
@@ -170,7 +171,7 @@ private struct SnapshotConnection {
 
     func waitForVerdict() throws { try giveUpWhenStalled { try verdict.wait() } }
 
-    /// What the receiver has said against the snapshot, once the connection has ended.
+    /// The receiver's refusal of the snapshot, once the connection has ended.
     var refusal: SnapshotSendError? {
         channel.close(promise: nil)
         do {

@@ -14,7 +14,7 @@
 /// both directions (`Hello`, `Welcome`) that settles who speaks to whom, in which cluster and in which version of the
 /// protocol, and then carries frames (`Frame`).
 ///
-/// What is promised:
+/// Guarantees:
 /// - Messages of one lane arrive in the order they were sent, or not at all. There are two lanes: what moves data
 ///   (entries, proposals, requests) and what keeps a leader (heartbeats, votes, answers). The second overtakes the
 ///   first, so that a large append does not cost an election.
@@ -24,7 +24,7 @@
 ///   is received, and by `Options.maxSnapshotBufferBytes` for a snapshot that is received faster than it is written.
 /// - What comes in is believed only as far as it was checked: any damage closes the connection with a logged reason.
 ///
-/// What is left to others: what the messages mean, who is a member, whether a cluster has been bootstrapped, and how a
+/// The caller decides what the messages mean, who is a member, whether a cluster has been bootstrapped, and how a
 /// snapshot is made and kept. The module knows no state of consensus.
 public enum PeerProtocol {
     /// The newest version of the protocol between members that is spoken here. It grows with every change of what they say to

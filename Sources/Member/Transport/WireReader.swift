@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What is wrong with bytes that a peer sent. It ends the connection they came on.
+/// An error in the bytes that a peer sent. It ends the connection they came on.
 struct WireError: Error, Equatable, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }

@@ -64,7 +64,7 @@ extension RemoteCluster {
                     hasAdvanced = true
                 }
             } catch let error where error.isNotFound && follow && hasBegun {
-                // The assembly has gone while the gateway was away.
+                // The assembly has gone while the gateway was unreachable.
                 throw Finished()
             }
         }

@@ -12,12 +12,10 @@ import Release
 ///                          └── check data: no connection; a stopped member's files (Storage)
 /// ```
 ///
-/// What is promised: for the same arguments, environment and answers of the server, standard output, the
-/// last `Error:` line and the exit status are those of etcdctl 3.5.1. What is not: its log lines on
-/// standard error, its help texts, which are our own, and what it does by mistake: where it crashes (a
-/// transaction that compares leases), waits for ever (`lease list` without a server), calls a failure a success (a
-/// command that there is not, output that cannot be written) or refuses a flag for the sake of a variable, gulpctl does
-/// the obvious.
+/// For the same arguments, environment and answers of the server, standard output, the last `Error:` line and the exit
+/// status are those of etcdctl 3.5.1. The log lines on standard error and the help texts are our own. etcdctl's bugs
+/// are not copied: it crashes on a transaction that compares leases, hangs in `lease list` without a server, reports
+/// success for an unknown command or unwritable output, and refuses a flag whose variable is set.
 ///
 /// Every command turns flags into a request in a pure function and an answer into bytes in another;
 /// in between stands `EtcdConnection`, which tests replace.

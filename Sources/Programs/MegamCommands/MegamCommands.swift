@@ -12,9 +12,9 @@ import Release
 ///
 /// A command has its flags and what it prints. It asks a `Cluster`, and does not know which way that goes.
 ///
-/// Everything goes through a ``Console``, so that tests run the commands in their own process. What a command has to
-/// say goes to standard output: a table for people, or a document (`-o json`, `-o yaml`) whose shape is part of the
-/// interface. Warnings and errors are one line on standard error. How it went is the ``CommandStatus``.
+/// Everything goes through a ``Console``, so that tests run the commands in their own process. A command's result goes
+/// to standard output: a table for people, or a document (`-o json`, `-o yaml`) whose shape is part of the interface.
+/// Warnings and errors are one line on standard error. How it went is the ``CommandStatus``.
 public enum MegamCommands {
     /// The version that `megam --version` prints.
     public static let version = Release.version

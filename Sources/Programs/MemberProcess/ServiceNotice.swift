@@ -14,7 +14,8 @@ public enum ServiceNotice {
         sd_notify(0, "READY=1\nSTATUS=ready to serve client requests")
     }
 
-    /// Lets the start count as done although the cluster is away, so that neither `systemctl start` nor the boot hangs.
+    /// Lets the start count as done although the cluster is unreachable, so that neither `systemctl start` nor the boot
+    /// hangs.
     static func startedWithoutCluster() {
         guard !isReady.load(ordering: .relaxed) else { return }
         sd_notify(0, "READY=1\nSTATUS=waiting for the other founders or for a quorum")

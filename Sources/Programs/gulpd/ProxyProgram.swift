@@ -1,6 +1,6 @@
-import MemberIdentity
 import Foundation
 import Logging
+import MemberIdentity
 import MemberProcess
 import Proxy
 import ServiceRecords
@@ -39,7 +39,7 @@ enum ProxyProgram {
         logger.info("stopped")
     }
 
-    /// Serves until a signal arrives, and starts anew whenever a restored cluster has taken the place of the old one.
+    /// Serves until a signal arrives, and starts again whenever a restored cluster has taken the place of the old one.
     private static func serveAsProxy(_ command: ProxyCommand, endpoints: [String], logger: Logger) async throws {
         let first = try await ProxyServer.start(command, endpoints: endpoints, logger: logger)
         try await withThrowingTaskGroup { group in
@@ -82,7 +82,7 @@ enum ProxyProgram {
     private static func waitForSignal(_ logger: Logger, whenReady: @escaping @Sendable () async -> Bool) async {
         let (signals, continuation) = AsyncStream.makeStream(of: Void.self)
         let sources = StopSignals { _ in continuation.finish() }
-        // As with etcd, the service counts as started once it listens, even if the cluster is away.
+        // As with etcd, the service counts as started once it listens, even if the cluster is unreachable.
         ServiceNotice.ready()
         Task { if await whenReady() { logger.info("ready to serve client requests") } }
         for await _ in signals {}

@@ -39,7 +39,7 @@ struct Flags: ParsableCommand {
     @Option(help: .init("A search that takes longer answers with the lines so far.", valueName: "duration"))
     var searchTime = "2s"
 
-    @Flag(help: "Tells the store that the cluster has no analytics any more, and ends. The archive stays.")
+    @Flag(help: "Records that the cluster has no analytics any more, and exits. The archive stays.")
     var retire = false
 
     @Option(help: .init("debug, info, warn or error.", valueName: "level"))

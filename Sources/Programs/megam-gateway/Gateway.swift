@@ -9,7 +9,7 @@ import Page
 import REST
 import SearchRoutes
 
-/// Puts the gateway together. It starts also while the store or the database is away.
+/// Puts the gateway together. It starts also while the store or the database is unreachable.
 func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     var parts = Parts()
     var options = EtcdClientOptions.followingMembers

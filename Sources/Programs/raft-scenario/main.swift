@@ -13,7 +13,7 @@ if files.isEmpty || files.contains("--help") || files.contains("-h") {
     exit(files.isEmpty ? 2 : 0)
 }
 
-/// What to print for `file`, and whether it passed.
+/// Returns the line to print for `file`, and whether it passed.
 func judge(_ file: String) -> (line: String, passed: Bool) {
     let text: String
     do {

@@ -6,7 +6,7 @@ import Simulation
 /// Every try is a process of its own, since a failure may be a violated precondition, which ends the process.
 struct Shrink {
     let options: SimulationOptions
-    /// What a replay needs beside the faults.
+    /// The arguments that a replay needs beside the faults.
     let arguments: [String]
 
     /// Prints what it finds.
@@ -28,7 +28,7 @@ struct Shrink {
         ["--only", faults.isEmpty ? "none" : faults.map(\.description).joined(separator: ",")]
     }
 
-    /// What a failure is about: another schedule has other members, terms and times in it.
+    /// Returns a failure's text without its numbers, since another schedule has other members, terms and times.
     private static func symptom(_ failure: String) -> String {
         let beginning = failure.prefix { $0 != ";" }
         return beginning.split(separator: " ").filter { !$0.contains(where: \.isNumber) }.joined(separator: " ")

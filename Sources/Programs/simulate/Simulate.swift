@@ -75,7 +75,7 @@ struct Simulate: ParsableCommand {
         }
     }
 
-    /// What a run of one seed is asked for with.
+    /// Returns the arguments that run one seed.
     private func arguments(seed: UInt64) -> [String] {
         var arguments = [
             "--seed", String(seed), "--virtual-seconds", String(virtualSeconds), "--members", String(members),

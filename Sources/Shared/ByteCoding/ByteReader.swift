@@ -44,7 +44,7 @@ public struct ByteReader {
     }
 
     /// Reads a ``Varint`` of at most ten bytes, and drops bits past the 64th as protobuf does.
-    /// After a failure the reader stands behind the bytes that it tried.
+    /// After a failure the reader is positioned after the bytes that it tried.
     @inlinable @inline(__always)
     public mutating func varint() -> UInt64? {
         guard let first = byte() else { return nil }

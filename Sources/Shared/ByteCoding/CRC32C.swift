@@ -1,6 +1,6 @@
 import CChecksum
 
-/// CRC-32C (Castagnoli). It uses the processor's instruction where there is one.
+/// CRC-32C (Castagnoli). It uses the CPU's instruction where there is one.
 public enum CRC32C {
     /// Returns the checksum of `bytes`, or of the bytes that `previous` covers followed by `bytes`.
     public static func checksum(_ bytes: UnsafeRawBufferPointer, continuing previous: UInt32 = 0) -> UInt32 {

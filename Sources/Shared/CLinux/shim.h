@@ -1,4 +1,4 @@
-// What Linux has and Swift's Glibc module leaves out.
+// The Linux headers that Swift's Glibc module leaves out.
 #pragma once
 #include <malloc.h>
 #include <sys/epoll.h>

@@ -31,7 +31,7 @@ public enum GoQuotedText {
         "a": 0x07, "b": 0x08, "f": 0x0c, "n": 0x0a, "r": 0x0d, "t": 0x09, "v": 0x0b, "\\": 0x5c, "\"": 0x22,
     ]
 
-    /// What follows a backslash.
+    /// Reads the escape after a backslash.
     private static func escape(_ text: inout Substring.UnicodeScalarView) -> [UInt8]? {
         guard let kind = text.first else { return nil }
         if let control = controls[kind] {

@@ -14,7 +14,7 @@ enum ProcessFacts {
 
     /// The start of the process in whole seconds since 1970. It is read once, because a change looks like a restart.
     static let startTime: Double? = {
-        // The program's name stands in parentheses and may hold spaces. The 20th field after it is the start.
+        // The program's name is in parentheses and may hold spaces. The 20th field after it is the start.
         let fields = firstLine(of: "/proc/self/stat").split(separator: ")").last?.split(separator: " ")
         guard let ticks = fields?.dropFirst(19).first.flatMap({ Double($0) }) else { return nil }
         let boot = seconds(on: CLOCK_REALTIME) - seconds(on: CLOCK_BOOTTIME)
@@ -55,7 +55,7 @@ enum ProcessFacts {
         return getrlimit(__rlimit_resource_t(resource.rawValue), &limit) == 0 ? limit.rlim_cur : nil
     }
 
-    /// The user and system processor time, in seconds.
+    /// The user and system CPU time, in seconds.
     static var processorSeconds: Double {
         var usage = rusage()
         guard getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage) == 0 else { return 0 }

@@ -8,9 +8,9 @@ import Synchronization
 
 /// Where log lines go: a queue, and a thread that writes it to a file descriptor.
 ///
-/// Whoever logs never waits and never fails. A reader that is slow holds up the thread alone. Lines for which the queue has no
-/// room, and lines that cannot be written (the disk is full, the terminal or the reader is gone), are lost and counted;
-/// the log says how many as soon as there is room again.
+/// Logging never blocks and never fails. A reader that is slow holds up the thread alone. Lines for which the queue has
+/// no room, and lines that cannot be written (the disk is full, the terminal or the reader is gone), are lost and
+/// counted; the log says how many as soon as there is room again.
 final class LogOutput: Sendable {
     static let standardError: LogOutput = {
         let output = LogOutput(descriptor: STDERR_FILENO)
@@ -42,7 +42,7 @@ final class LogOutput: Sendable {
         self.descriptor = descriptor
         self.mostBytes = mostBytes
         self.retryInterval = retryInterval
-        // A thread of its own: a write that does not return would take a thread from a pool for good.
+        // A thread of its own: a write that does not return would permanently take a thread from a pool.
         let thread = Thread { self.writeLines() }
         thread.name = "log lines"
         thread.start()
@@ -93,7 +93,7 @@ final class LogOutput: Sendable {
                 return taken
             }
             for line in taken.lines { writer.write(line) }
-            if taken.refused > 0 { writer.lose(taken.refused, reason: "whoever reads the log is too slow") }
+            if taken.refused > 0 { writer.lose(taken.refused, reason: "the log's reader is too slow") }
             writer.reportLostLines()
             for flush in taken.flushes { flush.signal() }
             isClosed = taken.isClosed
@@ -114,7 +114,8 @@ private struct LineWriter {
 
     mutating func write(_ line: [UInt8]) {
         reportLostLines()
-        // Where the report has no room, the line would have to stand before it.
+        // If the report of lost lines cannot be written, drop this line too, so that it does not come before the
+        // report.
         guard lost == 0 else {
             lost += 1
             return

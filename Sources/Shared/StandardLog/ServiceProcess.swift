@@ -2,7 +2,7 @@
     import Glibc
 #endif
 
-/// The surroundings of a program that is to serve for months, whoever started it.
+/// Sets up a long-running program, however it was started.
 public enum ServiceProcess {
     /// Keeps away what would end or damage the process although nothing is wrong with it. Call it before anything else.
     public static func prepare() {
@@ -16,7 +16,7 @@ public enum ServiceProcess {
             SIGPIPE, SIGXFSZ,
             // The terminal was closed, or does not let the background write.
             SIGHUP, SIGTTOU,
-            // Other programs take them as a request to open their log anew.
+            // Other programs take them as a request to open their log again.
             SIGUSR1, SIGUSR2,
         ]
         for number in harmless { signal(number, SIG_IGN) }

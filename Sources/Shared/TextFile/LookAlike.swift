@@ -39,7 +39,7 @@ public enum LookAlike {
             let after = index + 1 == scalars.count ? nil : scalars[index + 1]
             if before == nil || after == nil || before == ":" || after == "#" || (index == 1 && before == "-") {
                 return
-                    "\(name) stands where YAML wants an ordinary one; write that, or put the value in quotes if it belongs to it"
+                    "\(name) is where YAML needs an ordinary one; write that, or put the value in quotes if it belongs to it"
             }
         }
         // With more quotes within it is prose: “yes” or “no”.
@@ -53,8 +53,8 @@ public enum LookAlike {
         return nil
     }
 
-    /// What may have led a parser of YAML astray that stumbles in a line: something in the line itself, or in the last one before it
-    /// that has anything to read. nil if nothing there looks like something else.
+    /// Finds a look-alike character that may have caused a YAML error: in the error's line, or in the last line with
+    /// content before it. nil if nothing there looks like something else.
     public static func culprit(in text: String, upTo lastLine: Int) -> String? {
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).prefix(max(lastLine, 0))
         var isNext = true

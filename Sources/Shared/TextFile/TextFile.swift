@@ -45,7 +45,7 @@ public enum TextFile {
             text: "the byte 0x\(String(byte, radix: 16)) is not UTF-8\(meaning(of: byte)); save the file as UTF-8")
     }
 
-    /// What the byte likely is, so that its place is found.
+    /// Names the character that the byte probably means, so that the user can find it.
     private static func meaning(of byte: UInt8) -> String {
         if byte >= 0xa1 { return " (in Latin-1 it is \(Character(Unicode.Scalar(byte))))" }
         let windows = Array("€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ")
@@ -88,7 +88,7 @@ public enum TextFile {
         throw TextFileError(
             line: lineNumber(after: units[..<index]),
             text:
-                "the file is UTF-16, and 0x\(String(unit, radix: 16)) stands there without its other half; save it as UTF-8"
+                "the file is UTF-16, and 0x\(String(unit, radix: 16)) is an unpaired surrogate; save it as UTF-8"
         )
     }
 
@@ -123,7 +123,7 @@ public enum TextFile {
 public struct TextFileError: Error, Equatable, Sendable, CustomStringConvertible {
     /// Counted from 1.
     public var line: Int
-    /// What is wrong there and what to do.
+    /// The mistake and its fix.
     public var text: String
 
     public var description: String { "line \(line): \(text)" }

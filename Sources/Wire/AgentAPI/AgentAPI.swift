@@ -2,7 +2,7 @@
 ///
 /// The store holds what is small and decides; what is large and many, as logs are, is asked of the node that has it, at
 /// ``NodeRecord/agentAddress``. The messages are generated from `Protos/agent.proto` by swift-protobuf and committed;
-/// `Protos/generate.sh` makes them anew.
+/// `Protos/generate.sh` makes them again.
 @_exported import SwiftProtobuf
 
 /// Paths of the service's methods, for the gRPC layer.

@@ -7,7 +7,7 @@ public final class BulkMessage: Sendable {
     /// How many bytes can go in front.
     public static let headroom = 128
 
-    /// What was written.
+    /// The number of bytes written.
     public let byteCount: Int
     /// Begins with room for the prefix and the head. Taken out once, so that it has one owner and is not copied when they are filled in.
     private let buffer: NIOLockedValueBox<ByteBuffer>
@@ -36,7 +36,7 @@ public final class BulkMessage: Sendable {
         return taken
     }
 
-    /// What was written. It is gone from here then.
+    /// Takes the written bytes. It is gone from here then.
     func removeBody() -> ByteBuffer {
         buffer.withLockedValue { buffer in
             var taken = ByteBuffer()

@@ -1,14 +1,14 @@
 import Glibc
 import Synchronization
 
-/// What the calls of one event loop came to, for a page of metrics.
+/// Counts the calls of one event loop, for a page of metrics.
 ///
 /// Only the loop counts, so a count is a load and a store; any thread may read, and sees each number at some recent moment.
 ///
 /// `@unchecked Sendable`: the pointer never changes between `init` and `deinit`, and what it points to are atomics; `versions` is the
 /// loop's alone.
 public final class CallCounters: @unchecked Sendable {
-    /// Of one method, over one loop.
+    /// The totals of one method on one loop.
     public struct Totals: Sendable {
         public var started: UInt64 = 0
         public var received: UInt64 = 0
@@ -28,7 +28,7 @@ public final class CallCounters: @unchecked Sendable {
     private let count: Int
     private let methodCount: Int
 
-    /// What clients said of their version. The first is for those that said nothing.
+    /// The API versions that clients have reported. The first is for those that said nothing.
     private var versions: [[UInt8]] = [[]]
     private let versionTexts = Mutex([""])
     let versionField: StaticString

@@ -75,7 +75,7 @@ final class ClientConnection: HTTP2Connection {
     }
 
     /// Asks a silent server whether it lives, and ends the connection when it does not answer, so that a
-    /// call on a dead host fails instead of hanging. One that owes an answer is asked sooner.
+    /// call on a dead host fails instead of hanging. A server that owes an answer is asked sooner.
     private func checkLiveness() {
         lookout = nil
         // Servers disconnect a client that pings without an open call.
@@ -256,7 +256,7 @@ final class ClientConnection: HTTP2Connection {
     }
 
     override func dataReceived(_ id: Int32, _ bytes: UnsafeRawBufferPointer) {
-        // Whatever becomes of it, it does not stand in other streams' way.
+        // Free the connection's window at once, so that this data never blocks other streams.
         session?.consumeConnection(bytes: bytes.count)
         guard let stream = stream(id), !stream.hasEnded else { return }
         var chunk = buffer(of: bytes)

@@ -9,7 +9,7 @@ final class Farewell {
     /// Whether something came from the client since somebody looked.
     var hasHeard = false
     private let context: ChannelHandlerContext
-    /// What a client may take its time with that does not read.
+    /// How long a client may go without reading.
     private let patience: TimeAmount
     private var unsentBytes = Int.max
     private var silence = TimeAmount.zero
@@ -24,7 +24,7 @@ final class Farewell {
         self.context = context
         self.patience = patience
         self.pause = pause
-        // What was written and flushed goes first.
+        // Flushed output is sent first.
         context.close(mode: .output, promise: nil)
         wait()
     }

@@ -12,7 +12,7 @@
 ///                                             └─▶ HTTP1Connection ─────────────────────▶ .handleHTTP
 /// ```
 ///
-/// What the module promises:
+/// Guarantees:
 /// - A call ends exactly once: the service answers it (`respond`, `finish`), or the service is told
 ///   `.cancelled`. After either, sends on its `RPCCall` do nothing; a handle never reaches another call.
 /// - Nothing a peer sends traps or makes the process hold more than the configured limits; at worst

@@ -13,7 +13,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
     private let peer: Peer
     private var context: ChannelHandlerContext?
     private var reader: HTTPRequestReader
-    /// What was received and not read yet.
+    /// The bytes that were received and not yet parsed.
     private var input = ByteBuffer()
     private var isReadingOn = false
     private var readIsPending = false
@@ -28,7 +28,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
     private var webSocket: (reader: WebSocketReader, onMessage: (ByteBuffer) -> Void)?
     private var webSocketOffer: WebSocketOffer?
     private var keepsAlive = true
-    /// Of the request that is answered.
+    /// Whether the request that is being answered is a HEAD.
     private var isHeadRequest = false
     private var minorVersion = 1
     private var isChunked = false
@@ -37,7 +37,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
     private var farewell: Farewell?
     var held = HeldBytes()
 
-    /// What a client may send ahead of the answer that it waits for.
+    /// The most bytes that a client may send ahead of the answer that it waits for.
     private static let maxBytesAhead = 64 << 10
     /// How long an answer may take to whom has said that it sends nothing more: it may also have gone, which looks the same.
     private static let halfClosedPatience = TimeAmount.seconds(5)

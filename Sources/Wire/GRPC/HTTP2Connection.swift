@@ -38,8 +38,8 @@ final class OutputBuffer {
 }
 
 /// The handler of one HTTP/2 connection, as far as both roles share it: bytes in, bytes out, streams
-/// kept, the end. What the frames mean is the subclasses' business (`ServerConnection`,
-/// `ClientConnection`), which override the session's reports.
+/// kept, the end. The subclasses (`ServerConnection`, `ClientConnection`) interpret the frames, by overriding the
+/// session's reports.
 class HTTP2Connection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -62,12 +62,12 @@ class HTTP2Connection: ChannelInboundHandler {
     final var hasSentSincePing = false
     /// A GOAWAY with an error has left.
     final var hasSentError = false
-    /// What still comes is read and forgotten.
+    /// Further input is read and discarded.
     final var isDeaf = false
 
     private let role: HTTP2Session.Role
     private let limits: HTTP2Session.Limits
-    /// What is being fed to the session, so that message bodies can be slices of it.
+    /// The buffer that is being fed to the session, so that message bodies can be slices of it.
     private var input = ByteBuffer()
     private var inputBase: UnsafeRawPointer?
     private let output: OutputBuffer
@@ -80,8 +80,8 @@ class HTTP2Connection: ChannelInboundHandler {
     /// The session is in use further up the stack: it must not be freed now.
     private var sessionDepth = 0
     private var endsWhenLeft = false
-    /// What one look at the socket's room may take up, in bytes. A client that reads as fast as this side writes would keep the loop for as long as there
-    /// is something for it, and nobody would hear what it, or another, asks meanwhile.
+    /// The most bytes that one drain may write. A client that reads as fast as this side writes would keep the loop for
+    /// as long as there is something for it, and nobody would hear what it, or another, asks meanwhile.
     private static let bytesPerDrain = 256 << 10
     private var goesOnLater = false
 
@@ -115,7 +115,7 @@ class HTTP2Connection: ChannelInboundHandler {
     func resetReceived(code: UInt32) {}
     /// The peer's settings have come (not an acknowledgement of ours).
     func settingsReceived() {}
-    /// All that one read brought was reported.
+    /// Called when all frames of one read were reported.
     func readEnded() {}
     /// The connection has ended; `streams` are those that were open.
     func connectionEnded(_ open: [HTTP2Stream]) {}

@@ -9,7 +9,7 @@ public protocol HTTPCallForm: Sendable {
     var headers: [(String, String)] { get }
     /// The body for one message: the whole of an answer, or the next piece of a stream's.
     func body(of message: ByteBuffer) throws(GRPCStatus) -> ByteBuffer
-    /// What tells a client of an error, and the HTTP status for it.
+    /// Returns the HTTP status and the body that report an error to the client.
     func failure(_ status: GRPCStatus) -> (httpStatus: Int, body: ByteBuffer)
 }
 
@@ -75,7 +75,7 @@ public final class HTTPCall: @unchecked Sendable {
         }
     }
 
-    /// What the service is told of a message that the request holds.
+    /// Returns the service's event for a message in the request.
     public func event(of message: ByteBuffer) -> RPCEvent {
         exchange.counters.noteReceived(method, bytes: message.readableBytes)
         return .message(RPCCall(self), message)

@@ -1,7 +1,7 @@
 import HTTPWire
 import NIOCore
 
-/// What brings a request and takes its answer.
+/// The transport that brings a request and takes its answer.
 protocol HTTPCarrier: AnyObject {
     /// Whether the socket has taken enough of the answer to go on writing.
     var isWritable: Bool { get }
@@ -18,9 +18,9 @@ protocol HTTPCarrier: AnyObject {
 
 /// One HTTP request and the way to answer it, on the loop that delivered it.
 ///
-/// It is answered once: by `respond`, or by `startStreaming`, any number of `write`, and `finish`. What
-/// comes after that, or after the client has gone, does nothing. Over a WebSocket each `write` is a message, and so is the body
-/// of `respond`.
+/// It is answered once: by `respond`, or by `startStreaming`, any number of `write`, and `finish`. Later calls do
+/// nothing, nor do calls after the client has gone. Over a WebSocket each `write` is a message, and so is the body of
+/// `respond`.
 ///
 /// `@unchecked Sendable`, so that it can be carried to where the answer is found and back: what is public
 /// and readable anywhere never changes, and every member that touches the rest first checks to be on

@@ -11,7 +11,7 @@ struct PingAllowance {
     var hasAnswered = false
 
     private static let forgiven = 2
-    /// What a client without calls may ask after.
+    /// The shortest interval between the pings of a client without calls.
     private static let idleInterval = TimeAmount.hours(2)
 
     init(minimumInterval: TimeAmount) { self.minimumInterval = minimumInterval }

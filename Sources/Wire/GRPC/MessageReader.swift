@@ -20,7 +20,7 @@ struct MessageReader {
     let maxMessageBytes: Int
     /// Whether messages may be compressed, as the head said.
     var isGzip = false
-    /// What has arrived of an element that no chunk held whole.
+    /// The received part of an element that spans chunks.
     private var partial: ByteBuffer?
 
     init(maxMessageBytes: Int) { self.maxMessageBytes = maxMessageBytes }
@@ -55,7 +55,7 @@ struct MessageReader {
         return chunk.readSlice(length: Int(declared)).map { element($0, flags: flags) } ?? .needsMore
     }
 
-    /// What is left of `chunk`. A slice would keep the whole read buffer alive until the rest arrives.
+    /// Copies the rest of `chunk`. A slice would keep the whole read buffer alive until the rest arrives.
     private func copy(of chunk: inout ByteBuffer, capacity: Int) -> ByteBuffer {
         var copy = ByteBufferAllocator().buffer(capacity: capacity)
         copy.writeBuffer(&chunk)

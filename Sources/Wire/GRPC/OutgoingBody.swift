@@ -1,7 +1,7 @@
 import GzipCoding
 import NIOCore
 
-/// What a stream still has to send: framed messages in order, then the way it ends.
+/// A stream's pending output: framed messages in order, then the way it ends.
 struct OutgoingBody {
     /// How the sending side of a stream ends after its last message.
     enum End: Equatable {
@@ -98,7 +98,7 @@ struct OutgoingBody {
     /// Drops everything unsent and releases the memory.
     mutating func discard() { buffer = ByteBuffer() }
 
-    /// Begins anew for another stream; the memory stays if it is little.
+    /// Resets it for another stream; the memory stays if it is little.
     mutating func renew() {
         end = nil
         if buffer.capacity <= 4096 { buffer.clear() } else { discard() }

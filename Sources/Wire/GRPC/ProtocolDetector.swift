@@ -9,7 +9,7 @@ final class ProtocolDetector: ChannelInboundHandler, RemovableChannelHandler {
 
     enum Verdict: Equatable { case undecided, http2, http1 }
 
-    /// What the first bytes of a connection say.
+    /// Detects the protocol from the first bytes of a connection.
     static func judge(_ bytes: ByteBuffer) -> Verdict {
         guard bytes.readableBytesView.prefix(preface.count).elementsEqual(preface.prefix(bytes.readableBytes)) else {
             return .http1

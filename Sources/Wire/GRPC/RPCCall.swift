@@ -5,7 +5,7 @@ import NIOCore
 /// The members that act may only be used on the event loop that delivered it (checked). Once the call
 /// has ended, by an answer or by `.cancelled`, they do nothing.
 public struct RPCCall: Hashable, Sendable {
-    /// What the call came by.
+    /// The transport that carried the call.
     private enum Carrier {
         case http2(ServerStream)
         case http1(HTTPCall)
@@ -146,7 +146,7 @@ public struct RPCCall: Hashable, Sendable {
         }
     }
 
-    /// Who the peer is, if the transport established it.
+    /// The peer's identity, if the transport established it.
     public var clientIdentity: ClientIdentity? {
         switch carrier {
         case .http2(let stream): stream.connection.peer.identity
@@ -173,7 +173,7 @@ public struct RPCCall: Hashable, Sendable {
     public func hash(into hasher: inout Hasher) { hasher.combine(identity) }
 }
 
-/// What a loop's service is told, in the order in which it happened.
+/// An event for a loop's service. Events arrive in the order in which they happened.
 public enum RPCEvent: Sendable {
     /// One whole message. If the method takes one message only, it is that, and the client has half-closed.
     case message(RPCCall, ByteBuffer)
@@ -184,7 +184,7 @@ public enum RPCEvent: Sendable {
     case cancelled(RPCCall)
 }
 
-/// What serves the calls of one event loop. Made by the server once per loop and used only on it.
+/// Serves the calls of one event loop. Made by the server once per loop and used only on it.
 public protocol RPCLoopService: AnyObject {
     /// Called once, before everything else.
     func began(on calls: RPCLoopCalls)

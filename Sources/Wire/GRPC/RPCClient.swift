@@ -27,8 +27,8 @@ public struct RPCClientOptions: Sendable {
     public init() {}
 }
 
-/// One connection to one endpoint. It does not reconnect: once `isConnected` is false, every call fails
-/// with UNAVAILABLE, and the caller takes another endpoint or connects anew.
+/// One connection to one endpoint. It does not reconnect: once `isConnected` is false, every call fails with
+/// UNAVAILABLE, and the caller takes another endpoint or connects again.
 ///
 /// Metadata are name and value pairs with lower-case names.
 public final class RPCClient: Sendable {

@@ -12,11 +12,11 @@ protocol ServedConnection: AnyObject {
     func abort()
 }
 
-/// What a connection makes the process hold, in bytes.
+/// The memory that a connection holds, in bytes.
 struct HeldBytes: Equatable {
     /// Open calls with their metadata, and messages that are not whole yet.
     var requests = 0
-    /// What its client has not taken yet.
+    /// Answers that its client has not read yet.
     var answers = 0
 }
 
@@ -24,7 +24,7 @@ extension ServedConnection {
     func lookForSilence() {}
 }
 
-/// What one event loop serves: its service, its connections, and the batch of the current tick.
+/// The state of one event loop: its service, its connections, and the batch of the current tick.
 final class RPCLoop {
     let eventLoop: EventLoop
     let options: RPCServerOptions
@@ -106,7 +106,7 @@ final class RPCLoop {
             service.handle(spareEvents)
             spareEvents.removeAll(keepingCapacity: spareEvents.count <= 4096)
         }
-        // What `handle` answered is drained with the rest; what comes up from here on, in the next tick.
+        // The answers of `handle` are drained in this tick; later events go in the next.
         tickIsScheduled = false
         // A connection that ended while `handle` flushed it.
         if !events.isEmpty { scheduleTick() }
@@ -161,8 +161,8 @@ final class RPCLoop {
 
     /// A connection says what it holds now.
     ///
-    /// A connection's own limits let one client be large; many at their limits would hold more than there is. Then the one
-    /// that holds most is ended, and the next, until the rest fits: whoever holds little is served on.
+    /// A connection's own limits let one client be large; many at their limits would hold more than there is. Then the
+    /// connection that holds most is ended, and the next, until the rest fits. Modest clients are still served.
     func updateHeldBytes(_ now: HeldBytes, of connection: any ServedConnection) {
         let before = connection.held
         guard now != before else { return }

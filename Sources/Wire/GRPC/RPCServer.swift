@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// What a server allows its clients. The defaults suit a key-value store's client port.
+/// A server's limits on its clients. The defaults suit a key-value store's client port.
 public struct RPCServerOptions: Sendable {
     /// The longest message accepted, in bytes.
     public var maxReceiveBytes = 2 << 20
@@ -37,8 +37,8 @@ public struct RPCServerOptions: Sendable {
     public var httpIdleTimeout = TimeAmount.minutes(5)
     /// How long an HTTP/1.1 client may be silent that has its last answer, before its connection ends.
     public var farewellPause = TimeAmount.seconds(5)
-    /// Connections served at once; more are closed as they come. By default what the limit of open files leaves,
-    /// lest connections take the files that the rest of the process lives by.
+    /// Connections served at once; more are closed as they come. The default follows from the limit of open files, so
+    /// that connections cannot use up the descriptors that the rest of the process needs.
     public var maxConnections = RPCServerOptions.connectionsWithinOpenFiles()
     /// Bytes of answers of one connection that its client's windows have not let out; past it new calls
     /// of the connection are refused.
@@ -86,7 +86,7 @@ public final class RPCServer: Sendable {
     private let group: any EventLoopGroup
     private let options: RPCServerOptions
     private let loops: [ObjectIdentifier: NIOLoopBound<RPCLoop>]
-    /// What the calls came to, of each loop.
+    /// The call counters of each loop.
     public let counters: [CallCounters]
     private let listeners = NIOLockedValueBox<[any Channel]>([])
     private let connections = ConnectionCount()
@@ -130,7 +130,7 @@ public final class RPCServer: Sendable {
             .childChannelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: options.tcpKeepaliveSeconds)
     }
 
-    /// Listens on a socket in the file system. One that a process has left behind is replaced, one that is served is not.
+    /// Listens on a socket in the file system. A stale socket file is replaced; one that a process still serves is not.
     @discardableResult
     public func listen(socketPath path: String) async throws -> SocketAddress {
         let listener: any Channel

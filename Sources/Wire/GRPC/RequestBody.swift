@@ -23,7 +23,7 @@ struct RequestBody {
         reader = MessageReader(maxMessageBytes: maxMessageBytes)
     }
 
-    /// Begins anew for another call.
+    /// Resets it for another call.
     mutating func renew(clientStreaming: Bool, isGzip: Bool = false) {
         self.clientStreaming = clientStreaming
         reader.isGzip = isGzip

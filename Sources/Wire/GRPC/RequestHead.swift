@@ -26,7 +26,7 @@ final class RequestHead {
     private var method: Int?
     private var refusal: GRPCStatus?
     private var isPost = false
-    /// Those of a request that is no call.
+    /// The fields of a request that is not a gRPC call.
     private var otherMethod: String?
     private var otherPath: String?
     private var contentType = ContentType.missing
@@ -127,7 +127,7 @@ final class RequestHead {
         }
     }
 
-    /// What the complete head asks for. The order of the checks is grpc-go's.
+    /// Classifies the complete head. The order of the checks is grpc-go's.
     func verdict() -> Verdict {
         guard listBytes <= maxListBytes else {
             let status = GRPCStatus(.resourceExhausted, "header list size exceeds \(maxListBytes) bytes")

@@ -10,7 +10,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     let peer: Peer
     private let loop: RPCLoop
     private let head: RequestHead
-    /// Whose request header block is being received.
+    /// The stream whose request header block is being received.
     private var heading: ServerStream?
     /// Objects of closed streams, for the next ones.
     @exclusivity(unchecked) private var spares: [ServerStream] = []
@@ -27,7 +27,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     var held = HeldBytes()
     /// About what an open stream takes here and in nghttp2, in bytes, without what it holds.
     private static let streamBytes = 1024
-    /// Whose DATA frame is being received; 0 for none.
+    /// The stream whose DATA frame is being received; 0 for none.
     private var receiving: Int32 = 0
     private var pingAllowance: PingAllowance
     private var silence = SilenceWatch()
@@ -80,7 +80,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     }
 
     override func headerReceived(_ id: Int32, name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
-        // Of trailers nothing is taken either: there is no `heading`, and the next request begins anew.
+        // Of trailers nothing is taken either: there is no `heading`, and the next request begins again.
         head.add(name: name, value: value)
     }
 
@@ -229,7 +229,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         pushOutput(of: stream)
     }
 
-    /// What small answers do not wait behind, in bytes.
+    /// A stream that has more bytes buffered is bulk, and small answers overtake it.
     private static let bulkBytes = 32 << 10
 
     /// Lets small answers pass large ones: clients of all kinds keep one connection for everything.
@@ -251,7 +251,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         pushOutput(of: stream)
     }
 
-    // Those of requests that are no calls; see `PlainRequest`.
+    // These members serve requests that are not gRPC calls; see `PlainRequest`.
 
     var isWritable: Bool { context?.channel.isWritable ?? false }
 

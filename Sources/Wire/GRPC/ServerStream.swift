@@ -23,7 +23,7 @@ final class ServerStream: HTTP2Stream, @unchecked Sendable {
     var requestHasEnded = false
     /// Its share of the connection's `requestBytes`.
     var requestBytes = 0
-    /// What the service keeps for it.
+    /// The bytes that the service holds for it.
     var serviceBytes = 0
     /// Whether its messages, both ways, may be compressed.
     var isGzip = false

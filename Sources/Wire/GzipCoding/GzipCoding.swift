@@ -13,9 +13,9 @@ package enum Gzip {
 
     /// As a `grpc-accept-encoding`: what this side reads.
     package static let acceptedEncodings = "identity,gzip"
-    /// What is shorter gains nothing.
+    /// Compressing a shorter message gains nothing.
     package static let leastBytes = 256
-    /// What is longer would hold up the event loop for too long, and goes as it is.
+    /// A longer message would block the event loop for too long, so it is sent uncompressed.
     package static let mostBytes = 256 << 10
 
     /// 15: the largest window; 16 more: gzip's head and checksum, not zlib's.

@@ -2,7 +2,7 @@
 package struct HTTPRequest {
     /// How the end of the body is known. (RFC 9112, 6.3)
     package enum Body: Equatable {
-        /// Of this many bytes; 0 for none.
+        /// A body of this many bytes; 0 for none.
         case length(Int)
         case chunked
     }

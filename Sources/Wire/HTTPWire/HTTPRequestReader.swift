@@ -2,15 +2,15 @@ import NIOCore
 
 /// Reads the requests of an HTTP/1.1 connection (RFC 9112) from its bytes, without any I/O.
 ///
-/// What could be read in two ways is refused, because a proxy before us may have read it in the other: a body with two lengths, a
-/// header that goes on in the next line, a space before a colon. What a request asks the connection to become (`Upgrade`, `CONNECT`)
-/// is not this reader's business: it reads the next request after it as after any other.
+/// Ambiguous input is refused, because a proxy before us may have read it differently: a body with two lengths, a
+/// header that goes on in the next line, a space before a colon. The reader ignores requests to switch protocols
+/// (`Upgrade`, `CONNECT`), and reads the next request as usual.
 package struct HTTPRequestReader {
     package enum Step {
         case head(HTTPRequest)
         /// A part of the body, without the marks of chunks.
         case body(ByteBuffer)
-        /// The request is whole. What follows is the next one.
+        /// The request is whole. The following bytes belong to the next one.
         case end
         case needsMore
         /// Nothing of the connection can be read any more. The status and the text are for its client.
@@ -34,9 +34,9 @@ package struct HTTPRequestReader {
     }
 
     private var state = State.requestLine
-    /// The one whose head is read.
+    /// The request whose head is being read.
     private var request = HTTPRequest(method: "", target: "", minorVersion: 1)
-    /// What may still come of the head, or of the trailers.
+    /// The bytes that the head, or the trailers, may still have.
     private var headBytesLeft: Int
     private let maxHeadBytes: Int
     /// Bytes of the line that is not whole yet, which were looked at.
@@ -201,7 +201,7 @@ package struct HTTPRequestReader {
     }
 
     private static func field(_ line: [UInt8]) throws(Refusal) -> (name: String, value: String) {
-        // One that begins with a space would go on from the line before, and one before the colon is read in two ways. (5.1, 5.2)
+        // A leading space would continue the line before, and a space before the colon is ambiguous. (5.1, 5.2)
         guard let colon = line.firstIndex(of: UInt8(ascii: ":")), isToken(line[..<colon]) else {
             throw Refusal(text: "a header is not of the form NAME: VALUE")
         }
@@ -243,7 +243,7 @@ package struct HTTPRequestReader {
         return size
     }
 
-    /// What methods and names are made of. (RFC 9110, 5.6.2)
+    /// Whether the bytes are a token, as methods and header names must be. (RFC 9110, 5.6.2)
     private static func isToken(_ bytes: some Collection<UInt8>) -> Bool {
         !bytes.isEmpty
             && bytes.allSatisfy { byte in

@@ -10,7 +10,7 @@ package struct WebSocketReader {
         /// The client is done.
         case close
         case needsMore
-        /// What the client sends breaks the protocol or a bound. The code is for the closing frame. (7.4.1)
+        /// The client's input breaks the protocol or a limit. The code is for the closing frame. (7.4.1)
         case failure(code: UInt16)
     }
 
@@ -68,7 +68,7 @@ package struct WebSocketReader {
         var isMasked: Bool
         var length: Int
         var mask: (UInt8, UInt8, UInt8, UInt8) = (0, 0, 0, 0)
-        /// Of the head itself.
+        /// The size of the head itself.
         var size = 2
 
         /// nil if it is not whole yet.
@@ -108,7 +108,7 @@ package struct WebSocketReader {
     }
 }
 
-/// What a server sends over a WebSocket.
+/// The frames that a server sends over a WebSocket.
 package enum WebSocketFrame {
     package static func text(_ bytes: ByteBuffer) -> ByteBuffer { frame(0x81, bytes) }
     package static func pong(_ bytes: ByteBuffer) -> ByteBuffer { frame(0x8a, bytes) }

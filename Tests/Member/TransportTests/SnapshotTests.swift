@@ -183,7 +183,7 @@ private final class KindHider: ChannelOutboundHandler {
         try await withMembers(a, b) {
             a.transport.setPeers([b.id: [b.address]])
             let result = await send(Source([[1]]), from: a)
-            #expect(error(result) as? SnapshotSendError == .refused("the receiver does not want a snapshot now"))
+            #expect(error(result) as? SnapshotSendError == .refused("the receiver does not accept a snapshot now"))
         }
     }
 

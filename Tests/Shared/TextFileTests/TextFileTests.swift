@@ -50,7 +50,7 @@ private func utf16(_ text: String, isBig: Bool) -> [UInt8] {
         #expect(complaint([0x61, 0x0a, 0xe2, 0x82])?.line == 2)
         #expect(complaint([0xff, 0xfe, 0x61, 0x00, 0x0a, 0x00, 0x62])?.line == 2)
         #expect(
-            complaint([0xff, 0xfe, 0x0a, 0x00, 0x3d, 0xd8])?.text.contains("0xd83d stands there without its other half")
+            complaint([0xff, 0xfe, 0x0a, 0x00, 0x3d, 0xd8])?.text.contains("0xd83d is an unpaired surrogate")
                 == true)
     }
 

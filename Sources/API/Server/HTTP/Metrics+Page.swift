@@ -83,7 +83,7 @@ extension Metrics {
             healthFailures.load(ordering: .relaxed))
         // etcd has no such metric. It is added because an alarm stops writes.
         page.add(
-            "gulpd_alarm", .gauge, "An active alarm: 1 for each member and kind, which stand in the labels.",
+            "gulpd_alarm", .gauge, "An active alarm: 1 for each member and kind, which are the labels.",
             status.alarms.map { ([("member", MemberID($0.member).hexText), ("alarm", $0.kind.etcdName)], 1) })
     }
 

@@ -8,7 +8,7 @@ public enum MemberListChange: Sendable, Equatable {
     case promote(MemberID)
     /// A voter becomes a learner.
     case demote(MemberID)
-    /// Removes a member for good: its id is never used again.
+    /// Removes a member permanently: its id is never used again.
     case remove(MemberID)
     case update(MemberID, peerURLs: [String])
     /// Changes nothing. The leader puts it into the log in place of a change that breaks the ``MembershipRules``.

@@ -40,7 +40,7 @@ public enum StoreError: Error, Sendable, Equatable, Hashable {
     }
 }
 
-/// What came of a command: its result, or why the store refused it. Either is the same on every member.
+/// A command's result, or the reason why the store refused it. Either is the same on every member.
 public typealias CommandOutcome = Result<CommandResult, StoreError>
 
 public enum CommandResult: Sendable, Equatable {

@@ -1,4 +1,4 @@
-/// What a read may still cost, counted in keys that are looked at: about 0.1 µs each.
+/// A read's remaining budget, counted in keys visited: about 0.1 µs each.
 ///
 /// The store's own thread answers small reads, which is fastest, and leaves those to others that would hold it up.
 struct Effort {

@@ -1,4 +1,4 @@
-/// What a client's request asks of the store, as plain values: the payload of a log entry.
+/// A client's request to the store, as plain values: the payload of a log entry.
 /// Everything random or taken from a clock (lease ids, the least TTL) is settled before a command is proposed.
 public enum StoreCommand: Sendable, Equatable {
     case put(PutCommand)
@@ -52,7 +52,7 @@ public struct DeleteRangeCommand: Sendable, Equatable {
 /// A condition on a key, or on each key of a range.
 public struct Compare: Sendable, Equatable {
     public enum Result: UInt8, Sendable { case equal, greater, less, notEqual }
-    /// What of the key is compared, and with what.
+    /// The field of the key to compare, and its operand.
     public enum Target: Sendable, Equatable {
         case version(Int64)
         case createRevision(Int64)
@@ -138,7 +138,7 @@ public struct LeaseRevokeCommand: Sendable, Equatable {
     public init(id: Int64) { self.id = id }
 }
 
-/// What a lease has left, so that a new leader does not start it from its full TTL.
+/// A lease's remaining time, so that a new leader does not start it from its full TTL.
 public struct LeaseCheckpoint: Sendable, Equatable {
     public var id: Int64
     /// Seconds; 0 clears the checkpoint.

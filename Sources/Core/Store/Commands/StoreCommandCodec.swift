@@ -4,8 +4,8 @@ import ByteCoding
 /// and lists carry their length, flags are bits of one byte.
 extension StoreCommand {
     private static let format: UInt8 = 1
-    /// What the default limit of operations allows: each level takes one from those below. Deeper commands are refused when
-    /// validated.
+    /// The deepest nesting that the default limit of operations allows, since each level uses up one operation. Deeper
+    /// commands are refused when validated.
     public static let maximumDepth = 129
 
     private enum Kind: UInt8 {

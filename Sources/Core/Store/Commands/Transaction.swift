@@ -18,12 +18,12 @@ extension StoreCore {
             result.revision = write.current
             return .success(result)
         } catch let error as StoreError {
-            // Everything that could fail was checked. What is left would be half a transaction.
+            // Everything that could fail was checked. An error here would leave half a transaction.
             throw CodecError("a checked transaction failed: \(error.message)")
         }
     }
 
-    /// Which branch each transaction takes, in the order of a depth-first walk.
+    /// Chooses the branch of each transaction, in the order of a depth-first walk.
     private func choose(_ transaction: TransactionCommand, _ path: inout [Bool], _ source: RecordSource) throws {
         let succeeded = try transaction.compares.allSatisfy { try holds($0, source) }
         path.append(succeeded)

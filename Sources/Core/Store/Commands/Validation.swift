@@ -1,5 +1,5 @@
 extension StoreCommand {
-    /// What can be said against a command without looking at the state, in etcd's order; nil for nothing. To be asked before
+    /// Returns the first error that can be found without reading the state, in etcd's order, or nil. To be asked before
     /// proposing. (Reads are checked by `RangeQuery.validate`.)
     public func validate(maxTxnOps: Int) -> StoreError? {
         switch self {

@@ -27,8 +27,8 @@ public protocol HistoryReader: Sendable {
     ) throws
 }
 
-/// What the store appends to: the history of all events by revision, and a small table of notes
-/// (leases, compaction marks). Two real implementations: RocksDB (`Storage`) and memory (tests, simulator).
+/// The store's backend: the history of all events by revision, and a small table of notes (leases, compaction marks).
+/// Two real implementations: RocksDB (`Storage`) and memory (tests, simulator).
 ///
 /// Writes gather in a batch that its owner (the apply machine's driver) commits together with the applied index.
 /// Reads through the log itself see the uncommitted batch. Errors thrown are the disk's and fatal for the member.

@@ -12,10 +12,10 @@ public struct MemoryHistory: HistoryLog, Sendable {
         static let chunkSize = 256
         var chunks: [[Row]] = []
         var notes: [[UInt8]: [UInt8]] = [:]
-        /// Of the records.
+        /// The size of the records.
         var bytes = 0
 
-        /// Of the first row at or after a revision.
+        /// Returns the position of the first row at or after a revision.
         func position(of revision: Revision) -> (chunk: Int, row: Int) {
             var low = 0
             var high = chunks.count
@@ -93,7 +93,7 @@ public struct MemoryHistory: HistoryLog, Sendable {
         return copy
     }
 
-    /// What the records take, to be held against a quota.
+    /// The size of the records, which counts against the quota.
     public var byteCount: Int { content.bytes }
 
     public func reader() -> Reader { Reader(content) }

@@ -21,7 +21,7 @@ final class IndexNode: @unchecked Sendable {
     @exclusivity(unchecked) private var liveBelow: ContiguousArray<Int> = []
     /// The live keys in this subtree.
     @exclusivity(unchecked) private(set) var liveCount = 0
-    /// Of the whole index, in its root alone: see `KeyIndex.storedBytes`.
+    /// The size of the whole index, kept only in its root: see `KeyIndex.storedBytes`.
     @exclusivity(unchecked) var storedBytes = 0
 
     init(leaf: Bool) { isLeaf = leaf }
@@ -55,8 +55,8 @@ final class IndexNode: @unchecked Sendable {
 
     // MARK: Search
 
-    /// The first position whose key is not below `key`, and whether it is `key`. Of the first `known` bytes it is known that
-    /// `key` has them in common with all keys here (see `child(of:known:)`).
+    /// The first position whose key is not below `key`, and whether it is `key`. `key` shares its first `known` bytes
+    /// with all keys here (see `child(of:known:)`).
     func lowerBound(_ key: [UInt8], known: Int = 0) -> (position: Int, found: Bool) {
         let count = keys.count
         if count == 0 { return (0, false) }

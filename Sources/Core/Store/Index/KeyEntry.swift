@@ -1,10 +1,11 @@
-/// What the index knows of a key: its newest revision, and the older ones. 40 bytes, of which there are as many as keys.
+/// A key's entry in the index: its newest revision, and the older ones. 40 bytes, of which there are as many as keys.
 struct KeyEntry: Sendable {
     /// The newest record, while the cache has room for it.
     var record: [UInt8]?
     var older: OlderRevisions?
-    // Revisions and versions have 48 bits, which last for ninety years of 100,000 changes a second. What is left of the first two
-    // numbers holds the sub revision, and whether the newest revision is a deletion; what is left of the third, how large its record is.
+    // Revisions and versions have 48 bits, which last for ninety years of 100,000 changes a second. The spare bits of
+    // the first two numbers hold the sub revision, and whether the newest revision is a deletion. Those of the third
+    // hold the record's size.
     private var modAndSub: UInt64
     private var createAndSub: UInt64
     private var versionAndSize: UInt64
@@ -42,7 +43,7 @@ struct KeyEntry: Sendable {
         get { Int64(versionAndSize & Self.mask) }
         set { versionAndSize = versionAndSize & ~Self.mask | UInt64(newValue) & Self.mask }
     }
-    /// Of the newest revision's record, cached or not.
+    /// The size of the newest revision's record, cached or not.
     var size: RecordSize {
         get { RecordSize(bits: UInt16(versionAndSize >> 48)) }
         set { versionAndSize = versionAndSize & Self.mask | UInt64(newValue.bits) << 48 }
@@ -70,7 +71,7 @@ struct KeyEntry: Sendable {
         if older == nil { older = OlderRevisions(retired) } else { older?.append(retired) }
     }
 
-    /// The entry after a put; `createRevision` and `version` continue, or begin anew after a deletion.
+    /// The entry after a put; `createRevision` and `version` continue, or begin again after a deletion.
     mutating func put(at new: Revision) {
         let wasLive = isLive
         retire()

@@ -23,7 +23,7 @@ struct KeyIndex: Sendable {
 
     var liveCount: Int { root.liveCount }
 
-    /// What a change replaced.
+    /// The state that a change replaced.
     struct Effect {
         /// The key's revision before this transaction's, if it lived; see `KeyEntry.previous(of:)`.
         var previous: Revision?

@@ -16,7 +16,7 @@ struct OlderRevision: Sendable {
 
 /// A key's older revisions in ascending order, those a read at an old revision may still ask for; never none.
 ///
-/// Most keys have few, and there may be many keys: so the newest ones lie in one piece of memory with all that is known of them.
+/// There may be many keys, and most have few revisions, so the newest ones share one allocation with the list's header.
 /// The others are in filled chunks, which never change, so that copying the list after a view was taken costs one chunk and the
 /// table of the filled ones, however often the key was written.
 ///
@@ -117,7 +117,7 @@ struct OlderRevisions: @unchecked Sendable {
         count(chunk.count, atOrBelow: main) { chunk[$0].main }
     }
 
-    /// Of so many main revisions in ascending order, those that are at most `main`.
+    /// Counts the main revisions that are at most `main`, among `count` in ascending order.
     @inline(__always)
     private static func count(_ count: Int, atOrBelow main: Int64, _ mainAt: (Int) -> Int64) -> Int {
         var low = 0

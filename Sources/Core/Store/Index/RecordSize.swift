@@ -3,7 +3,7 @@
 struct RecordSize: Sendable {
     private let code: UInt16
 
-    /// What a record takes in a file beside its own bytes: its key there, and lengths.
+    /// A record's overhead in a file: its key there, and lengths.
     private static let overhead = 20
     private static let largest = 2047 << 31
 

@@ -10,7 +10,8 @@ struct LeaseClock: Sendable {
         /// Its place in the queue, so that renewing it need not touch the queue.
         var queuedAt: Int64?
         var checkpointAt: Int64?
-        /// Proposed and not applied yet. (A proposal that was refused counts for good: then renewals write more than they need to.)
+        /// Proposed and not applied yet. (A refused proposal is never subtracted, so renewals then write more than they
+        /// need to.)
         var checkpointsOnTheirWay = 0
     }
 
@@ -130,7 +131,7 @@ struct ExpirySpread: Sendable {
     init(perSecond: Int) { self.perSecond = perSecond }
 
     mutating func place(_ expiry: Int64) -> Int64 {
-        // Who runs for centuries runs out alone.
+        // A lease of centuries needs no spreading: nothing else ends in that second.
         guard expiry < .max / 2 else { return expiry }
         var second = expiry / 1_000_000_000
         var passed: [Int64] = []

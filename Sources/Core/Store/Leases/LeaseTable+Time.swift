@@ -6,7 +6,7 @@ extension LeaseTable {
     /// True on the leader.
     public var isPrimary: Bool { clock != nil }
 
-    /// This member leads now: every lease runs anew from its TTL, or from what a checkpoint left of it, plus `extend`
+    /// This member leads now: every lease restarts from its TTL, or from what a checkpoint left of it, plus `extend`
     /// (an election timeout: renewals sent meanwhile went nowhere).
     public mutating func promote(now: Int64, extend: Int64) {
         clock = LeaseClock(
@@ -32,10 +32,11 @@ extension LeaseTable {
     }
 
     /// Nobody could renew for `gap` nanoseconds up to now (the process was paused, or its thread was held up): every lease that
-    /// ran then runs that much longer. One that had run out before stays so: its end may be on its way.
+    /// ran then runs that much longer. A lease that had already expired stays expired, because its revocation may be
+    /// under way.
     public mutating func extend(by gap: Int64) { clock?.lose(gap) }
 
-    /// Starts the lease over; answers its TTL in seconds. One that has run out is on its way to be revoked: not found.
+    /// Starts the lease over; answers its TTL in seconds. An expired lease is about to be revoked, so it is not found.
     public mutating func renew(_ id: Int64, now: Int64) -> Result<Int64, StoreError> {
         guard isPrimary else { return .failure(.notPrimary) }
         startUntimed(now: now)
@@ -49,8 +50,8 @@ extension LeaseTable {
         return time.expiry <= clock.time(now)
     }
 
-    /// True if what a checkpoint left of the lease has to be cleared before a renewal is answered, lest a new leader go by it: the
-    /// checkpoint is in the state, or on its way there.
+    /// Whether the lease's checkpoint must be cleared before a renewal is answered, so that a new leader does not use
+    /// it. This holds while a checkpoint is in the state, or on its way there.
     public func needsCheckpointCleared(_ id: Int64) -> Bool {
         guard let lease = leases[id] else { return false }
         return lease.remainingTTL > 0 || clock?.times[id]?.checkpointsOnTheirWay ?? 0 > 0
@@ -86,8 +87,8 @@ extension LeaseTable {
         return checkpoints
     }
 
-    /// What is left of a lease in whole seconds (of its full time where nobody counts), what was granted, and,
-    /// if asked for, its keys in order.
+    /// Returns a lease's remaining seconds (its full time on a member that does not count), its granted TTL, and
+    /// optionally its keys in order.
     public func timeToLive(_ id: Int64, now: Int64, keys withKeys: Bool) -> Result<LeaseTimeToLive, StoreError> {
         guard let lease = leases[id] else { return .failure(.leaseNotFound) }
         let left = expiry(of: id).map { max(0, $0 - now) / 1_000_000_000 } ?? lease.secondsToRun

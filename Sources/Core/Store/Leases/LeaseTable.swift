@@ -84,8 +84,8 @@ public struct LeaseTable: Sendable {
         if checkpoint.remainingTTL > 0 {
             clock?.checkpointArrived(checkpoint.id)
         } else {
-            // A renewal stands behind it, whose client is answered now. It may have been made by the leader before this one, which
-            // took over what the checkpoint had left.
+            // A renewal caused this, and its client is answered now. It may have been made by the leader before this
+            // one, which took over what the checkpoint had left.
             clock?.untimed.append(checkpoint.id)
         }
         return lease.ttl

@@ -1,5 +1,5 @@
 /// Where the removal of what a compaction made unreachable stands. The compaction itself is done at once, by moving
-/// `compactedRevision`; the removal follows in slices, and begins anew after a restart.
+/// `compactedRevision`; the removal follows in slices, and begins again after a restart.
 struct Compaction: Sendable {
     /// The first key not yet looked at; nil when nothing is left to remove.
     var cursor: [UInt8]?

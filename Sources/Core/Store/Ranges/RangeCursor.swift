@@ -5,7 +5,7 @@ public struct RangeCursor: Sendable {
     private(set) var query: RangeQuery
     /// Records that the limit still admits.
     private var left: Int64
-    /// Of the whole range; nil before the first part.
+    /// The number of keys in the whole range; nil before the first part.
     private var count: Int64?
 
     public init(_ query: RangeQuery) {

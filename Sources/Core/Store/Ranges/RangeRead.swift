@@ -1,7 +1,7 @@
 /// Fetches the records of puts from the history; nil for one that compaction removed.
 typealias RecordSource = (_ revisions: [Revision]) throws -> [[UInt8]?]
 
-/// What a range comes to, beside its records.
+/// A range's result, apart from its records.
 public struct RangeExtent: Sendable, Equatable {
     /// The limit cut records off.
     public var more = false
@@ -20,7 +20,7 @@ struct RangeRead: Sendable {
     /// The revision a read of revision 0 is answered at.
     let currentRevision: Int64
     let compactedRevision: Int64
-    /// What the read may cost, in keys looked at; see `Effort`.
+    /// The read's budget, in keys visited; see `Effort`.
     var effort = Int.max
 
     /// A record that qualifies, not yet fetched if the cache does not have it.
@@ -115,7 +115,7 @@ struct RangeRead: Sendable {
                     extent.more = true
                     return true
                 }
-                // What only its record tells is needed for filters and orders alone.
+                // Only filters and sorting need the fields that require reading the record.
                 candidate =
                     query.isFiltered || sorting != nil
                     ? try Self.candidate(found.revision, of: entry, fetch)
@@ -152,7 +152,7 @@ struct RangeRead: Sendable {
         return extent
     }
 
-    /// Records on their way out, in order. Those that the cache does not have are fetched together.
+    /// Records on their way out, in order. Records that are not in the cache are fetched together.
     private struct Outgoing {
         /// Bounds what is in memory at once.
         private static let capacity = 256

@@ -28,13 +28,13 @@ struct SharedEvent {
 
 /// Collects what each watch is to be told, events of one revision always together.
 struct EventGathering: Sendable {
-    /// What a watch is told at once.
+    /// The events that one watch gets in one delivery.
     struct Parcel: Sendable {
         let watch: Int
         var events: [[UInt8]]
-        /// Of the events.
+        /// The size of the events.
         var bytes: Int
-        /// Of the last event.
+        /// The revision of the last event.
         var revision: Int64
     }
 
@@ -67,7 +67,7 @@ struct EventGathering: Sendable {
         count += 1
     }
 
-    /// Answers what was gathered, in the order in which it began, and begins anew.
+    /// Answers what was gathered, in the order in which it began, and begins again.
     mutating func removeParcels() -> [Parcel] {
         for parcel in parcels { open[parcel.watch] = -1 }
         bytes = 0

@@ -1,9 +1,9 @@
-/// What one part of a catch-up comes to: when one of these is reached, it ends with the revision.
+/// The limits of one part of a catch-up. At the first that is reached, the part ends with the current revision.
 public struct CatchUpLimits: Sendable {
     /// Looked at in the history.
     public var records: Int
     public var bytes: Int
-    /// Of events, counted for each watch that gets them.
+    /// The bytes of events, counted for each watch that gets them.
     public var delivered: Int
 
     public init(records: Int, bytes: Int = 4 << 20, delivered: Int = 8 << 20) {
@@ -12,16 +12,16 @@ public struct CatchUpLimits: Sendable {
         self.delivered = delivered
     }
 
-    /// What the store's own thread reads between two commands: about a millisecond's worth.
+    /// The limits for the store's own thread between two commands: about a millisecond of work.
     public static let brief = CatchUpLimits(records: 1_000, bytes: 1 << 20, delivered: 1 << 20)
-    /// What another thread reads at a time.
+    /// The limits for a reader thread.
     public static let long = CatchUpLimits(records: 50_000)
 }
 
 /// A part of the history to be read for watches that are behind. Any thread may read it, while the store goes on; the hub
 /// takes what it held with `WatchHub.finish`.
 public struct WatchCatchUp<Reader: HistoryReader>: Sendable {
-    /// Those that take part, as they were when it began.
+    /// The watches in this catch-up, as they were when it began.
     let watches: [WatchHub.Watch]
     let start: Int64
     /// The revision published last.
@@ -68,13 +68,13 @@ public struct WatchCatchUp<Reader: HistoryReader>: Sendable {
     }
 
     private func previous(of event: StoreEvent) throws -> [UInt8]? {
-        // What a read at the revision before would be refused is not shown either.
+        // The previous record is omitted if a read at the revision before would be refused as compacted.
         guard event.revision.main > view.compactedRevision, let previous = event.previous else { return nil }
         return try view.history.record(at: previous, tombstone: false)
     }
 }
 
-/// What a part of the history held for the watches it was read for.
+/// The events of one part of the history, for the watches that it was read for.
 public struct WatchCatchUpPart: Sendable {
     let watches: [WatchHub.Watch]
     /// Complete up to this revision.

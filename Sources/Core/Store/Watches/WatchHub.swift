@@ -5,7 +5,7 @@ public struct WatchID: Hashable, Comparable, Sendable {
     public static func < (a: WatchID, b: WatchID) -> Bool { a.number < b.number }
 }
 
-/// What a client asks to watch.
+/// A client's request to watch a range.
 public struct WatchRequest: Sendable, Equatable {
     public var range: KeyRange
     /// The first revision of interest; 0 or less for what comes from now on.
@@ -31,7 +31,7 @@ public struct WatchRequest: Sendable, Equatable {
     }
 }
 
-/// What to tell one watch.
+/// A message for one watch.
 public struct WatchDelivery: Sendable, Equatable {
     public enum Content: Sendable, Equatable {
         /// Encoded `mvccpb.Event`s in order, shared between the watches that get them. All events of a revision are in one delivery.
@@ -44,7 +44,7 @@ public struct WatchDelivery: Sendable, Equatable {
     public var revision: Int64
     public var content: Content
 
-    /// What it takes in memory, in bytes, beside events that `former` has as well: watches of the same keys share them.
+    /// The delivery's memory in bytes, without the events that `former` has too: watches of the same keys share them.
     public func byteCount(beside former: WatchDelivery?) -> Int {
         guard case .events(let events) = content else { return Self.ownBytes }
         let own = Self.ownBytes + events.count * MemoryLayout<[UInt8]>.stride
@@ -69,11 +69,12 @@ extension [UInt8] {
     }
 }
 
-/// Who watches what, and who is to be told of a change.
+/// Holds the watches, and finds the ones that a change concerns.
 ///
 /// A watch is synced, and told of each event as it is published, or it is not: it starts in the past or was slow, and catches up
-/// from the history without holding up the synced ones. One that is behind by little does so between two commands (`catchUp`); for
-/// those that are far behind, other threads read the history (`beginCatchUp`, `finish`). Deliveries come in order of watch id.
+/// from the history without holding up the synced ones. A watch that is slightly behind does so between two commands
+/// (`catchUp`); for watches that are far behind, other threads read the history (`beginCatchUp`, `finish`). Deliveries
+/// come in order of watch id.
 public struct WatchHub: Sendable {
     struct Watch: Sendable {
         let id: WatchID
@@ -110,7 +111,7 @@ public struct WatchHub: Sendable {
         let next: Int64
     }
     private var waiting: [Waiting] = []
-    /// Of those far behind, the farthest and the nearest go on in turn, so that neither waits for the other.
+    /// Among the watches far behind, the farthest and the nearest go on in turn, so that neither waits for the other.
     private var nearestFirst = false
     private var gathering = EventGathering()
     /// Events up to here were published.
@@ -128,7 +129,7 @@ public struct WatchHub: Sendable {
 
     // MARK: Watches
 
-    /// Begins a watch. What was published before counts as the past.
+    /// Begins a watch. Events that were published earlier count as history.
     public mutating func create(_ request: WatchRequest) -> Result<WatchID, StoreError> {
         if request.range.isEmpty { return .failure(.emptyWatchRange) }
         let id = WatchID(number: nextID)
@@ -188,7 +189,7 @@ public struct WatchHub: Sendable {
         file(slot)
     }
 
-    /// What the last `publish` had for the watch was not passed on: it catches up with it from the history.
+    /// Notes that the watch's delivery from the last `publish` was not sent. The watch catches up from the history.
     public mutating func takeBack(_ id: WatchID) {
         guard let slot = slots[id], let watch = watches[slot], watch.isSynced else { return }
         fallBehind(id, from: max(watch.next, publishedBefore + 1))
@@ -302,8 +303,8 @@ public struct WatchHub: Sendable {
 
     private func isNear(_ watch: Waiting) -> Bool { watch.next > revision - nearRevisions }
 
-    /// Lets watches that are behind by little catch up by one part of the history. Those from before the last compaction are
-    /// cancelled.
+    /// Lets watches that are behind by little catch up by one part of the history. Watches that start before the last
+    /// compaction are cancelled.
     public mutating func catchUp<History>(
         from store: Store<History>, _ limits: CatchUpLimits = .brief
     ) throws -> [WatchDelivery] {
@@ -333,7 +334,8 @@ public struct WatchHub: Sendable {
         return WatchCatchUp(watches: taking, start: start, published: revision, view: store.view())
     }
 
-    /// Takes what was read for watches that were behind. One that was paused, sent back or cancelled meanwhile is told nothing of it.
+    /// Takes what was read for watches that were behind. A watch that was paused, sent back or cancelled meanwhile gets
+    /// none of it.
     public mutating func finish(_ part: WatchCatchUpPart) -> [WatchDelivery] {
         let isCurrent = part.watches.map { before in
             guard let slot = slots[before.id], let watch = watches[slot], watch.place >= 0, watch.next == before.next

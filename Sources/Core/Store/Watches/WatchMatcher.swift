@@ -38,8 +38,8 @@ struct WatchMatcher: Sendable {
     }
 }
 
-/// Where each slot stands in the one list that has it, so that it is taken out without a search: a hundred thousand watches may have
-/// the same range.
+/// Each slot's position in the one list that has it, so that it is taken out without a search: a hundred thousand
+/// watches may have the same range.
 struct SlotPlaces: Sendable {
     private var places: [Int] = []
 

@@ -14,7 +14,7 @@ public struct AssemblySpecification: Record {
     public var policies: [Policy]?
     /// The outputs of a TOSCA template, each as the JSON of a `Formula`. Only readers such as `megam show` use them.
     public var outputs: [String: String]?
-    /// Which revision this is; nil before it is stored, or if an earlier release wrote it.
+    /// Describes this revision; nil before it is stored, or if an earlier release wrote it.
     public var revision: RevisionNote?
 
     public init(name: String, inputs: [String: String] = [:], components: [ComponentSpecification]) {

@@ -25,7 +25,7 @@ extension AssemblySpecification {
     public func complaint(named key: String? = nil) -> SpecificationComplaint? {
         if let text = Names.complaint(about: name) { return SpecificationComplaint(field: "name", text) }
         if let key, key != name {
-            return SpecificationComplaint(field: "name", "\"\(name)\" stands under the key of \"\(key)\"")
+            return SpecificationComplaint(field: "name", "\"\(name)\" is stored under the key of \"\(key)\"")
         }
         if components.isEmpty {
             return SpecificationComplaint(field: "components", "an assembly needs at least one component")

@@ -5,8 +5,8 @@ import Transport
 /// Tells the transport whom to dial: the members as applied here, addresses that peers have reported, and those of
 /// members that have moved.
 ///
-/// A member that was away may not know its leader's address. The entry that holds the address comes only after the
-/// member has answered that leader.
+/// A member that was unreachable may not know its leader's address. The entry that holds the address comes only after
+/// the member has answered that leader.
 final class PeerRoster: Sendable {
     private struct State {
         var listed: [MemberID: [String]] = [:]

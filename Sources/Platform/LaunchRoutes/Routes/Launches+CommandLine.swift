@@ -120,7 +120,7 @@ extension LogBatch {
 }
 
 extension ClusterSnapshot {
-    /// Each event is checked by itself, because a position may lie in another organisation's launch of the name.
+    /// Each event is checked by itself, because a position may belong to another organisation's launch of the name.
     fileprivate func shown(_ progress: AssemblyProgress, of name: String, in scope: Scope) -> AssemblyProgress {
         var shown = progress
         shown.events.removeAll { !scope.includes(owner(of: name, at: $0.position)) }

@@ -28,7 +28,9 @@ extension Launches {
         "text", "Of the lines that are read, only those with this text, in any case.")
     private static let tail = Parameter.integer("tail", "The last lines of each instance; 0 for all.", 0...10_000).or(
         200)
-    private static let follow = Parameter.parsed("follow", "With false, it ends after the past.", example: "false") {
+    private static let follow = Parameter.parsed(
+        "follow", "With false, it ends after the existing lines.", example: "false"
+    ) {
         Bool($0)
     }
 

@@ -3,7 +3,8 @@ import Storage
 /// `gulpctl check …`: looks at something as it is and says whether it is sound.
 enum CheckCommands {
     static let command = Command.group(
-        "check", "Find out whether something is sound", [data, DataScaleCheck.command, PerformanceCheck.command])
+        "check", "Check a member's data or a cluster's performance",
+        [data, DataScaleCheck.command, PerformanceCheck.command])
 
     private static let data = Command(
         name: "check data", summary: "Check a stopped member's data directory and print what it holds", arguments: "",

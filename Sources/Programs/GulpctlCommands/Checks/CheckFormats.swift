@@ -8,13 +8,13 @@ protocol CheckFormat: Sendable {
     func bytes(_ report: MemberDataReport) throws(CommandFailure) -> [UInt8]
 }
 
-/// What a stopped member's data directory holds. Made of a directory that was found sound.
+/// A summary of a stopped member's data directory. Made of a directory that was found sound.
 struct MemberDataReport: Sendable {
     var clusterID: UInt64
     var memberID: UInt64
     /// The entry before the log's first: the last one trimmed.
     var trimmed = (index: UInt64(0), term: UInt64(0))
-    /// Of the log's entries; nil when it has none.
+    /// The range of the log's entries; nil when it has none.
     var entries: (first: UInt64, firstTerm: UInt64, last: UInt64, lastTerm: UInt64)?
     var term: UInt64
     var vote: UInt64

@@ -6,8 +6,8 @@ enum DataScaleCheck {
     static let command = Command(
         name: "check datascale", summary: "Find out how much memory a server needs for many keys", arguments: "",
         details: """
-            Writes keys and values of 512 bytes each: 10,000 for --load=s, 100,000 for m, 1,000,000 for l and 3,000,000 for xl. What
-            the first endpoint's /metrics says before and after tells its memory. The keys are deleted afterwards.
+            Writes keys and values of 512 bytes each: 10,000 for --load=s, 100,000 for m, 1,000,000 for l and 3,000,000 for xl. The
+            first endpoint's /metrics shows its memory before and after. The keys are deleted afterwards.
             """,
         flags: LoadCheck.flags(prefix: "/etcdctl-check-datascale/"), run: run)
 

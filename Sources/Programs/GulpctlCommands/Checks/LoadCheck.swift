@@ -2,8 +2,8 @@ import EtcdClient
 import Foundation
 import GoValues
 
-/// What `check perf` and `check datascale` have in common: a size of load by its name, a prefix that must be empty before and is
-/// so afterwards, and what may be tidied up in the end.
+/// The shared part of `check perf` and `check datascale`: a named size of load, a prefix that must be empty before and
+/// is empty afterwards, and the optional cleanup.
 struct LoadCheck: Sendable {
     /// The sizes that `--load` names.
     enum Size: String, CaseIterable, Sendable {

@@ -33,7 +33,7 @@ struct WriteLoad: Sendable {
         }
     }
 
-    /// What became of the writes. Times are in seconds.
+    /// The results of the writes. Times are in seconds.
     struct Outcome: Sendable, Equatable {
         var times: [Double] = []
         /// How many failed, by what was said.

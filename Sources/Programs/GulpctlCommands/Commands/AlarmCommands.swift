@@ -26,7 +26,7 @@ enum AlarmCommands {
             throw CommandFailure("alarm disarm command accepts no arguments", .badArguments)
         }
         let (format, connection) = try invocation.open()
-        // What is shown is the sum of several answers, and so has no header.
+        // The output merges several answers, so it has no header.
         var disarmed = Etcdserverpb_AlarmResponse()
         for alarm in try await connection.call(.alarm, Etcdserverpb_AlarmRequest()).alarms {
             var request = Etcdserverpb_AlarmRequest()

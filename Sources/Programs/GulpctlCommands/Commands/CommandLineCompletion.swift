@@ -1,5 +1,5 @@
-/// What may come next on a command line that is being typed. The shells ask for it each time, so that it is right by itself: it
-/// is read from the commands' own tables.
+/// Finds the completions for a command line that is being typed. The shells ask for it each time, so that it is right
+/// by itself: it is read from the commands' own tables.
 enum CommandLineCompletion {
     /// Stands for the names of files, which the shell knows better.
     static let files = ":files"
@@ -24,7 +24,7 @@ enum CommandLineCompletion {
         var (flags, next) = (GlobalOptions.flags, commands)
         var arguments: [Candidate] = []
         while !next.isEmpty, let name = Gulpctl.takeWord(from: &rest, flags) {
-            // What follows `help` are commands too.
+            // The words after `help` are commands too.
             if name == "help", flags.count == GlobalOptions.flags.count { continue }
             guard let command = Gulpctl.command(named: name, in: next) else { return [] }
             flags = command.flags + GlobalOptions.flags

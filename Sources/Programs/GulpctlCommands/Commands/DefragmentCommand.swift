@@ -3,7 +3,7 @@ import EtcdAPI
 /// `gulpctl defrag`.
 enum DefragmentCommand {
     static let command = Command(
-        name: "defrag", summary: "Have each endpoint give back the disk space that it no longer needs", arguments: "",
+        name: "defrag", summary: "Have each endpoint free the disk space that it no longer needs", arguments: "",
         details: "One endpoint after the other. A gulpd serves meanwhile; an etcd stops until it is done.",
         flags: EndpointCommands.flags + [
             .string("data-dir", "", "accepted for etcdctl's sake; refused: a gulpd needs no stop for this").path

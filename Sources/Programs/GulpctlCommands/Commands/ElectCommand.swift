@@ -5,7 +5,7 @@ import Foundation
 /// `gulpctl elect`.
 enum ElectCommand {
     static let command = Command(
-        name: "elect", summary: "Stand for an election, or follow it", arguments: "NAME [PROPOSAL]",
+        name: "elect", summary: "Campaign in an election, or observe it", arguments: "NAME [PROPOSAL]",
         details: """
             With PROPOSAL, waits until elected, prints the leader's key and PROPOSAL, and leads until SIGINT or SIGTERM.
             With --listen, prints the leader's key and proposal, now and whenever they change.

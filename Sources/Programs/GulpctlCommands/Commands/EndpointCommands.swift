@@ -124,7 +124,7 @@ enum EndpointCommands {
         return (answers, failure)
     }
 
-    /// Those of `--endpoints` or, with `--cluster`, of all members.
+    /// Returns the endpoints of `--endpoints` or, with `--cluster`, of all members.
     static func endpoints(
         _ invocation: Invocation, _ connection: any EtcdConnection
     ) async throws -> [Endpoint] {

@@ -1,7 +1,7 @@
 import EtcdClient
 import Foundation
 
-/// Which keys a request is about: one key, or those from `key` up to but not including `end`.
+/// The keys of a request: one key, or those from `key` up to but not including `end`.
 struct KeyArguments: Equatable {
     var key: Data
     /// Empty: the one key. A single zero byte: to the end of the keys.

@@ -2,8 +2,8 @@ import GoValues
 
 /// The words of a typed line.
 enum LineWords {
-    /// Words are apart by white space. One that begins with a single quote goes to the next; one that begins with a
-    /// double quote is a text as Go writes it, with its escapes. Quotes inside a word are part of it; a quote that nothing
+    /// Words are apart by white space. A word that begins with a single quote runs to the next one. A word that begins
+    /// with a double quote is a Go string, with its escapes. Quotes inside a word are part of it; a quote that nothing
     /// closes is passed over.
     static func split(_ line: [UInt8]) throws(CommandFailure) -> [[UInt8]] {
         var words: [[UInt8]] = []

@@ -97,7 +97,7 @@ final class Mirror: Sendable {
                 bytes += change.bytes
                 return bytes <= Self.maxTransactionBytes
             }
-            // One that is too large by itself is for the destination to judge.
+            // An operation that is too large by itself is sent alone, and the destination decides.
             let part = fitting.isEmpty ? rest.prefix(1) : fitting
             try await writeUntilAnswered(Transaction().then(part.map(\.operation)))
             written.add(part.count, ordering: .relaxed)

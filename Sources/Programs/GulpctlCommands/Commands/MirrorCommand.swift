@@ -19,7 +19,7 @@ enum MirrorCommand {
                 help: "how many writes the destination takes in one transaction"),
             .string("dest-user", "", "name[:password] to log in with there; asked for if left out"),
             .string("dest-password", "", "password of --dest-user"),
-            CommandFlag(name: "dest-insecure-transport", defaultValue: .bool(true), help: "speak without TLS"),
+            CommandFlag(name: "dest-insecure-transport", defaultValue: .bool(true), help: "connect without TLS"),
             .string("dest-cacert", "", "not served yet").path,
             .string("dest-cert", "", "not served yet").path,
             .string("dest-key", "", "not served yet").path,

@@ -2,7 +2,7 @@ import EtcdAPI
 import EtcdClient
 import Foundation
 
-/// What `lock` and `elect` have in common: something is taken under a lease of its own and kept until a signal comes or
+/// The shared part of `lock` and `elect`: something is taken under a lease of its own and kept until a signal comes or
 /// the lease is lost.
 struct Tenure: Sendable {
     /// How it ended.
@@ -53,8 +53,8 @@ struct Tenure: Sendable {
         }
     }
 
-    /// Ends the lease, and with it what was held under it. One that was lost is left alone: whoever had something under it must hear of that
-    /// before others have it.
+    /// Ends the lease, and with it what was held under it. A lost lease is not revoked, because its holder must learn
+    /// of the loss before others take over.
     func end() async {
         // The lease ends by itself if nobody can be told.
         if keeper.loss == nil { try? await keeper.revoke() }

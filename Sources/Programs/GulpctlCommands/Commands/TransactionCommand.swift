@@ -10,7 +10,7 @@ enum TransactionCommand {
             A comparison is TARGET("KEY") OPERATOR "OPERAND" with spaces as here. TARGET is value (or val), version
             (ver), create (c) or mod (m) for the revision that created or last wrote the key, or lease (its id, in
             hexadecimal); OPERATOR is =, !=, < or >.
-            A request is a get, put or del command with its flags. Words that hold spaces stand in quotes; in
+            A request is a get, put or del command with its flags. Quote words that have spaces; in
             double quotes "\\n", "\\xff" and "\\u00e9" are what they are in Go.
 
                 mod("key") > "0"

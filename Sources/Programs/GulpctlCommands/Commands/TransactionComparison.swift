@@ -56,7 +56,7 @@ enum TransactionComparison {
         }
     }
 
-    /// What stands after the parenthesis, as far as it can be read.
+    /// The words after the parenthesis, as far as they can be read.
     private struct Words {
         var key: [UInt8] = []
         var relation = ""

@@ -1,8 +1,7 @@
 import EtcdAPI
 
-/// What a watch is asked to do: `[KEY [RANGE_END]] [-- COMMAND ARGUMENTS…]` and its flags, from the command
-/// line or from a line typed in interactive mode, with the key and the range's end from the environment if
-/// they are there.
+/// A watch's arguments: `[KEY [RANGE_END]] [-- COMMAND ARGUMENTS…]` and its flags, from the command line or from a line
+/// typed in interactive mode. The key and the range's end may come from the environment.
 struct WatchArguments {
     var create = Etcdserverpb_WatchCreateRequest()
     /// The command to run for every event; empty for none.

@@ -7,7 +7,7 @@ enum WatchCommand {
         name: "watch", summary: "Print every change of a key or a range of keys as it happens",
         arguments: "KEY [RANGE_END] [-- COMMAND [ARGUMENTS]]",
         details: """
-            With RANGE_END, every key from KEY up to but not including RANGE_END. Both may also stand in
+            With RANGE_END, every key from KEY up to but not including RANGE_END. Both may also be given in
             GULPCTL_WATCH_KEY and GULPCTL_WATCH_RANGE_END (or ETCDCTL_…).
             COMMAND is run for every change, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY
             and ETCD_WATCH_VALUE in its environment.

@@ -2,7 +2,7 @@ import EtcdAPI
 import EtcdClient
 import Foundation
 
-/// What a watch has received: an answer of the server, or the end that the client itself found.
+/// A watch's input: an answer of the server, or an end that the client detected.
 struct WatchNotice: Equatable, Sendable {
     var response: Etcdserverpb_WatchResponse
     /// Why the watch ended, when no answer of the server's says it.
@@ -64,7 +64,7 @@ struct WatchLedger<Owner: Sendable>: Sendable {
         return head.create
     }
 
-    /// The stream is gone: everything has to be created anew, from where it stands.
+    /// The stream is gone: everything has to be created again, from where it stands.
     mutating func streamLost() {
         waiting = active.sorted { $0.key < $1.key }.map(\.value) + waiting
         active.removeAll()

@@ -24,7 +24,7 @@ struct WatchPrinter: Sendable {
         }
     }
 
-    /// What the command finds in its environment, quoted as etcdctl quotes it.
+    /// Returns the variables for the command's environment, quoted as etcdctl quotes them.
     static func variables(of event: Mvccpb_Event, revision: Int64) -> [(name: String, value: String)] {
         [
             ("ETCD_WATCH_REVISION", "\(revision)"),

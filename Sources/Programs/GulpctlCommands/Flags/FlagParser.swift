@@ -86,9 +86,9 @@ struct FlagParser: Sendable {
 
 /// The flags and arguments of one command line.
 struct ParsedFlags: Sendable {
-    /// What is no flag, in order.
+    /// The positional arguments, in order.
     var arguments: [[UInt8]] = []
-    /// How many of `arguments` stand before `--`; nil without one.
+    /// The number of `arguments` before `--`; nil without one.
     var separator: Int?
 
     private let defaults: [String: FlagValue]

@@ -30,7 +30,7 @@ enum ChildProcess {
         let environment = assignments.map { strdup($0) } + [nil]
         defer { for pointer in argv + environment { free(pointer) } }
 
-        // What we do about signals is not the program's: it shall end by them unless it says otherwise.
+        // The child must not inherit our signal handling, so it gets the default actions.
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }

@@ -70,8 +70,8 @@ actor ClusterConnection: EtcdConnection {
         return try EtcdClient(endpoints: endpoints.map(\.address), options: settings)
     }
 
-    /// The error in the words that etcdctl has for it. Whatever kept a call from being answered, when the time is
-    /// up etcdctl says that it is up.
+    /// The error in the words that etcdctl has for it. After the timeout, etcdctl reports the timeout instead of the
+    /// underlying cause.
     private func rpcError(_ error: EtcdError, isTimeUp: Bool, isOfOneEndpoint: Bool) -> RPCError {
         guard error.code == .unavailable, isTimeUp, !error.isFromStore else {
             return RPCError(error)

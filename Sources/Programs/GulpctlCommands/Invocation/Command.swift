@@ -9,7 +9,7 @@ struct Command: Sendable {
     let arguments: String
     let details: String
     let flags: [CommandFlag]
-    /// Of a group, its commands. They take the group's flags too.
+    /// A group's commands. They take the group's flags too.
     let subcommands: [Command]
     /// The possible arguments, for shells to complete; empty: anything.
     let words: [String]

@@ -31,7 +31,7 @@ extension String {
     fileprivate var trimmed: String {
         var rest = self[...].drop { $0.isWhitespace }
         while rest.last?.isWhitespace == true { rest = rest.dropLast() }
-        // etcdctl reads the list as CSV, in which a value may stand in quotes.
+        // etcdctl reads the list as CSV, in which a value may be quoted.
         if rest.count >= 2, rest.hasPrefix("\""), rest.hasSuffix("\"") { rest = rest.dropFirst().dropLast() }
         return String(rest)
     }

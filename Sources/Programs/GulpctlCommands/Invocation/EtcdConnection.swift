@@ -26,7 +26,7 @@ extension EtcdConnection {
     }
 }
 
-/// One `Watch` call. Whoever reads `next` is one task; `send` may come from any.
+/// One `Watch` call. Only one task reads `next`; any task may call `send`.
 protocol WatchCall: Sendable {
     func send(_ request: Etcdserverpb_WatchRequest) throws
     /// nil when the server ended the stream in good order.

@@ -40,11 +40,11 @@ struct GlobalOptions: Sendable {
         .string("password", "", "password of --user"),
         CommandFlag(
             name: "keepalive-time", defaultValue: .duration(.seconds(2)),
-            help: "how long a server may be silent before it is asked whether it lives; 10s at least"),
+            help: "how long a server may be silent before it is pinged; 10s at least"),
         CommandFlag(
             name: "keepalive-timeout", defaultValue: .duration(.seconds(6)),
             help: "how long it may take to answer that before its connection counts as lost"),
-        CommandFlag(name: "insecure-transport", defaultValue: .bool(true), help: "speak without TLS"),
+        CommandFlag(name: "insecure-transport", defaultValue: .bool(true), help: "connect without TLS"),
         .bool("insecure-skip-tls-verify", "not served yet"),
         CommandFlag(name: "insecure-discovery", defaultValue: .bool(true), help: "not served yet"),
         .string("cacert", "", "not served yet").path,
@@ -54,7 +54,7 @@ struct GlobalOptions: Sendable {
         .string("discovery-srv-name", "", "not served yet"),
     ]
 
-    /// What needs TLS or DNS discovery: refused when set away from its default, rather than passed over.
+    /// The flags that need TLS or DNS discovery. A value other than the default is refused rather than ignored.
     private static let notServed = [
         "insecure-transport", "insecure-skip-tls-verify", "cacert", "cert", "key", "discovery-srv",
         "discovery-srv-name",

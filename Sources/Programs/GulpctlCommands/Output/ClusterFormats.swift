@@ -10,7 +10,7 @@ protocol ClusterFormat: MemberChangeFormat {
     func bytes(_ healths: [EndpointHealth]) throws(CommandFailure) -> [UInt8]
 }
 
-/// What an endpoint says of itself.
+/// An endpoint with its status.
 struct EndpointStatus: Sendable {
     var endpoint: String
     var response: Etcdserverpb_StatusResponse
@@ -26,7 +26,7 @@ struct EndpointHash: Sendable {
 struct EndpointHealth: Sendable, Equatable {
     var endpoint: String
     var took: Duration
-    /// What is wrong; empty for a healthy one.
+    /// The error; empty for a healthy endpoint.
     var error = ""
 
     init(endpoint: String, took: Duration, error: String = "") {
@@ -38,7 +38,7 @@ struct EndpointHealth: Sendable, Equatable {
     var isHealthy: Bool { error.isEmpty }
 }
 
-/// What the simple format and the table show, cell by cell.
+/// The cells of the simple format and the table.
 enum ClusterRows {
     static func of(_ response: Etcdserverpb_MemberListResponse) -> [[String]] {
         response.members.map { member in

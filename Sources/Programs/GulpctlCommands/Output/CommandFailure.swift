@@ -8,7 +8,7 @@ enum ExitStatus: Int32, Sendable {
     case error = 1
     /// No connection could even be tried.
     case badConnection = 2
-    /// What was read from standard input is no command.
+    /// Standard input holds no valid command.
     case invalidInput = 3
     /// The command cannot do that.
     case badFeature = 4
@@ -18,7 +18,7 @@ enum ExitStatus: Int32, Sendable {
     case badArguments = 128
 }
 
-/// Why a command ends: what stands after `Error: `, and the exit status.
+/// A command's failure: the text after `Error: `, and the exit status.
 struct CommandFailure: Error, Equatable {
     var text: String
     var status: ExitStatus

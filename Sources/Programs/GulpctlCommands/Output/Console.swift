@@ -68,7 +68,7 @@ struct StandardConsole: Console {
                 _ = poll(&waiting, 1, 1_000)
             } else if errno != EINTR {
                 guard descriptor == STDOUT_FILENO else { return }
-                // Whoever read our output has gone: end as any filter does.
+                // The reader of our output has gone, so exit as any filter does.
                 if errno == EPIPE {
                     signal(SIGPIPE, SIG_DFL)
                     raise(SIGPIPE)

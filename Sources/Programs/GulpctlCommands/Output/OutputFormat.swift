@@ -6,7 +6,7 @@ protocol OutputFormat: LeaseFormat, ClusterFormat, MaintenanceFormat {
     func bytes(_ response: Etcdserverpb_PutResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ response: Etcdserverpb_DeleteRangeResponse) throws(CommandFailure) -> [UInt8]
     func bytes(_ response: Etcdserverpb_TxnResponse) throws(CommandFailure) -> [UInt8]
-    /// What a watch received. `watch_id` and `cancel_reason` are no part of what is shown.
+    /// Formats a watch's response. `watch_id` and `cancel_reason` are no part of what is shown.
     func bytes(_ response: Etcdserverpb_WatchResponse) throws(CommandFailure) -> [UInt8]
 }
 

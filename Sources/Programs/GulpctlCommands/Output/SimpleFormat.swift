@@ -6,7 +6,7 @@ import GoValues
 struct SimpleFormat: OutputFormat {
     /// Keys and values as `\x` and two digits a byte.
     var isHex = false
-    /// Of what `get` found, the values only.
+    /// Prints only the values that `get` found.
     var showsValuesOnly = false
 
     init(isHex: Bool = false, showsValuesOnly: Bool = false) {

@@ -1,5 +1,5 @@
-import MemberIdentity
 import GulpdFlags
+import MemberIdentity
 import Replica
 import Snapshots
 
@@ -25,7 +25,7 @@ enum RestoreCommand {
                 .string("initial-advertise-peer-urls", "http://localhost:2380", "where the others reach this member"),
                 .bool("skip-hash-check", "do not demand or compare the SHA-256; for a copy of etcd's member/snap/db"),
                 .int("bump-revision", "add so much to the revision, so that clients never see it go back"),
-                .bool("mark-compacted", "compact at the bumped revision, so that watchers read anew"),
+                .bool("mark-compacted", "compact at the bumped revision, so that watchers read again"),
                 .bool("set-aside", "accept a stopped member in the directory, and keep its files in set-aside/ there"),
                 .bool("without-auth", "accept a store that had authentication on, and open it to everybody"),
                 .int("initial-memory-map-size", "accepted for etcdutl's sake; changes nothing"),

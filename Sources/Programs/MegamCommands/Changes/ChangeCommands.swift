@@ -4,7 +4,7 @@ import Operations
 
 struct StopCommand: StoreCommand {
     static let configuration = CommandConfiguration(
-        commandName: "stop", abstract: "Stop an assembly; it keeps its places, its logs and its name.",
+        commandName: "stop", abstract: "Stop an assembly; it keeps its nodes, its logs and its name.",
         discussion: CommandStatus.help)
 
     @Argument(help: "The assembly.")

@@ -39,7 +39,8 @@ struct TopCommand: StoreCommand {
             isFirst = false
             var shown: [Shown] = []
             for (node, frames) in recording.frames {
-                // Each call compares the clocks anew, so a frame's time may differ a little from that of the last call.
+                // Each call compares the clocks again, so a frame's time may differ a little from that of the last
+                // call.
                 let fresh = showsAll ? frames.drop { $0.time < shownUntil[node] ?? 0 } : frames.suffix(1)
                 shown += fresh.map { (node, $0) }
                 if let last = frames.last { shownUntil[node] = last.time + 500 }

@@ -56,7 +56,7 @@ extension StoreRoles {
         defer { survey.isMoving = false }
         guard await !survey.leadsHere(own()), await survey.leadsHere(advertisedPeerURLs) else { return }
         logger.info(
-            "this member has a new address, and tells the cluster",
+            "this member has a new address, and reports it to the cluster",
             metadata: ["former": "\(own())", "new": "\(advertisedPeerURLs)"])
 
         var move = Move(

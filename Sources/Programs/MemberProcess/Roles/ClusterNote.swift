@@ -19,7 +19,7 @@ struct ClusterNote: Equatable, Codable, Sendable {
 
     var role: Role
     var cluster: HexID
-    /// The member whose data lies in the directory.
+    /// The member whose data is in the directory.
     var member: HexID?
     /// The client URLs of the other voters.
     var endpoints: [String]
@@ -59,7 +59,7 @@ extension DataDirectory {
     func loadNote(canSearch: Bool = false) throws -> ClusterNote? {
         guard let bytes = try readNote() else { return nil }
         if let note = try? JSONDecoder().decode(ClusterNote.self, from: Data(bytes)) { return note }
-        // A member writes its note anew. A proxy that went by a list of founders instead could found a second cluster.
+        // A member writes its note again. A proxy that went by a list of founders instead could found a second cluster.
         if holdsMember || canSearch { return nil }
         throw ConfigurationError(
             "\(notePath) is damaged, so this proxy does not know its cluster; name a member by --join, without --initial-cluster"

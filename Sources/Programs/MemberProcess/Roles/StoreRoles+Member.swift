@@ -59,7 +59,7 @@ extension StoreRoles {
 
     private func keepDiscoveryInformed(by member: Member) async {
         var announced: [String] = []
-        await keepDoing("tell the discovery service who the members are", every: .seconds(2)) {
+        await keepDoing("report the members to the discovery service", every: .seconds(2)) {
             let view = member.overview
             let urls = view.isLeader ? view.members.filter { !$0.isLearner }.flatMap(\.peerURLs) : []
             if urls != announced {

@@ -68,7 +68,7 @@ public actor AgentLogs {
         }
         let timeout = TimeAmount.nanoseconds(Int64(connectTimeout / .nanoseconds(1)))
         var options = RPCClientOptions()
-        // An agent that is silent for good must not look like a component with nothing to say.
+        // A dead agent must not look like a component with nothing to say.
         options.keepaliveInterval = .seconds(6)
         options.userAgent = "megam"
         let task = Task { [options] in
@@ -85,7 +85,7 @@ public actor AgentLogs {
         }
     }
 
-    /// Others may have connected anew meanwhile.
+    /// Others may have connected again meanwhile.
     private func forget(_ connection: Connection, _ endpoint: EtcdEndpoint) {
         if connections[endpoint]?.id == connection.id { connections[endpoint] = nil }
     }

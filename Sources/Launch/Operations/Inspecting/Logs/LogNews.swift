@@ -7,7 +7,7 @@ public enum LogNews: Sendable {
     /// It comes first.
     case sources(LogSources)
     case lines(LogBatch)
-    /// A sentence for the person, such as that an agent is away.
+    /// A sentence for the person, such as that an agent is unreachable.
     case notice(String)
     /// The end of the past. It is not whole if an agent could not be asked.
     case caughtUp(isWhole: Bool)

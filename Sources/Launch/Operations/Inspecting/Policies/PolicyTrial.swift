@@ -32,7 +32,7 @@ public struct PolicyTrial: Sendable {
         var names = stored.policies?.map(\.name) ?? []
         if let proposed { names = try AssemblyFile.readPolicies(proposed, file: file, into: &specification) }
         if let complaint = specification.complaint() {
-            throw OperationError(.refused, "\(stored.name) is not sound: \(complaint)")
+            throw OperationError(.refused, "\(stored.name) is invalid: \(complaint)")
         }
         policies = try (only.map { [$0] } ?? names).map(specification.policy).filter { $0.place == nil }
         guard !policies.isEmpty else {
