@@ -37,7 +37,8 @@ test: deps-test
 	@GULP_SEED=$${GULP_SEED:-1} GULP_FUZZ_SEED=$${GULP_FUZZ_SEED:-1} FUZZ_SEED=$${FUZZ_SEED:-1} python3 Tests/run.py $(TEST_PLAN)
 
 # The same at full length and with new seeds, and the planted mistakes: see docs/developing.md.
-test-long: deps-test
+test-long:
+	@bash cluster/install-deps.sh long
 	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PLAN) unit-debug counts-optimised planted
 
 test-build: release

@@ -5,6 +5,7 @@
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3) and
 #                                      .venv/clients (the client libraries that do not go with these)
+#   cluster/install-deps.sh long       as `test`, and Django, Celery and gunicorn for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: lintian, systemd-nspawn, and a bare Debian in .build-packages
@@ -26,6 +27,7 @@ test_packages=(make curl valgrind etcd-client etcd-discovery openssl openssh-cli
 test_packages+=(podman runc containernetworking-plugins iptables docker-registry busybox-static)
 # A browser, the checks of the page's modules, and Ganglia.
 test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescript ganglia-monitor gmetad)
+long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn)
 deb_packages=(dpkg-dev)
 packaging_test_packages=(lintian debootstrap systemd systemd-container)
 # The libraries of cloud-init, which itself is only unpacked.
@@ -33,10 +35,11 @@ packaging_test_packages+=(python3-configobj python3-jinja2 python3-jsonpatch pyt
 case $level in
 run) ;;
 test | plots) packages+=("${test_packages[@]}") ;;
+long) packages+=("${test_packages[@]}" "${long_test_packages[@]}") ;;
 deb) packages+=("${deb_packages[@]}") ;;
 packages) packages+=("${test_packages[@]}" "${deb_packages[@]}" "${packaging_test_packages[@]}") ;;
 *)
-    echo "usage: cluster/install-deps.sh run|test|plots|deb|packages" >&2
+    echo "usage: cluster/install-deps.sh run|test|long|plots|deb|packages" >&2
     exit 2
     ;;
 esac
@@ -145,7 +148,7 @@ unpack_debian_packages() {
 }
 
 install_packages
-if [[ $level =~ ^(test|plots|packages)$ ]]; then
+if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
 fi

@@ -73,6 +73,14 @@ def test_a_published_port_is_reached_from_outside_and_store_and_queues_from_insi
 
 
 @pytest.mark.long
+def test_a_check_needs_a_listener_inside_the_container(node: Node) -> None:
+    # The engine's proxy would accept the probe from the start.
+    script = "sleep 3; echo listening; exec httpd -f -p $PORT"
+    node.launch(script, ports={"http": {"port": 8080, "inside": 80}}, health={"tcp": "http"})
+    assert ":0050 " in "".join(Path(f"/proc/{node.pid()}/net/{table}").read_text() for table in ("tcp", "tcp6"))
+
+
+@pytest.mark.long
 def test_a_store_on_loopback_is_explained(node: Node) -> None:
     node.launch('echo "store=[$MEGAM_ENDPOINTS]"; sleep 1000', listen="127.0.0.1")
     wait_until(lambda: "store=[]" in node.megam("logs", node.name), 60, "the empty variable")

@@ -138,6 +138,15 @@ def app(request: pytest.FixtureRequest, shared: App) -> Iterator[App]:
 # Both runtimes.
 
 
+def test_a_check_counts_only_the_listener_of_the_run(app: App) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as stranger:
+        port = stranger.getsockname()[1]
+        script = f"until busybox httpd -p 127.0.0.1:{port} 2>/dev/null; do sleep 0.1; done; {SERVE}"
+        app.launch(script, health={"tcp": port, "grace": "0", "threshold": 1, "interval": "100ms"})
+        app.wait("starting", lambda report: "not part of this instance" in report.get("unhealthy", ""))
+    app.wait("running")
+
+
 def test_a_job_gets_its_variables_secrets_and_files_and_leaves_outputs(app: App) -> None:
     files, secret = app.folder("files"), app.folder("secret") / "word"
     (files / "note").write_text("brought")

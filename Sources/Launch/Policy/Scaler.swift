@@ -51,7 +51,7 @@ struct Scaler: Sendable {
         }
         if let verdict = followBounds(round, &draft) { return verdict }
         guard let load = round.load else { return .content }
-        if load.total > target * Self.tolerance * Double(round.count) { return scaleUp(round, load, &draft) }
+        if load.total > target * Self.tolerance * Double(round.count - load.completed) { return scaleUp(round, load, &draft) }
         guard load.doubtful.isEmpty else { return round.isUpdating ? .undecided : lackOfFeedback(round, now: now) }
         return round.bounded(load.needed(for: target)) < round.count ? scaleDown(round, load, &draft) : .content
     }
@@ -184,7 +184,7 @@ struct Scaler: Sendable {
 
     private func words(_ load: Load) -> String {
         let metric = rule.metric ?? ""
-        return "\(metric) averaged \(Figures.value(load.total / Double(load.measured), of: metric)) over "
+        return "\(metric) averaged \(Figures.value(load.total / Double(max(1, load.measured)), of: metric)) over "
             + "\(Figures.duration(rule.windowMilliseconds)) on \(load.measured) instance\(load.measured == 1 ? "" : "s"), so the "
             + "target of \(Figures.target(of: rule, for: component)) needs \(max(1, load.needed(for: target)))"
     }

@@ -5,7 +5,7 @@ import Operations
 /// The first page of a cluster: the things that need a person, then the present state, then recent history.
 public struct Overview: Codable, Sendable {
     public struct Counts: Codable, Hashable, Sendable {
-        public var assemblies, troubled, instances, running, nodes, nodesUp: Int
+        public var assemblies, troubled, instances, running, completed, nodes, nodesUp: Int
     }
 
     /// An assembly. In JSON, `tone` and `latest` stand beside the summary's own fields.
@@ -57,7 +57,8 @@ extension ClusterSnapshot {
             let troubles = ClusterProblem.ofCluster(inventory, nodes, withRefusals: scope == .everything) + own
             let counts = Overview.Counts(
                 assemblies: standings.count, troubled: own.count, instances: rows.map(\.summary.instances).reduce(0, +),
-                running: rows.map(\.summary.running).reduce(0, +), nodes: nodes.nodes.count,
+                running: rows.map(\.summary.running).reduce(0, +),
+                completed: rows.compactMap(\.summary.completed).reduce(0, +), nodes: nodes.nodes.count,
                 nodesUp: nodes.nodes.count(where: \.up))
             return Overview(
                 problems: troubles.filter { $0.severity == .bad } + troubles.filter { $0.severity != .bad },

@@ -38,6 +38,15 @@ private func scaling(_ more: String = "", count: Int = 1) throws -> Bench {
         #expect(corrected.run(10, load: 5).contains { $0.hasSuffix("scales web from 3 to 5") })
     }
 
+    @Test func aCompletedInstanceNeitherHoldsAScaleDownNorTakesLoad() throws {
+        var bench = try scaling(count: 4)
+        bench.silent = [0]
+        bench.sick = [0]
+        bench.sicken = { $0.state = .completed }
+        _ = bench.run(400, load: 0)
+        #expect(bench.situation.steering.counts["web"] == 2 && bench.situation.steering.hindrances.isEmpty)
+    }
+
     @Test(arguments: [true, false]) func aSilentOrSickInstanceAllowsOnlyScalingUp(isSilent: Bool) throws {
         var bench = try scaling(count: 3)
         if isSilent { bench.silent = [1] } else { bench.sick = [1] }

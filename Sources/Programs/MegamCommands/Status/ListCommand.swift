@@ -21,9 +21,10 @@ struct ListCommand: StoreCommand {
             for row in rows {
                 let reasons = [
                     row.unhealthy > 0 ? "\(row.unhealthy) unhealthy" : nil, row.state?.reason, row.state?.rollout,
+                    row.completed.map { "\($0) completed" },
                 ]
                 table.add(
-                    row.name, row.state?.state.rawValue ?? "accepted", "\(row.running)/\(row.instances)",
+                    row.name, row.state?.state.rawValue ?? "accepted", "\(row.running)/\(row.expected)",
                     row.state.map { Words.age(since: $0.since) } ?? "-", "\(row.revision)",
                     row.organisation ?? Ownership.standard,
                     Words.shortened(reasons.compactMap(\.self).joined(separator: "; "), to: 60))

@@ -47,7 +47,7 @@ export function overviewView({ signal, query }) {
   const list = (all, rows) => table(rows, row => row.name, {
     "Name.roomy": row => [link(assemblyLink(row.name), row.name), row.organisation !== "default" && aside(row.organisation)],
     "State.name": row => state(row.tone, condition(row)),
-    "Instances.number": row => `${row.running} of ${row.instances}`,
+    "Instances.number": row => `${row.running} of ${row.instances - (row.completed ?? 0)}`,
     "CPU.wide": rows.length <= shortList && (row => sparklines?.value?.get(row.name)),
     "Latest.wide": ({ name, latest }) => latest && h("div.quiet.small.brief", {}, `${ago(latest.time)}: ${plain(latest.text, name)}`),
   }, all.length ? "No assembly matches." : ["Nothing is launched yet. ", may("operator") && link("#/catalogue", "See the catalogue")]);

@@ -1,0 +1,1 @@
+"""A Django application that takes orders. A Celery worker books them."""
