@@ -24,6 +24,7 @@ extension LaunchStore {
         try specification.requireSound()
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
         if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
+        try await requireCapabilities(for: specification)
         let secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         try await prepare()
 

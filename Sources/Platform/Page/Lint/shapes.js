@@ -41,7 +41,7 @@
  * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress}} Summary
  * @typedef {Summary & {specification: Specification, counts: Record<string, number>, outputs?: Values, instances: Instance[],
  *   rollbackTo?: number, canCancel?: boolean}} Assembly
- * @typedef {Summary & {running: number, instances: number, tone: string, latest?: TimelineEntry}} Row
+ * @typedef {Summary & {running: number, completed?: number, instances: number, tone: string, latest?: TimelineEntry}} Row
  * @typedef {{id: string, assembly: string, time: string, kind: string, tone: string, text: string, by?: string, verified?: boolean,
  *   changes?: Change[], lastLines?: string[], instance?: string, node?: string, revision?: number,
  *   cause?: {kind: string}}} TimelineEntry
