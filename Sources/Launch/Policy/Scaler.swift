@@ -51,7 +51,9 @@ struct Scaler: Sendable {
         }
         if let verdict = followBounds(round, &draft) { return verdict }
         guard let load = round.load else { return .content }
-        if load.total > target * Self.tolerance * Double(round.count - load.completed) { return scaleUp(round, load, &draft) }
+        if load.total > target * Self.tolerance * Double(round.count - load.completed) {
+            return scaleUp(round, load, &draft)
+        }
         guard load.doubtful.isEmpty else { return round.isUpdating ? .undecided : lackOfFeedback(round, now: now) }
         return round.bounded(load.needed(for: target)) < round.count ? scaleDown(round, load, &draft) : .content
     }

@@ -23,7 +23,9 @@ public struct AssemblySummary: Codable, Hashable, Sendable {
         func mayLackExcusedJob(of assembly: Assembly) -> Bool {
             let goal = assembly.steered
             let jobs = Set(goal.components.filter { $0.restart.when != .always }.map(\.name))
-            return goal.instances.contains { jobs.contains($0.component) && !running.contains($0) && !completed.contains($0) }
+            return goal.instances.contains {
+                jobs.contains($0.component) && !running.contains($0) && !completed.contains($0)
+            }
         }
     }
 
@@ -75,7 +77,8 @@ extension LaunchStore {
             let assemblies = some.compactMap { Assembly($0, in: inventory) }
             // Only its assignment shows that a rollback has excused a job. Assignments are large, and seldom needed.
             if !hasAssignments, assemblies.contains(where: census.mayLackExcusedJob) {
-                census = AssemblySummary.Census(try await self.inventory([.prefix(Keys.reports), .prefix(Keys.agents)]))
+                census = AssemblySummary.Census(
+                    try await self.inventory([.prefix(Keys.reports), .prefix(Keys.agents)]))
                 hasAssignments = true
             }
             rows += assemblies.map { AssemblySummary($0, census) }

@@ -26,7 +26,8 @@ function subtitle(assembly) {
   const { name, organisation, revision, specification: { revision: note } } = assembly;
   const summary = rowOf(name);
   return [
-    state(summary?.tone ?? "idle", condition(assembly)), summary && ` · ${summary.running} of ${count(summary.instances - (summary.completed ?? 0), "instance")}`,
+    state(summary?.tone ?? "idle", condition(assembly)),
+    summary && ` · ${summary.running} of ${count(summary.instances - (summary.completed ?? 0), "instance")}`,
     summary?.completed ? ` · ${summary.completed} completed` : "",
     ` · revision ${revision}`, note?.by && note.cause !== "failure" && ` by ${who(note)}`, note && `, ${when(note.time)}`,
     organisation !== "default" && ` · ${organisation}`,
