@@ -130,7 +130,7 @@ def test_a_comment_makes_no_revision_and_old_files_are_pruned(platform: Platform
         if number == 2:
             platform.admin.ok("PUT", path, json={"text": IDLE + "# later"})
     assert sources(site, name)[-20:] == list(range(6, 26)) and len(sources(site, name)) <= 21
-    assert platform.admin.put(path, json={}).status_code // 100 == 4
+    assert platform.admin.put(path, json={}).status_code == 422
     direct(f"rollback {name} --to 7")
     assert "sleep 66," in direct(f"show {name} --file").out
     direct(f"rollback {name} --to 4")

@@ -33,5 +33,10 @@ public struct LoadedAssembly: Sendable {
     public init(specification: AssemblySpecification) { self.specification = specification }
 
     /// The argument for `LaunchStore.launch` and `update`.
-    public var source: RevisionSource { RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges) }
+    public var source: RevisionSource {
+        var source = RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges)
+        // Pipelines write the same text to a new temporary file each time.
+        if let file { source.matches = { (try? KeptFile(json: $0))?.withoutNames == file.withoutNames } }
+        return source
+    }
 }

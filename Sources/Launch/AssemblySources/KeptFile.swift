@@ -41,6 +41,15 @@ public struct KeptFile: Record {
         return paths.filter { !$0.hasPrefix("bundle:") }.sorted()
     }
 
+    /// The file without the names that only messages use.
+    var withoutNames: KeptFile {
+        var file = self
+        file.fileName = ""
+        file.package?.root = ""
+        if package?.isArchive == false { file.package?.template = SourceFile.split(package?.template ?? "").folder }
+        return file
+    }
+
     /// Paths on the author's machine are left out, so that the same file is the same value from any folder.
     init(_ excerpt: Excerpt, readAs loaded: LoadedAssembly) throws {
         var content = excerpt.content

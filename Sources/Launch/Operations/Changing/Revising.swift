@@ -63,7 +63,7 @@ extension LaunchStore {
             let unchanged = Transaction.if(
                 .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
                 .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1))
-            let newFile = try await newFile(in: draft, of: assembly)
+            let newFile = try await fileToStore(of: draft, after: assembly)
             guard result.changed else {
                 // A new comment makes no revision, but the next update must start from the new text.
                 if let newFile {
@@ -81,12 +81,6 @@ extension LaunchStore {
             result.warnings += draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
             return result
         }
-    }
-
-    /// Returns the draft's file, unless the current revision has the same.
-    private func newFile(in draft: RevisionDraft, of assembly: Assembly) async throws -> [UInt8]? {
-        guard let file = draft.source.json else { return nil }
-        return try await source(of: assembly) == file ? nil : file
     }
 
     private func commit(

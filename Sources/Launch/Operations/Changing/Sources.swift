@@ -10,6 +10,8 @@ public struct RevisionSource: Sendable {
 
     /// The value to store. This module does not look into it.
     public var json: [UInt8]?
+    /// Whether a stored value is the same file, although its bytes differ.
+    public var matches: @Sendable (_ stored: [UInt8]) -> Bool = { _ in false }
     /// The revision whose file or changes were used. The update is refused unless it is still the current one.
     public var basis: Int?
     /// Counts or policies that commands had set were kept in place of the file's.
@@ -39,6 +41,13 @@ extension LaunchStore {
             .then(.get(.key(Keys.source(name, number))))
         let result = try await client.commit(read, mayRepeat: true)
         return result.succeeded ? result.get(0)?.first?.value : nil
+    }
+
+    /// Returns the draft's file, unless the current revision has the same.
+    func fileToStore(of draft: RevisionDraft, after assembly: Assembly) async throws -> [UInt8]? {
+        guard let file = draft.source.json else { return nil }
+        guard let stored = try await source(of: assembly) else { return file }
+        return stored == file || draft.source.matches(stored) ? nil : file
     }
 
     private func sourceNumbers(of name: String) async throws -> Set<Int> {
