@@ -40,7 +40,7 @@ MISSED_MEMBER = re.compile("cannot reach peer|cannot .*; trying again|no leader|
 MILESTONE = re.compile("ready to serve|^registered|^leading|^standing by|^serving ")
 NEWS = re.compile(r"leader|^connected to peer|removed|refus|corrupt|\blost\b|\bbrake\b|(again|is back|answers)$")
 TROUBLED_STORY = re.compile(r"\b(lost|fail\w*|cannot|killed|signal|exit code [1-9]\d*|no node|brake)\b")
-SETTLED_STORY = re.compile(r"all \d+ instances run|its instance runs|nothing of it")
+SETTLED_STORY = re.compile(r"all \d+ instances are running|its instance is running|nothing of it")
 LABELS = {"warn": "warning: ", "error": "error: ", "fatal": "fatal: "}
 
 

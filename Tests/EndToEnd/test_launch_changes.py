@@ -114,7 +114,7 @@ def test_a_failed_update_goes_back_and_a_rollback_passes_over_it(site: Site) -> 
     site.megam("update", file, "--input", "v=2", "--wait")
     write(site, "back", service(site, "web", update={"healthy-within": "1s"}))
     with held(site, name, 3):
-        assert "went back to revision 2" in site.megam("update", file, "--input", "v=3", "--wait", expect=3).err
+        assert "rolled back to revision 2" in site.megam("update", file, "--input", "v=3", "--wait", expect=3).err
     assert versions(site, name) == ["2"]
     assert "the last update failed" in site.megam("why", name).out
     assert [row["status"] for row in ask(site, "history", name)] == ["replaced", "replaced", "failed", "current"]

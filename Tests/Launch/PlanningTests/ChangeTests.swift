@@ -39,7 +39,7 @@ extension SimulatedCluster {
             $0.components[1].arguments = ["2"]
             $0.components[1].update?.maxUnavailable = unavailable
         }
-        cluster.expect(.done, "revision 2 runs")
+        cluster.expect(.done, "revision 2 is running")
         #expect(
             [cluster.told(how), cluster.retired, cluster.starts.count, cluster.told("ann@home")] == [2, retired, 5, 2])
     }
@@ -69,7 +69,7 @@ extension SimulatedCluster {
         var cluster = SimulatedCluster.calm(nodes: 1, [part("web")])
         cluster.agents[0].sick = InstanceID("a.web.0")
         cluster.revise("a") { $0.components[0].arguments = ["2"] }
-        cluster.expect(.failed, "this is the way back already")
+        cluster.expect(.failed, "this is already the rollback")
         cluster.agents[0].sick = nil
         cluster.run(atMost: 1_000)
         #expect(cluster.state("a")?.settledRevision == 3)
@@ -78,7 +78,7 @@ extension SimulatedCluster {
     @Test func noWayBackRunsAJobAgain() {
         var cluster = SimulatedCluster.calm([part("web"), part("job")])
         cluster.revise("a") { $0.components[1].command = "crash" }
-        cluster.expect(.failed, "went back to revision 1")
+        cluster.expect(.failed, "rolled back to revision 1")
         cluster.revise("a") { $0.components.removeLast() }
         cluster.expect(.done)
         cluster.revise("a", .rollback, restoring: 1)

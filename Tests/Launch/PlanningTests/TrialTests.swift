@@ -21,7 +21,7 @@ import Testing
         cluster.run(atMost: 2_500)
         let awaited = cluster.state("a")?.rolloutCause?.causes?.first
         #expect(awaited?.kind == .jobRunning && awaited?.causes?.first?.kind == (isDeclared ? nil : .presumedJob))
-        cluster.expect(.failed, "went back to revision 1")
+        cluster.expect(.failed, "rolled back to revision 1")
         #expect(cluster.starts == ["a.job.0 late", "a.job.0 run", "a.web.0 run"])
     }
 
@@ -92,7 +92,7 @@ import Testing
         cluster.revise("a", .scale) { $0.components[0].count = 2 }
         cluster.expect(.done)
         cluster.revise("a") { $0.components[0].command = "crash" }
-        cluster.expect(.failed, "went back")
+        cluster.expect(.failed, "rolled back")
     }
 
     /// One instance at a time would take 16 trials.

@@ -22,22 +22,22 @@ extension Cause {
             "placed: \(facts.joined(separator: ", "))" + (whole > facts.count ? " and \(whole - facts.count) more" : "")
         case .location: "\(who) on \(node ?? "no node")"
         case .allStarted: number == 1 ? "its instance has been started" : "all \(number) instances have been started"
-        case .allRunning: number == 1 ? "its instance runs" : "all \(number) instances run"
+        case .allRunning: number == 1 ? "its instance is running" : "all \(number) instances are running"
         case .retrying: "what is not running is tried again\(because)"
-        case .notAllRunning: "not all of it runs\(because)"
+        case .notAllRunning: "not all instances are running\(because)"
         case .severalStuck: "\(reason); \(number) more of \(Self.instances(whole)) cannot run either"
         case .healthSummary:
             "changes of health since \(when) that got no event: \(number); now " + (facts.first ?? "it is \(named)")
         case .stopping: "it is being stopped: \(ending)"
-        case .stopped: "nothing of it runs; it keeps its places"
+        case .stopped: "nothing of it is running; it keeps its nodes"
         case .neverPlaced: "it has not been placed"
         case .destroying: "it is being destroyed" + (number == 0 ? "" : ": \(ending)")
         case .destroyedOnReturn:
             "\(list) \(names?.count == 1 ? "is" : "are") lost: what is left of it there ends, and is deleted, when the node is back"
         case .destroyed: "nothing of it is left on the nodes that are up"
-        case .clearingFormerLaunch: "what is left of a former launch is cleared away first"
+        case .clearingFormerLaunch: "the remains of a former launch are removed first"
         case .unreadableSpecification: "its specification cannot be read\(details)"
-        case .invalidSpecification: "its specification is not sound\(details)"
+        case .invalidSpecification: "its specification is invalid\(details)"
         case .missingWanted: "nothing says what is wanted of it (\(Keys.wanted(named)) is missing)"
         case .unreadableWanted: "what is wanted of it cannot be read\(details)"
         case .braked:
@@ -47,7 +47,7 @@ extension Cause {
 
         // The engine and the nodes
         case .brake:
-            "\(number) of \(whole) nodes seem dead; nothing is moved until half of them are there, or those that are gone for good are forgotten"
+            "\(number) of \(whole) nodes seem dead; nothing is moved until half of them are up, or the permanently lost ones are forgotten"
         case .brakeHolds: "nothing is moved since \(when) (lost: \(list))\(because)"
         case .noEngine: "no megamd leads, so nothing is placed, moved or updated"
         case .oldEngine: "the leading megamd, \(named), is an older one that only launches, starts, stops and destroys"
@@ -195,14 +195,14 @@ extension Cause {
         case .scaled: "\(newRevision): counts are changed"
         case .policiesChanged: "\(newRevision): policies are changed"
         case .rolledBack: "\(newRevision): a rollback to \(oldRevision)"
-        case .updateCancelled: "\(newRevision): the update is cancelled, and it goes back to \(oldRevision)"
-        case .updateFailed: "\(newRevision): the update has failed, and it goes back to \(oldRevision)\(because)"
-        case .lastUpdateFailed: "the last update failed, and the engine went back to \(oldRevision)\(because)"
-        case .revisionRuns: "\(newRevision) runs"
+        case .updateCancelled: "\(newRevision): the update is cancelled, and is rolled back to \(oldRevision)"
+        case .updateFailed: "\(newRevision): the update has failed, and is rolled back to \(oldRevision)\(because)"
+        case .lastUpdateFailed: "the last update failed, and the engine rolled back to \(oldRevision)\(because)"
+        case .revisionRuns: "\(newRevision) is running"
         case .rollout: "\(newRevision): \(number) of \(Self.instances(whole)) up to date; \(reason)"
         case .noEarlierRevision: "\(reason); no earlier revision has run"
-        case .alreadyGoingBack: "\(reason); this is the way back already"
-        case .revisionMissing: "\(reason); it cannot go back, because \(oldRevision) is missing or unreadable"
+        case .alreadyGoingBack: "\(reason); this is already the rollback"
+        case .revisionMissing: "\(reason); it cannot be rolled back, because \(oldRevision) is missing or unreadable"
 
         // Requests
         case .noSuchAssembly: "there is no such assembly"
@@ -213,8 +213,8 @@ extension Cause {
         case .revisionDeferred: "the assembly is stopped; \(newRevision) runs from its next start"
         case .superseded: "\(newRevision) (\(named)) has replaced \(oldRevision)"
         case .goingBack:
-            "\(facts.first ?? "the update has failed"); it goes back to \(oldRevision): \(facts.dropFirst().joined())"
-        case .wentBack: "\(facts.first ?? "the update has failed"); it went back to \(oldRevision)"
+            "\(facts.first ?? "the update has failed"); it is being rolled back to \(oldRevision): \(facts.dropFirst().joined())"
+        case .wentBack: "\(facts.first ?? "the update has failed"); it was rolled back to \(oldRevision)"
         case .nothingToMove: "\(subject) has ended, so there is nothing to move"
         case .placedElsewhere: "\(who) was placed on \(from ?? "") before it could move to \(place)"
         case .arrived: "\(who) is on \(place)"

@@ -109,7 +109,7 @@ extension Wanted {
     func refuseDestroyed(_ name: String) throws(OperationError) {
         if state == .destroyed {
             throw OperationError(
-                .refused, "\(name) is being destroyed; launch it anew when it is gone",
+                .refused, "\(name) is being destroyed; launch it again when it is gone",
                 cause: .init(.beingDestroyed, .assembly, name))
         }
     }
