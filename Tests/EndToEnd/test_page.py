@@ -126,7 +126,7 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     os.kill(greeter(platform)["report"]["pid"], signal.SIGKILL)
     page.see("signal 9", ".time")
     page.see("says Ahoy", ".time pre")
-    page.see("runs\n1 restart", "td")
+    page.see("running\n1 restart", "td")
 
     page.press("Policies", "Add scaling…")
     page.fill("Policy", "policies:\n  busy:\n    scale: {metric: memory, target: 1KiB, maximum: none}")

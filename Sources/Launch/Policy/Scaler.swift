@@ -11,7 +11,7 @@ struct Scaler: Sendable {
     private struct Round {
         var count: Int
         var bounds: ClosedRange<Int>
-        /// Of the schedules that hold, the one with the highest minimum.
+        /// The active schedule with the highest minimum.
         var schedule: ScaleRule.Schedule?
         var memory: Steering.Scaling
         var load: Load?

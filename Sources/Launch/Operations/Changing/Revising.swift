@@ -89,7 +89,8 @@ extension LaunchStore {
     ) async throws -> (request: TrackedRequest, warnings: [String])? {
         let (name, current) = (assembly.name, assembly.specification.revisionNumber)
         guard (1..<Int.max).contains(current) else {
-            throw OperationError(.refused, "\(name) has the invalid revision \(current); destroy it and launch it anew")
+            throw OperationError(
+                .refused, "\(name) has the invalid revision \(current); destroy it and launch it again")
         }
         var request = newRequest(Request.Action(rawValue: cause.rawValue) ?? .update, name)
         (request.revision, request.organisation) = (current + 1, assembly.organisation)

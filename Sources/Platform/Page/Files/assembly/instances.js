@@ -10,8 +10,9 @@ import { askMove, mayChange, order } from "./actions.js";
 
 /** @type {Record<string, string[]>} */
 const states = {
-  running: ["good", "runs"], starting: ["busy", "starts"], assigned: ["busy", "waits to start"], lingering: ["busy", "about to end"],
-  waiting: ["bad", "waits to restart"], failed: ["bad", "has failed"], unhealthy: ["warn", "not healthy"],
+  running: ["good", "running"], starting: ["busy", "starting"], assigned: ["busy", "waiting to start"],
+  lingering: ["busy", "about to end"],
+  waiting: ["bad", "waiting to restart"], failed: ["bad", "failed"], unhealthy: ["warn", "unhealthy"],
   lost: ["warn", "its node is lost"], unplaced: ["warn", "has no node"],
 };
 
