@@ -65,7 +65,7 @@ components:
 
     # The environment. Values are texts as they stand here, so that numbers need no quotes. Each process also has, among others:
     # MEGAM_ASSEMBLY, MEGAM_COMPONENT, MEGAM_INSTANCE, MEGAM_INDEX, MEGAM_NODE, MEGAM_NODE_ADDRESS,
-    # MEGAM_FENCING_TOKEN and MEGAM_OUTPUTS; PATH; and HOME, USER and LOGNAME of the user that it runs as.
+    # MEGAM_FENCING_TOKEN and MEGAM_OUTPUTS; PATH; LANG; and HOME, USER and LOGNAME of the user that it runs as.
     env:
       GREETING: ${greeting}
       ADDRESS: ${address}

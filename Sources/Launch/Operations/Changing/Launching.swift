@@ -27,10 +27,11 @@ extension LaunchStore {
         try await requireCapabilities(for: specification)
         let secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         try await prepare()
+        var specification = specification
+        let pinWarnings = try await pinImages(of: &specification, replacing: nil)
 
         var request = newRequest(.launch, name)
         (request.revision, request.generation, request.organisation) = (1, 1, organisation)
-        var specification = specification
         specification.revision = RevisionNote(number: 1, cause: .launch, time: request.time, by: caller)
         specification.revision?.verified = verified
         let json = specification.json
@@ -61,7 +62,7 @@ extension LaunchStore {
         }
         return Launched(
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
-            request: submitted, warnings: warnings)
+            request: submitted, warnings: pinWarnings + warnings)
     }
 
     private func nameTaken(_ name: String) async throws -> OperationError {

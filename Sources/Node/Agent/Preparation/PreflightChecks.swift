@@ -16,6 +16,7 @@ struct PreflightChecks: Sendable {
         do { try await check(order, instance, progress) } catch {
             let detail = Redaction(of: instance, in: context.data).hiding(error.detail, limitBytes: 900)
             if !Task.isCancelled {
+                // The detail may quote a secret input of the next revision, which the log's filter does not know yet.
                 context.logger.warning(
                     "a preflight has failed", metadata: ["instance": "\(instance)", "kind": "\(error.kind.rawValue)"])
             }
