@@ -64,6 +64,8 @@ def test_the_released_platform_shows_what_it_showed_and_runs(site: Site, process
 
     # The archive.
     assert site.megam("search", "born", "--all").out.splitlines()[:1] == shown["kept lines"]
+    assert shown["kept lines"][0] in site.megam("search", "born", "-second", "-user:*", "--all").out
+    assert shown["kept lines"][0] not in site.megam("search", "born", "-first", "--all").out
 
     # The agents: the volume has the file of the first revision, and the web has its files and its secret.
     site.megam("start", "notes", "--wait")

@@ -113,7 +113,7 @@ extension LogBatch {
     fileprivate mutating func hideSecrets(_ redaction: Redaction) {
         for index in lines.indices where !redaction.isEmpty {
             let text = String(decoding: lines[index].text, as: UTF8.self)
-            let hidden = redaction.hide(text)
+            let hidden = lines[index].unfinished == true ? redaction.hideUnfinished(text) : redaction.hide(text)
             if hidden != text { lines[index].text = Data(hidden.utf8) }
         }
     }

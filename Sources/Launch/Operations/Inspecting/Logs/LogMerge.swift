@@ -8,6 +8,8 @@ struct LogMerge {
     let agents: AgentLogs
     /// The last lines of each place that has no position yet; 0: all.
     let tail: Int64
+    /// Whether unfinished lines come too. If a follower goes on, it gets them instead.
+    let showsUnfinished: Bool
     let progress: LogProgress
     let receive: LogReader.Receiver
 
@@ -83,14 +85,14 @@ struct LogMerge {
     ) async -> [(Slot, Result<LogStream, RPCError>)] {
         await withTaskGroup(of: (Slot, Result<LogStream, RPCError>).self) { group in
             for slot in slots {
-                group.addTask { [agents, tail, position = progress[slot]] in
+                group.addTask { [agents, tail, showsUnfinished, position = progress[slot]] in
                     guard let address = addresses[slot.node] else {
                         return (slot, .failure(RPCError(.unavailable, "the node has no record")))
                     }
                     do {
                         let stream = try await agents.ask(
                             address, slot.instance, tail: position == nil ? tail : 0,
-                            cursor: position?.cursor ?? Data(), follow: false)
+                            cursor: position?.cursor ?? Data(), follow: false, unfinished: showsUnfinished)
                         return (slot, .success(stream))
                     } catch { return (slot, .failure(error as? RPCError ?? RPCError(.unknown, "\(error)"))) }
                 }

@@ -75,7 +75,8 @@ public struct LogReader: Sendable {
         let agents = AgentLogs(connectTimeout: connectTimeout)
         defer { Task { await agents.close() } }
         let merge = LogMerge(
-            agents: agents, tail: progress.isCaughtUp ? 0 : tail ?? 0, progress: progress, receive: receive)
+            agents: agents, tail: progress.isCaughtUp ? 0 : tail ?? 0, showsUnfinished: !follow, progress: progress,
+            receive: receive)
         let ends = try await merge.run(slots, addresses: inventory.nodes.mapValues(\.value.agentAddress))
         try await receive(.caughtUp(isWhole: !ends.values.contains(where: \.isAgentAway)))
         guard follow else { return }
