@@ -177,8 +177,8 @@ def test_no_inline_schema_would_get_the_name_of_a_component(platform: Platform) 
     schemas = platform.admin.ok("GET", "/v2/openapi.json")["components"]["schemas"]
     for name, schema in schemas.items():
         for key, field in schema.get("properties", {}).items():
-            word = field.get("title", key)
-            assert "$ref" in field or name + word[0].upper() + word[1:] not in schemas, f"{name}.{key}"
+            if field.get("type") == "object" or "enum" in field:
+                assert name + key[0].upper() + key[1:] not in schemas, f"{name}.{key}"
 
 
 @pytest.mark.long
@@ -189,7 +189,7 @@ def test_a_generated_client_has_every_operation_and_reads_every_answer(platform:
     (tmp_path / "answers.json").write_text(json.dumps(tour.answers))
     (tmp_path / "config.json").write_text('{"post_hooks": []}')
     options = ["--path", "openapi.json", "--config", "config.json", "--meta", "none", "--output-path", "megam_client", "--fail-on-warning"]
-    check = [Path(generator).with_name("python"), Path(__file__).with_name("generated_client.py"), platform.url, platform.admin.token]
+    check = [Path(generator).with_name("python"), Path(__file__).with_name("generated_client.py"), platform.url, platform.client().token]
     for argv in ([generator, "generate", *options], check):
         done = subprocess.run(argv, cwd=tmp_path, env=clean_environment(PYTHONPATH=".", no_proxy="*"), capture_output=True, text=True)
         assert done.returncode == 0, done.stdout + done.stderr

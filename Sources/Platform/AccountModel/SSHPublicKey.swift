@@ -29,7 +29,8 @@ public struct SSHPublicKey: Sendable {
         // The key itself is ASCII and is checked, so a wrong guess can spoil only the comment.
         if let text = try? TextFile.decode(bytes) { return text }
         let printable = bytes.filter { (0x20..<0x7f).contains($0) || $0 >= 0xa0 || "\t\n\r".utf8.contains($0) }
-        return String(decoding: printable.map(UInt16.init), as: UTF16.self)
+        let plain = bytes.filter { $0 >= 0x20 || "\t\n\r".utf8.contains($0) }
+        return String(validating: plain, as: UTF8.self) ?? String(decoding: printable.map(UInt16.init), as: UTF16.self)
     }
 
     /// Reads OpenSSH's line, also if a mail program has wrapped it, or the form of RFC 4716 that PuTTY saves.

@@ -24,7 +24,7 @@ private struct OpenAPI {
             paths[route.path.filter { $0 != "*" }, default: [:]][route.method.rawValue.lowercased()] = .object(
                 operation)
         }
-        writer.titleClashingProperties()
+        writer.extractClashingProperties()
         let schemes = Self.securitySchemes.mapValues { JSONTree.object(texts($0)) }
         var document = texts(["openapi": "3.1.0"])
         document["info"] = .object(texts(["title": title, "version": version]))

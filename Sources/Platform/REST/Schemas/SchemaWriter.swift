@@ -48,16 +48,16 @@ struct SchemaWriter {
         }
     }
 
-    /// Generators name an inline object or enumeration after its component and its property, or else by its title.
-    /// A property whose name would be that of another component gets a title, so that neither is dropped.
-    mutating func titleClashingProperties() {
+    /// Generators name an inline object or enumeration after its component and its property.
+    /// A property whose name would be that of another component becomes a component itself, so that neither is dropped.
+    mutating func extractClashingProperties() {
         for case (let name, .object(var component)) in components {
             guard case .object(var properties) = component["properties"] else { continue }
-            for case (let key, .object(var property)) in properties where property["$ref"] == nil {
-                let word = key.prefix(1).uppercased() + key.dropFirst()
-                guard components[name + word] != nil else { continue }
-                property["title"] = .text(word + "Field")
-                properties[key] = .object(property)
+            for case (let key, .object(let property)) in properties {
+                let inlineName = name + key.prefix(1).uppercased() + key.dropFirst()
+                guard property["type"] == .text("object") || property["enum"] != nil, names.values.contains(inlineName) else { continue }
+                components[inlineName + "Field"] = .object(property)
+                properties[key] = .object(["$ref": .text("#/components/schemas/\(inlineName)Field")])
             }
             component["properties"] = .object(properties)
             components[name] = .object(component)
