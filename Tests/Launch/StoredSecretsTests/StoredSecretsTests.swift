@@ -9,7 +9,7 @@ import Testing
     for name in ["", ".", "..", "a/b", "a=b", "é", String(repeating: "a", count: 64)] {
         #expect(SecretID(assembly: "shop", name: name) == nil)
     }
-    var random = SeededRandom(seed: 1)
+    var random = SplitMix64(seed: 1)
     let pieces = ["/", "/", "/app/", "/megam/", "secrets", "shop", "x", "\0"]
     for _ in 0..<20_000 {
         let key = (0..<Int.random(in: 0...8, using: &random)).compactMap { _ in pieces.randomElement(using: &random) }

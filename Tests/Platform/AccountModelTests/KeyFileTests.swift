@@ -9,7 +9,8 @@ private func savedForms(of text: String) -> [[UInt8]] {
     let latin = text.unicodeScalars.map { UInt8($0.value) }
     let plain = Array(text.utf8)
     return [
-        plain, [0xef, 0xbb, 0xbf] + plain, little, [0xff, 0xfe] + little, [0xfe, 0xff] + big, latin, latin + [0x1a], plain + [0],
+        plain, [0xef, 0xbb, 0xbf] + plain, little, [0xff, 0xfe] + little, [0xfe, 0xff] + big, latin, latin + [0x1a],
+        plain + [0],
     ]
 }
 

@@ -55,7 +55,8 @@ struct SchemaWriter {
             guard case .object(var properties) = component["properties"] else { continue }
             for case (let key, .object(let property)) in properties {
                 let inlineName = name + key.prefix(1).uppercased() + key.dropFirst()
-                guard property["type"] == .text("object") || property["enum"] != nil, names.values.contains(inlineName) else { continue }
+                guard property["type"] == .text("object") || property["enum"] != nil, names.values.contains(inlineName)
+                else { continue }
                 components[inlineName + "Field"] = .object(property)
                 properties[key] = .object(["$ref": .text("#/components/schemas/\(inlineName)Field")])
             }
