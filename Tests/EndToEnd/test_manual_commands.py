@@ -1,10 +1,12 @@
 """The tutorial and the page on the store print what they show, and the manual lists every command."""
 
+import json
 import os
 import re
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import pytest
 from harness import ROOT, Cluster, Processes, Server, clean_environment
@@ -29,14 +31,14 @@ VARYING = [
     (r"(?m)^launch \d+$", "launch NUMBER"),
     # The engine's sentences have tests of their own, and their number depends on timing. Only the series of states is compared.
     (r"(?m)^(TIME \w+) .*\n(\1 .*\n)*", r"\1\n"),
-    (r"(?m)^(rollout| next| reason|megam: the update of greeter has failed): .*", r"\1"),
+    (r"(?m)^(rollout| next| reason|.* of greeter (?:is done|has failed)): .*", r"\1"),
 ]
 
 
-def without_varying(output: str) -> str:
+def without_varying(text: str) -> str:
     for pattern, word in VARYING:
-        output = re.sub(pattern, word, output)
-    return output
+        text = re.sub(pattern, word, text)
+    return text
 
 
 def path_with(program: str) -> str:
@@ -58,14 +60,14 @@ def test_the_page_on_the_store_prints_what_it_shows(make_cluster: Callable[..., 
     check_page(DOCS / "store.md", processes.directory, environment)
 
 
-def help_text(*command: str) -> str:
-    return subprocess.check_output([*command, "--help"], text=True, timeout=30, env=clean_environment())
+def output(*argv: str) -> str:
+    return subprocess.check_output(argv, text=True, timeout=30, env=clean_environment())
 
 
-def megam_commands(megam: str, *group: str) -> list[str]:
-    """Returns the commands in a group, with those of its groups."""
-    words = re.findall(r"^  ([a-z][a-z-]*)", help_text(megam, *group).partition("\nSUBCOMMANDS:\n")[2], re.MULTILINE)
-    return [command for word in words for command in megam_commands(megam, *group, word) or [" ".join([*group, word])]]
+def leaves(command: dict[str, Any]) -> list[str]:
+    """Returns the full names of the commands below one, given swift-argument-parser's description of it."""
+    below = [each for each in command.get("subcommands", []) if each["commandName"] != "help"]
+    return [name for each in below for name in leaves(each)] or [" ".join([*command["superCommands"][1:], command["commandName"]])]
 
 
 def unlisted(commands: list[str], text: str) -> list[str]:
@@ -75,12 +77,12 @@ def unlisted(commands: list[str], text: str) -> list[str]:
 
 
 def test_every_command_of_megam_is_listed(programs: Programs) -> None:
-    commands = megam_commands(programs.megam)
+    commands = leaves(json.loads(output(programs.megam, "--experimental-dump-help"))["command"])
     assert {"launch", "nodes retire"} <= set(commands)
     assert unlisted([*commands, "nodes explode"], (DOCS / "commands.md").read_text().partition("\n## ")[0]) == ["nodes explode"]
 
 
 def test_every_command_of_gulpctl_is_listed(gulpctl: str) -> None:
-    commands = re.findall(r"^  ([a-z][a-z -]*?)   ", help_text(gulpctl), re.MULTILINE)
+    commands = re.findall(r"^  ([a-z][a-z -]*?)   ", output(gulpctl, "--help"), re.MULTILINE)
     assert {"get", "member add"} <= set(commands)
     assert unlisted([*commands, "member"], (DOCS / "store.md").read_text().partition("\n## Commands")[2]) == ["member"]
