@@ -108,6 +108,18 @@ def test_scaling_and_rollback_keep_the_build_and_an_update_sees_a_moved_tag(app:
     assert [entry["images"]["web"] for entry in history] == [f"{image}@{build}" for build in (first, first, second, first)]
 
 
+def test_an_update_by_input_keeps_the_build(app: App) -> None:
+    path = app.file(app.push("1"), env={"WORD": "${word}"})
+    path.write_text(json.dumps(json.loads(path.read_text()) | {"inputs": {"word": "a"}}))
+    app.do("launch", path)
+    first = app.pinned()["digest"]
+    app.push("2")
+    app.do("update", app.name, "--input", "word=b")
+    assert app.pinned()["digest"] == first
+    app.do("update", app.name)
+    app.expect("2")
+
+
 def test_a_wrong_tag_leaves_the_container_serving(app: App) -> None:
     image, ports = app.push("1"), {"http": free_ports(1)[0]}
     app.do("launch", app.file(image, ports=ports))

@@ -29,12 +29,14 @@ public struct LoadedAssembly: Sendable {
     var templatePath: String?
     var basis: Int?
     var keepsChanges = false
+    var keepsBuilds = false
 
     public init(specification: AssemblySpecification) { self.specification = specification }
 
     /// The argument for `LaunchStore.launch` and `update`.
     public var source: RevisionSource {
         var source = RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges)
+        source.keepsBuilds = keepsBuilds
         // Pipelines write the same text to a new temporary file each time.
         if let file { source.matches = { (try? KeptFile(json: $0))?.withoutNames == file.withoutNames } }
         return source

@@ -140,6 +140,7 @@ extension SourceFile {
         loaded.basis = earlier.specification.revisionNumber
         if loaded.file?.text == kept.text {
             loaded.file = kept
+            loaded.keepsBuilds = loaded.specification.inputs != earlier.specification.inputs
         } else {
             loaded.warnings += carried.warnings
         }

@@ -28,7 +28,7 @@ extension LaunchStore: Cluster {
     public func plan(_ file: GivenFile) async throws -> Plan { try await plan(loadNext(file).loaded) }
 
     func plan(_ loaded: LoadedAssembly) async throws -> Plan {
-        var plan = try await plan(loaded.specification)
+        var plan = try await plan(loaded.specification, source: loaded.source)
         plan.warnings = loaded.warnings + plan.warnings
         return plan
     }

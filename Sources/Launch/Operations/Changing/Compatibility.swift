@@ -18,9 +18,6 @@ extension Inventory {
         return status.value.leader
     }
 
-    var oldEngineComplaint: String? { oldEngine?.fact }
-    static let oldEngineAdvice = NextStep(.upgradeEngine).text
-
     /// A warning for a person who has changed something, if no engine leads or an old one.
     public var engineWarning: String? {
         if engineLeader == nil { return "no megamd leads; this is stored, and done as soon as one does" }
@@ -68,7 +65,7 @@ extension LaunchStore {
             switch capability.program {
             case .engine:
                 guard let leader = cluster.leader(lacking: capability.name) else { continue }
-                return "\(field) needs a newer megamd than \(leader), which leads; \(Inventory.oldEngineAdvice)"
+                return "\(field) needs a newer megamd than \(leader), which leads; \(NextStep(.upgradeEngine).text)"
             case .agent:
                 var old = cluster.nodes.filter { $0.value.value.features?.contains(capability.name) != true }.map(\.key)
                 if old.isEmpty { continue }

@@ -9,8 +9,11 @@ struct PinChoice {
     private var problem: String?
     private var runsOtherBuild = false
 
+    /// Keeps the earlier pin, without a warning.
+    static var earlier: PinChoice { PinChoice(unasked: nil) }
+
     /// A choice without answers, for this reason.
-    init(unasked reason: String) {
+    init(unasked reason: String?) {
         keepsEarlier = true
         problem = reason
     }

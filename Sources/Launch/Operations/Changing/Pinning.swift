@@ -12,7 +12,12 @@ extension LaunchStore {
     private static let mostImagesAtOnce = 8
 
     /// Sets the pins, and returns warnings. A node or registry that does not answer causes a warning and no error.
-    func pinImages(of specification: inout AssemblySpecification, replacing current: AssemblySpecification?)
+    ///
+    /// - Parameter keepingBuilds: look up only the images that `current` does not have.
+    func pinImages(
+        of specification: inout AssemblySpecification, replacing current: AssemblySpecification?,
+        keepingBuilds: Bool = false
+    )
         async throws -> [String]
     {
         specification = specification.withoutPins
@@ -22,9 +27,13 @@ extension LaunchStore {
         let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents), .key(Keys.engineStatus)])
         let survey = ImageSurvey(cluster, file: specification, current: current)
         var choices: [ImageUse: PinChoice] = [:]
-        for start in stride(from: 0, to: uses.count, by: Self.mostImagesAtOnce) {
+        for use in current?.components.compactMap({ ImageUse($0) }) ?? [] where keepingBuilds {
+            choices[use] = .earlier
+        }
+        let open = uses.filter { choices[$0] == nil }
+        for start in stride(from: 0, to: open.count, by: Self.mostImagesAtOnce) {
             await withTaskGroup(of: (ImageUse, PinChoice).self) { group in
-                for use in uses[start...].prefix(Self.mostImagesAtOnce) {
+                for use in open[start...].prefix(Self.mostImagesAtOnce) {
                     group.addTask { (use, await survey.choice(for: use, askingAtMost: Self.mostNodesAsked)) }
                 }
                 for await (use, choice) in group { choices[use] = choice }

@@ -16,6 +16,8 @@ public struct RevisionSource: Sendable {
     public var basis: Int?
     /// Counts or policies that commands had set were kept in place of the file's.
     public var keepsChanges: Bool
+    /// Only inputs change, so images keep their builds. A new password must not ship a tag that has moved.
+    public var keepsBuilds = false
 
     public init(json: [UInt8]? = nil, basis: Int? = nil, keepsChanges: Bool = false) {
         self.json = json

@@ -22,14 +22,16 @@ extension LaunchStore {
                     .refused, "\(assembly.name) was changed meanwhile; see megam history, and try again",
                     cause: .init(.changed, .assembly, assembly.name))
             }
-            var draft = try await draft(specification, replacing: assembly)
+            var draft = try await draft(specification, replacing: assembly, keepingBuilds: source.keepsBuilds)
             draft.source = source
             return draft
         }
     }
 
     /// Returns the revision that a file would make, with a warning for each command's change that it takes back.
-    func draft(_ file: AssemblySpecification, replacing assembly: Assembly) async throws -> RevisionDraft {
+    func draft(_ file: AssemblySpecification, replacing assembly: Assembly, keepingBuilds: Bool) async throws
+        -> RevisionDraft
+    {
         let current = assembly.specification
         var draft = RevisionDraft(specification: file)
         for (index, component) in file.components.enumerated() {
@@ -44,7 +46,8 @@ extension LaunchStore {
         if !current.isFromFile {
             draft.warnings = file.overrides(current, lastFromFile: try await history(of: assembly).lastFromFile)
         }
-        draft.pinWarnings = try await pinImages(of: &draft.specification, replacing: current)
+        draft.pinWarnings = try await pinImages(
+            of: &draft.specification, replacing: current, keepingBuilds: keepingBuilds)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }
         if hasNewValue, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) {

@@ -49,9 +49,9 @@ extension LaunchStore {
     /// Destroys an assembly, and its volumes and its keys under `/app/` if that is asked for.
     public func destroy(_ name: String, withVolumes: Bool = false) async throws -> WantedChange {
         let cluster = try await inventory([.prefix(Keys.volumes)] + Inventory.engineRanges)
-        if withVolumes, let complaint = cluster.oldEngineComplaint {
+        if withVolumes, let engine = cluster.oldEngine {
             throw OperationError(
-                .refused, "--volumes needs a newer megamd: \(complaint); \(Inventory.oldEngineAdvice)",
+                .refused, "--volumes needs a newer megamd: \(engine.sentence)",
                 cause: .init(.upgradeNeeded))
         }
         var volumes = cluster.volumeRows.filter { $0.instance.assembly == name }

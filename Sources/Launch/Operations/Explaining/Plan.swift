@@ -45,14 +45,14 @@ public struct Plan: Codable, Sendable {
 
 extension LaunchStore {
     /// Foresees a launch or an update. It writes nothing.
-    public func plan(_ file: AssemblySpecification) async throws -> Plan {
+    public func plan(_ file: AssemblySpecification, source: RevisionSource = RevisionSource()) async throws -> Plan {
         try file.requireSound()
         let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges)
         var plan = Plan(name: file.name)
         var (goal, novelty) = (file, file.firstNewerField)
         if let assembly = Assembly(file.name, in: inventory) {
             try assembly.wanted?.refuseDestroyed(file.name)
-            let draft = try await draft(file, replacing: assembly)
+            let draft = try await draft(file, replacing: assembly, keepingBuilds: source.keepsBuilds)
             goal = draft.specification
             plan.revision = assembly.specification.revisionNumber
             plan.changed = !draft.specification.hasContent(of: assembly.specification)

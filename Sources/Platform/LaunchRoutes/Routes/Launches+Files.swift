@@ -137,7 +137,7 @@ extension Launches {
     private func plan(_ call: Call, _ file: NextFile) async throws -> Plan {
         let (loaded, grant) = try await load(file) { try await grantPlan(of: $0, to: call.caller) }
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
-            var plan = try await store.plan(loaded.specification)
+            var plan = try await store.plan(loaded.specification, source: loaded.source)
             plan.warnings = loaded.warnings + plan.warnings
             return plan
         }

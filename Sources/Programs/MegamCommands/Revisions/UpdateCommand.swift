@@ -43,7 +43,16 @@ struct UpdateSource: ParsableArguments {
             return .file(try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: resetInput))
         }
         let name = subject ?? name ?? ""
-        let known = inputs.files.isEmpty ? [] : Array(try await session.cluster.specification(of: name).inputs.keys)
+        let known: [String]
+        do {
+            known = Array(try await session.cluster.specification(of: name).inputs.keys)
+        } catch {
+            // A missing file is a mistake of usage, and scripts rely on that exit code.
+            guard subject != nil, let failure = CommandFailure(known: error), failure.status == .failed else {
+                throw error
+            }
+            throw CommandFailure(.usage, "there is no file \(name), and \(failure.text)")
+        }
         return .inputs(GivenInputs(name: name, inputs: try inputs.values(for: known), reset: resetInput))
     }
 }
