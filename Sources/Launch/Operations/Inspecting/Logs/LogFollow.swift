@@ -33,7 +33,7 @@ struct LogFollow: Sendable {
     let assembly: String
     /// The revision that created the specification.
     let launch: Int64
-    /// Whose lines are wanted.
+    /// Selects the instances whose lines are wanted.
     let wants: @Sendable (InstanceID) -> Bool
     let progress: LogProgress
     let receive: LogReader.Receiver
@@ -187,7 +187,8 @@ struct LogFollow: Sendable {
         var address: String?
         while true {
             do {
-                // The agent may come back at another address. While the store is away, the old one is as good as any.
+                // The agent may come back at another address. While the store is unreachable, the old one is as good as
+                // any.
                 address = await origin.record(of: slot.node)?.agentAddress ?? address
                 guard let address else { throw RPCError(.unavailable, "the node has no record") }
                 let stream = try await agents.ask(
