@@ -240,7 +240,7 @@ struct SimulatedAgent {
 
     /// How long a run is healthy before it crashes or completes.
     private static func workTime(of component: ComponentSpecification) -> Int64 {
-        component.command == "lucky" ? 300 : component.command == "late" ? 3_000 : component.isJob == true ? 1_000 : 0
+        component.command == "lucky" ? 800 : component.command == "late" ? 3_000 : component.isJob == true ? 1_000 : 0
     }
 
     private mutating func start(_ instance: InstanceID, _ store: inout SimulatedStore, at now: Int64) {
