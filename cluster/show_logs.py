@@ -39,8 +39,9 @@ SENTENCES = {
 MISSED_MEMBER = re.compile("cannot reach peer|cannot .*; trying again|no leader|leader elected|connected to peer")
 MILESTONE = re.compile("ready to serve|^registered|^leading|^standing by|^serving ")
 NEWS = re.compile(r"leader|^connected to peer|removed|refus|corrupt|\blost\b|\bbrake\b|(again|is back|answers)$")
-TROUBLED_STORY = re.compile(r"\b(lost|fail\w*|cannot|killed|signal|exit code [1-9]\d*|no node|brake)\b")
-SETTLED_STORY = re.compile(r"all \d+ instances are running|its instance is running|nothing of it")
+# The kinds of the engine's causes (docs/causes.md) that begin and end a stretch worth showing.
+TROUBLED_KINDS = {"ended", "failed", "rescued", "rescued-beside", "update-failed", "cannot-move", "destroyed-on-return", "brake-applied"}
+SETTLED_KINDS = {"all-running", "revision-runs", "stopped", "destroyed", "brake-released"}
 LABELS = {"warn": "warning: ", "error": "error: ", "fatal": "fatal: "}
 
 
@@ -62,8 +63,9 @@ def is_shown(entry: Entry, phase: str, troubled: dict[str, bool]) -> bool:
     if level != "info" or phase == "stopping":
         return level in LABELS
     if "subject" in entry:
-        is_troubled = troubled.pop(entry["subject"], False) or bool(TROUBLED_STORY.search(message))
-        if is_troubled and not SETTLED_STORY.match(message):
+        is_error = entry.get("state") in ("preerror", "posterror")
+        is_troubled = troubled.pop(entry["subject"], False) or is_error or entry.get("kind") in TROUBLED_KINDS
+        if is_troubled and entry.get("kind") not in SETTLED_KINDS:
             troubled[entry["subject"]] = True
         return phase == "launching" or is_troubled
     return bool(MILESTONE.search(message) or (phase == "running" and NEWS.search(message)))
@@ -71,6 +73,8 @@ def is_shown(entry: Entry, phase: str, troubled: dict[str, bool]) -> bool:
 
 def sentence(entry: Entry, name: str, members: dict[str, str]) -> str:
     fields = {key: members.get(value, value) for key, value in entry.items() if key not in ("level", "ts", "caller", "msg")}
+    if "subject" in fields:
+        fields = {key: value for key, value in fields.items() if key not in ("kind", "state")}
     try:
         text = SENTENCES[entry["msg"]].format_map(fields)
     except KeyError:

@@ -249,9 +249,19 @@ actor LeaderLoop {
                 "subject": "\(step.subject)", "revision": "\(result.header.revision)", "puts": "\(step.puts.count)",
                 "deletes": "\(step.deletes.count)",
             ])
-        for text in step.story {
-            let shown = if case .assembly(let name) = step.subject { secrets.hide(text, of: name) } else { text }
-            logger.info("\(shown)", metadata: ["subject": "\(step.subject)"])
+        if let cause = step.announcement {
+            logger.info(
+                "\(cause.sentence)", metadata: ["subject": "\(step.subject)", "kind": "\(cause.kind.rawValue)"])
+        }
+        for event in step.events {
+            let text =
+                if case .assembly(let name) = step.subject { secrets.hide(event.text, of: name) } else { event.text }
+            let kind = event.cause?.kind ?? .other
+            logger.info(
+                "\(text)",
+                metadata: [
+                    "subject": "\(step.subject)", "kind": "\(kind.rawValue)", "state": "\(event.state.rawValue)",
+                ])
         }
         // Apply the step at once, because the next step must know which room this one has used.
         view.apply(step, at: result.header.revision)

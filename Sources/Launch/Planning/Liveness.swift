@@ -75,7 +75,7 @@ struct Liveness: Sendable {
                 .init(key: Keys.alive(node), modRevision: 0),
             ]
             step.deletes = [.key(Keys.node(node))]
-            step.story = ["it has been gone for long, and is forgotten"]
+            step.announcement = Cause(.nodeForgotten, node: node)
             return step
         }
     }

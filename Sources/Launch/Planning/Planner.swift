@@ -212,9 +212,9 @@ public struct Planner: Sendable {
         step.compares = [.init(key: Keys.engineStatus, modRevision: view.status?.modRevision ?? 0)]
         step.puts = [.init(key: Keys.engineStatus, value: wanted.json)]
         if let brake = wanted.brake {
-            step.story = ["the brake holds: \(brake.reason)"]
+            step.announcement = Cause(.brakeApplied, because: [brake.cause])
         } else if view.status?.value?.brake != nil {
-            step.story = ["the brake is released"]
+            step.announcement = Cause(.brakeReleased)
         }
         return step
     }

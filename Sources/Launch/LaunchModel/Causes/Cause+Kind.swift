@@ -35,6 +35,9 @@ extension Cause {
         // The engine and the nodes
         case brake
         case brakeHolds = "brake-holds"
+        case brakeApplied = "brake-applied"
+        case brakeReleased = "brake-released"
+        case nodeForgotten = "node-forgotten"
         case noEngine = "no-engine"
         case oldEngine = "old-engine"
         case noNodes = "no-nodes"

@@ -49,6 +49,9 @@ extension Cause {
         case .brake:
             "\(number) of \(whole) nodes seem dead; nothing is moved until half of them are up, or the permanently lost ones are forgotten"
         case .brakeHolds: "nothing is moved since \(when) (lost: \(list))\(because)"
+        case .brakeApplied: "the brake holds\(because)"
+        case .brakeReleased: "the brake is released"
+        case .nodeForgotten: "it has been gone for long, and is forgotten"
         case .noEngine: "no megamd leads, so nothing is placed, moved or updated"
         case .oldEngine: "the leading megamd, \(named), is an older one that only launches, starts, stops and destroys"
         case .noNodes: "there is no node yet"

@@ -84,7 +84,9 @@ public struct Cause: Record {
     /// if it still yields that sentence.
     public static func of(_ sentence: String?, stored: Cause?) -> Cause? {
         guard let sentence else { return nil }
-        if let stored, stored.sentence == sentence || stored.sentence.shortened == sentence { return stored }
+        if let stored, [stored.sentence.shortened, stored.fact.shortened].contains(sentence.shortened) {
+            return stored
+        }
         return Cause(text: sentence)
     }
 

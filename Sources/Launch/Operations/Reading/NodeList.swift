@@ -35,7 +35,8 @@ extension LaunchStore {
     /// Lists the nodes by name.
     public func nodes() async throws -> NodeList {
         let ranges: [KeyRange] = [
-            .prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.drains), .key(Keys.engineStatus),
+            .prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports), .prefix(Keys.drains),
+            .key(Keys.engineStatus),
         ]
         var list = NodeList(try await inventory(ranges))
         list.include(try await VoterStatus(reading: client))
@@ -51,11 +52,14 @@ extension NodeList {
             let presence = inventory.presences[name]
             var node = NodeList.Node(
                 record: record.value, up: presence != nil, presence: presence, drain: inventory.drains[name])
-            for (_, assignment) in assignments[name] ?? [] {
+            for (slot, assignment) in assignments[name] ?? [] {
+                node.instances += 1
+                // A completed job has given its resources back.
+                let report = inventory.reports[slot].flatMap { $0.token == assignment.createRevision ? $0 : nil }
+                if report?.state == .completed || assignment.value.notes?.isExcused == true { continue }
                 let resources = assignment.value.component.requirements.resources
                 node.used.millicores &+= resources.millicores
                 node.used.memoryBytes &+= resources.memoryBytes
-                node.instances += 1
             }
             return node
         }

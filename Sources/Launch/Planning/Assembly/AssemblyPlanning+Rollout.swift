@@ -30,7 +30,7 @@ extension AssemblyPlanning {
         }
         restored.revision = RevisionNote(
             number: goal.number + 1, cause: .failure, time: draft.now, by: draft.engine, restores: settled,
-            reason: failure.sentence.shortened)
+            reason: failure.fact.shortened)
         restored.revision?.failure = failure
         let value = stored.rewritten(restored)
         var edit = Edit(nil)

@@ -67,8 +67,8 @@ public struct Step: Sendable, Hashable {
 
     /// The events among the puts.
     public var events: [AssemblyEvent] = []
-    /// Sentences that describe the step in the log.
-    public var story: [String] = []
+    /// Describes a step that is about no assembly, for the log.
+    public var announcement: Cause?
 
     public init(_ subject: Subject) { self.subject = subject }
 

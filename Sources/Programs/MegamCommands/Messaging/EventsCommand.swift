@@ -98,8 +98,8 @@ struct EventsCommand: StoreCommand {
     static func line(_ event: AssemblyEvent) -> String {
         var text = event.text
         // Most sentences name what they are about.
-        let subject = [event.instance?.description, event.node.map { "on \($0)" }].compactMap(\.self)
-        let missing = subject.filter { !text.contains($0) }
+        let names = [event.instance?.description, event.node].compactMap(\.self)
+        let missing = names.filter { !text.contains($0) }.map { $0 == event.node ? "on \($0)" : $0 }
         if !missing.isEmpty { text += " (\(missing.joined(separator: " ")))" }
         let state = event.state.rawValue.padding(toLength: 12, withPad: " ", startingAt: 0)
         return "\(Words.time(event.time))  \(state)  \(printable(text))"

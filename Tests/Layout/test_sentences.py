@@ -1,0 +1,33 @@
+"""Code reads typed values, never the product's own sentences: see docs/decisions/038-typed-causes.md."""
+
+import re
+from pathlib import Path
+
+SOURCES = Path(__file__).resolve().parents[2] / "Sources"
+# A search for a literal with two words, or any search in a field that holds a sentence.
+SEARCH = r"(?:hasPrefix|hasSuffix|contains|includes|startsWith|endsWith)\(|(?:range|firstRange)\(of: "
+READS_A_SENTENCE = re.compile(
+    rf'''\.(?:{SEARCH})"[^"]*[a-z]{{2}} [a-z]{{2}}|\.(?:reason|sentence|fact|rollout|next)\??\.(?:{SEARCH})"''')
+# These read the texts of other programs or of released versions, which cannot be reworded here.
+READERS = {
+    "Launch/LaunchModel/Causes/ReleasedSentences.swift",
+    "Launch/AssemblyFile/YAMLDocument.swift",
+    "Launch/TOSCA/Syntax/Composer.swift",
+}
+
+
+def test_no_code_searches_a_sentence() -> None:
+    found = [
+        f"{file.relative_to(SOURCES)}:{number}: {line.strip()}"
+        for file in sorted([*SOURCES.rglob("*.swift"), *SOURCES.rglob("*.js")])
+        if str(file.relative_to(SOURCES)) not in READERS
+        for number, line in enumerate(file.read_text().splitlines(), 1)
+        if READS_A_SENTENCE.search(line)
+    ]
+    assert found == []
+
+
+def test_such_a_search_is_found() -> None:
+    assert READS_A_SENTENCE.search('if text.hasPrefix("it was launched") {')
+    assert READS_A_SENTENCE.search('if (problem.next.includes("--without-data")) {')
+    assert not READS_A_SENTENCE.search('if key.hasPrefix("/megam/") {')
