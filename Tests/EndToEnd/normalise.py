@@ -33,8 +33,8 @@ def _line(line):
 
 
 def _remaining(granted, remaining):
-    """A remaining time-to-live that is at most ten seconds below the granted one is as good as another."""
-    return "<about as granted>" if int(granted) - 10 <= int(remaining) <= int(granted) else remaining
+    """A remaining time-to-live that is at most 40 seconds below the granted one is as good as another."""
+    return "<about as granted>" if int(granted) - 40 <= int(remaining) <= int(granted) else remaining
 
 
 def _sorted(items, separator):

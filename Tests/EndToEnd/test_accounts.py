@@ -283,7 +283,7 @@ def test_bad_input_names_its_field_and_writes_nothing(platform: Platform) -> Non
         ("POST", "session", {"email": "a@b"}, (400, "password")),
         ("POST", "catalogue", {"base64": "%"}, (422, "base64")),
         ("POST", "assemblies", {"text": FILE, "organisation": "misspelt"}, (400, "organisation")),
-        ("GET", "audit?since=yesterday", None, (400, "since")),
+        ("GET", "audit?since=2026-02-30", None, (400, "since")),
     ]:
         assert refusal(admin.request(method, f"/v2/{path}", json=body)) == expected, (path, body)
     for line in ("count: many", "files: bundle:" + "0" * 64):

@@ -135,6 +135,8 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.wait(lambda: "from 1 to 2" in page.text("dialog") or page.press("Replay"), "enough feedback for a decision")
     assert platform.admin.items("/v2/assemblies/greeter/policies") == []
     page.confirm("Set policy")
+    page.see("means 1024 bytes", ".notice")
+    page.press("Dismiss")
     page.see("scales web from 1 to 2", "td")
     page.see("running · 2 of 2 instances")
 
@@ -582,7 +584,7 @@ def test_a_fleet_without_analytics(
             for key, change in {"spec": {"name": f"a{number}"}, "wanted": {}}.items():
                 agent.put(f"/megam/assemblies/a{number}/{key}", records[f"/megam/assemblies/a0/{key}"].value | change, 0)
         page.log_in(platform.login_link())
-        page.wait(lambda: page.text("td").count("running") == assemblies, "all to run")
+        page.wait(lambda: page.text("td").count("1 of 1") == assemblies, "all to run")
 
         # One change touches one row, however many there are.
         page.run("""window.rows = new Set(); scrollTo(0, 200);

@@ -398,7 +398,7 @@ def test_a_killed_attendant_leaves_nothing_and_other_containers_stay(app: App) -
     pid = app.wait("running")["pid"]
     (old,) = app.engine.containers()
     assert old["Labels"]["io.megam.cluster"] == app.site.keys("/megam/cluster")["/megam/cluster"].value["id"]
-    twin = {"Image": app.image, "Labels": old["Labels"] | {"io.megam.agent": "another"}, "HostConfig": {"NetworkMode": "none"}}
+    twin = {"Image": old["ImageID"], "Labels": old["Labels"] | {"io.megam.agent": "another"}, "HostConfig": {"NetworkMode": "none"}}
     foreign = json.loads(app.engine.call("POST", "/containers/create", twin))["Id"]
     with app.dead_agent():
         os.kill(child_of(app.guard()), signal.SIGKILL)

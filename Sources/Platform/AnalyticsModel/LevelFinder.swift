@@ -126,6 +126,8 @@ struct LevelFinder {
             // A quote begins the request in an access log.
             guard first != UInt8(ascii: "\"") else { return nil }
             let word = Bytes(rest.prefix(1) + rest.dropFirst().prefix(256).prefix { $0 > 32 && $0 != 124 && $0 != 91 })
+            // No header has such a long word.
+            guard word.count <= 256 else { return nil }
             rest = rest.dropFirst(word.count)
             let isColumn =
                 gap.contains { $0 != 32 } && rest.first(where: { $0 != 32 }).map { $0 == 9 || $0 == 124 } == true

@@ -68,7 +68,8 @@ enum LineFields {
 
     /// Removes `key=value` or `key="some words"` from the start of `rest`.
     static func popPair(_ rest: inout Bytes) -> (key: Bytes, value: Bytes)? {
-        let key = rest.prefix(while: isOfKey)
+        // Without a bound, each try would scan the whole of a long word, such as a line of base64.
+        let key = rest.prefix(128).prefix(while: isOfKey)
         guard !key.isEmpty, rest[key.endIndex...].first == UInt8(ascii: "=") else { return nil }
         rest = rest[key.endIndex...].dropFirst()
         if rest.first == quote { return (key, popQuoted(&rest)) }
