@@ -127,7 +127,7 @@ def test_a_wrong_tag_leaves_the_container_serving(app: App) -> None:
     wrong = app.file(f"{image}:typo", ports=ports)
     assert "has no such image" in app.site.megam("plan", wrong).text
     answer = app.site.megam("update", wrong, "--wait", expect=None)
-    assert answer.code != 0 and f"cannot pull image {image}:typo" in answer.text and "went back to revision 1" in answer.text
+    assert answer.code != 0 and f"cannot pull image {image}:typo" in answer.text and "rolled back to revision 1" in answer.text
     assert app.reports()[0]["pid"] == pid
 
 

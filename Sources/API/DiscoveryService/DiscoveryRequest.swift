@@ -1,6 +1,6 @@
-import MemberIdentity
 import DiscoveryProtocol
 import Foundation
+import MemberIdentity
 
 /// A request whose path and values are valid.
 enum DiscoveryRequest: Equatable {

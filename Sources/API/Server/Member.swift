@@ -1,7 +1,7 @@
 import Backups
-import MemberIdentity
 import GRPC
 import Logging
+import MemberIdentity
 import NIOCore
 import NIOPosix
 import Replica

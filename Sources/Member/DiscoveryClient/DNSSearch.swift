@@ -1,6 +1,6 @@
-import MemberIdentity
 import GulpdFlags
 import Logging
+import MemberIdentity
 import ServiceRecords
 
 /// Reads the founders from SRV records. As in etcd, each record is one member, and the ids follow from `--initial-cluster-token`.

@@ -1,7 +1,7 @@
-import MemberIdentity
 import DiscoveryProtocol
 import GulpdFlags
 import Logging
+import MemberIdentity
 import MemberRuntime
 import NIOPosix
 import Raft

@@ -1,5 +1,5 @@
-import MemberIdentity
 import GoValues
+import MemberIdentity
 
 extension Settings {
     /// The values below were checked when they were set; the defaults are those of the table.

@@ -1,9 +1,9 @@
-import MemberIdentity
 import EtcdAPI
 import Foundation
 import FreePorts
 import GRPC
 import Logging
+import MemberIdentity
 import NIOCore
 import NIOPosix
 import SwiftProtobuf

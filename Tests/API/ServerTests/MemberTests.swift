@@ -1,7 +1,7 @@
-import MemberIdentity
 import EtcdAPI
 import Foundation
 import GRPC
+import MemberIdentity
 import NIOCore
 import Storage
 import Testing

@@ -1,5 +1,5 @@
-import MemberIdentity
 import DiscoveryProtocol
+import MemberIdentity
 import Raft
 import SeededRandom
 import Testing

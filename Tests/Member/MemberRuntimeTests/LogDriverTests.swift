@@ -1,6 +1,6 @@
-import MemberIdentity
 import Foundation
 import Logging
+import MemberIdentity
 import NIOPosix
 import Replica
 import Testing

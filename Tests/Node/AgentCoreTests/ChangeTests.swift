@@ -38,7 +38,9 @@ private struct Changing {
         send(.started(H.run(attempt), pid: 42, at: h.now.wall.milliseconds))
     }
 
-    mutating func end(_ attempt: Int, _ cause: Cause) { send(.ended(H.run(attempt), h.end(.exited(code: 0), cause))) }
+    mutating func end(_ attempt: Int, _ cause: RunModel.Cause) {
+        send(.ended(H.run(attempt), h.end(.exited(code: 0), cause)))
+    }
 
     mutating func killAgent(runLives: Bool) {
         let run = FoundInstance.Run(key: H.run(1), deadline: nil, stopGrace: .zero, mayLive: runLives)

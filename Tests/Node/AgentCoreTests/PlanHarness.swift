@@ -57,7 +57,7 @@ struct PlanHarness {
     static func run(_ attempt: Int, token: Int64 = 7) -> RunKey { RunKey(instance, token: token, attempt: attempt) }
 
     /// A run's end, now.
-    func end(_ ending: Ending, _ cause: Cause = .byItself) -> RunOutcome {
+    func end(_ ending: Ending, _ cause: RunModel.Cause = .byItself) -> RunOutcome {
         RunOutcome(ending: ending, cause: cause, endedAt: now.wall.milliseconds)
     }
 

@@ -82,7 +82,7 @@ struct World {
         inbox.append(.tick)
     }
 
-    mutating func end(_ key: RunKey, _ ending: Ending, _ cause: Cause) {
+    mutating func end(_ key: RunKey, _ ending: Ending, _ cause: RunModel.Cause) {
         guard runs[key]?.outcome == nil else { return }
         let outcome = RunOutcome(ending: ending, cause: cause, endedAt: now.wall.milliseconds)
         runs[key]?.outcome = outcome

@@ -1,10 +1,10 @@
 import AgentAPI
 import Foundation
 import GRPC
-import Operations
 import LaunchModel
 import NIOCore
 import NIOPosix
+import Operations
 import Synchronization
 import TestSupport
 import Testing

@@ -1,5 +1,5 @@
-import MemberIdentity
 import Logging
+import MemberIdentity
 import NIOCore
 import NIOPosix
 import StatusPages

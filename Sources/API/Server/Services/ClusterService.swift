@@ -1,6 +1,6 @@
-import MemberIdentity
 import EtcdAPI
 import GRPC
+import MemberIdentity
 import NIOCore
 import Replica
 

@@ -1,6 +1,6 @@
-import MemberIdentity
 import GRPC
 import Logging
+import MemberIdentity
 import Replica
 import Storage
 import Transport

@@ -1,7 +1,7 @@
-import MemberIdentity
 import EtcdAPI
 import GRPC
 import GoValues
+import MemberIdentity
 
 /// `gulpctl member …`.
 enum MemberCommands {

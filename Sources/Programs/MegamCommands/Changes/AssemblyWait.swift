@@ -1,6 +1,6 @@
 import ClusterAccess
-import Operations
 import LaunchModel
+import Operations
 
 /// Follows one launch of an assembly until it is where it should be, and shows its events meanwhile.
 struct AssemblyWait: Sendable {

@@ -1,5 +1,5 @@
-import Operations
 import LaunchModel
+import Operations
 import Synchronization
 
 /// Why an assembly is not where it should be when the time to wait for it is over: how its instances ended, and what they wrote last.

@@ -1,6 +1,6 @@
 import Foundation
-import Operations
 import LaunchModel
+import Operations
 
 /// Writes lines of logs, with whose they are if they are of several.
 struct LogPrinter: Sendable {
