@@ -1,6 +1,7 @@
 """Tests the launch harness's view of processes and of the store, without any launch."""
 
 import secrets
+from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
@@ -22,7 +23,9 @@ from launch_harness import (
 
 def start(processes, marker, **environment):
     process = processes.start(["sleep", "1000"], "sleep", env=clean_environment(GULP_RUN=marker, **environment))
-    wait_until(lambda: process_environment(process.pid).get("GULP_RUN") == marker, 5, "the process to be sleep")
+    # The wrappers before sleep have the marker too, and the environment reads empty during each exec.
+    wait_until(lambda: Path(f"/proc/{process.pid}/comm").read_text() == "sleep\n", 5, "the process to be sleep")
+    wait_until(lambda: process_environment(process.pid).get("GULP_RUN") == marker, 5, "its environment")
     return process
 
 

@@ -16,7 +16,7 @@ import NIOPosix
 ///     let lease = try await client.keepLease(timeToLive: .seconds(15))
 ///     let leadership = try await client.campaign("workers", value: name, under: lease)
 ///     while true {
-///         // What is there, and then every change since that revision: nothing is missed in between.
+///         // Read the current jobs, then watch from that revision, so that nothing is missed in between.
 ///         let waiting = try await client.get(.prefix("jobs/"))
 ///         for job in waiting.kvs { try await finish(job, client, leadership) }
 ///         for try await update in client.watch(.prefix("jobs/"), from: waiting.header.revision + 1) {
