@@ -10,6 +10,7 @@ READS_A_SENTENCE = re.compile(
     rf'''\.(?:{SEARCH})"[^"]*[a-z]{{2}} [a-z]{{2}}|\.(?:reason|sentence|fact|rollout|next)\??\.(?:{SEARCH})"''')
 # These read the texts of other programs or of released versions, which cannot be reworded here.
 READERS = {
+    "Client/EtcdClient/EtcdError+Reason.swift",
     "Launch/LaunchModel/Causes/ReleasedSentences.swift",
     "Launch/AssemblyFile/YAMLDocument.swift",
     "Launch/TOSCA/Syntax/Composer.swift",
