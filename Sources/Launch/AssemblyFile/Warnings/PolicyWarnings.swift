@@ -59,12 +59,15 @@ private struct PolicyWarnings {
                 "\"\(name)\" is not measured, unless the component reports it itself; did you mean \(meant.rawValue)?")
         }
         if [.networkIn, .networkOut].contains(Metric(rawValue: name)), component.container?.network != .bridge {
-            warn("scale.metric", "\(name) is measured only for a container with `network: bridge`; choose another metric")
+            warn(
+                "scale.metric", "\(name) is measured only for a container with `network: bridge`; choose another metric"
+            )
         }
     }
 
     private mutating func checkTarget(of rule: ScaleRule, for component: ComponentSpecification) {
-        guard let metric = rule.metric.flatMap(Metric.init), metric == .cpu || metric == .memory, let written = rule.target,
+        guard let metric = rule.metric.flatMap(Metric.init), metric == .cpu || metric == .memory,
+            let written = rule.target,
             let target = rule.absoluteTarget(for: component)
         else { return }
         func amount(_ resources: Resources?) -> Double {
@@ -73,15 +76,21 @@ private struct PolicyWarnings {
         let limit = amount(component.container?.limits)
         let shown = Int64(exactly: written).map(String.init) ?? String(written)
         if rule.isPercent == true, written < 1 {
-            warn("scale.target", "\(shown)% is less than a hundredth, so the count stays at its maximum; write one such as 60%")
-        } else if metric == .cpu, rule.isPercent != true, target >= 10, target > 2 * amount(component.requirements.resources) {
+            warn(
+                "scale.target",
+                "\(shown)% is less than a hundredth, so the count stays at its maximum; write one such as 60%")
+        } else if metric == .cpu, rule.isPercent != true, target >= 10,
+            target > 2 * amount(component.requirements.resources)
+        {
             warn(
                 "scale.target", with: ["requirements"],
-                "means \(shown) cores for each instance, so the count never rises; for a share of requirements.cores write \(shown)%")
+                "means \(shown) cores for each instance, so the count never rises; for a share of requirements.cores write \(shown)%"
+            )
         } else if metric == .memory, target < Double(1 << 20) {
             warn(
                 "scale.target", with: ["requirements"],
-                "means \(Int64(target)) bytes for each instance, so the count stays at its maximum; write one such as 256MiB or 60%")
+                "means \(Int64(target)) bytes for each instance, so the count stays at its maximum; write one such as 256MiB or 60%"
+            )
         } else if limit > 0, target >= limit {
             warn(
                 "scale.target", with: ["limits", "requirements"],
@@ -108,16 +117,24 @@ private struct PolicyWarnings {
             let field = "scale.schedules[\(index)]"
             if let end = Timestamp(rfc3339: schedule.until), end <= now {
                 warn("\(field).until", "has passed, so the schedule never holds again; remove it, or correct the date")
-            } else if schedules.count == 1, schedule.minimum == rule.minimum, (schedule.maximum ?? rule.maximum) == rule.maximum {
-                warn("\(field).minimum", "the schedule has the policy's own bounds, so it changes nothing; give it others")
+            } else if schedules.count == 1, schedule.minimum == rule.minimum,
+                (schedule.maximum ?? rule.maximum) == rule.maximum
+            {
+                warn(
+                    "\(field).minimum",
+                    "the schedule has the policy's own bounds, so it changes nothing; give it others")
             }
             if let zone = schedule.timeZone, let city = cities[zone] {
-                warn("\(field).time-zone", "\(zone) has no summer time; to follow the clocks, write a city such as \(city)")
+                warn(
+                    "\(field).time-zone",
+                    "\(zone) has no summer time; to follow the clocks, write a city such as \(city)")
             } else if schedule.timeZone == "PST" {
                 warn("\(field).time-zone", "PST is read as America/Los_Angeles; write that, or Asia/Manila")
             } else if let zone = schedule.timeZone, zone.hasPrefix("Etc/GMT+") || zone.hasPrefix("Etc/GMT-") {
                 let side = zone.contains("+") ? "behind" : "ahead of"
-                warn("\(field).time-zone", "\(zone) is \(side) UTC, against its sign; write a city such as Europe/Berlin")
+                warn(
+                    "\(field).time-zone", "\(zone) is \(side) UTC, against its sign; write a city such as Europe/Berlin"
+                )
             }
         }
     }
@@ -128,7 +145,9 @@ private struct PolicyWarnings {
         if rule.restarts == 0, rule.replacements == 0 {
             warn("heal", "has neither restarts nor replacements, so it heals nothing; raise one of them")
         } else if rule.restarts == 0, members.allSatisfy({ $0.volumes != nil }) {
-            warn("heal.restarts", "an instance with a volume is never replaced, so the policy heals nothing; allow restarts")
+            warn(
+                "heal.restarts",
+                "an instance with a volume is never replaced, so the policy heals nothing; allow restarts")
         }
     }
 
@@ -142,11 +161,13 @@ private struct PolicyWarnings {
         if rule.kind == .apart, isShared {
             warn(
                 "apart", with: ["requirements", "count"],
-                "can never hold, because its instances require the same \(rule.by); remove that requirement, or write `apart: node`")
+                "can never hold, because its instances require the same \(rule.by); remove that requirement, or write `apart: node`"
+            )
         } else if rule.kind == .spread, Set(required).count == 1, !places.isEmpty {
             warn(
                 "spread", with: ["requirements"],
-                "has no effect, because its instances require the same \(rule.by); remove that requirement, or write `spread: node`")
+                "has no effect, because its instances require the same \(rule.by); remove that requirement, or write `spread: node`"
+            )
         }
     }
 }
