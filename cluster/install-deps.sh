@@ -3,8 +3,8 @@
 # neither the network nor the package database, when nothing is missing.
 #
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
-#   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3) and
-#                                      .venv/clients (the client libraries that do not go with these)
+#   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
+#                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
 #   cluster/install-deps.sh long       as `test`, and Django, Celery and gunicorn for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
@@ -27,6 +27,8 @@ test_packages=(make curl valgrind etcd-client etcd-discovery openssl openssh-cli
 test_packages+=(podman runc containernetworking-plugins iptables docker-registry busybox-static)
 # A browser, the checks of the page's modules, and Ganglia.
 test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescript ganglia-monitor gmetad)
+# The keys of Debian 13's archive, which has a newer etcd.
+test_packages+=(debian-archive-keyring)
 long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn)
 deb_packages=(dpkg-dev)
 packaging_test_packages=(lintian debootstrap systemd systemd-container)
@@ -116,6 +118,27 @@ install_venv() {
     cp "$requirements" "$stamp"
 }
 
+# Debian 13's etcd, which the tests compare with. Its packages are fetched through an apt state of their own and only
+# unpacked, so this machine's sources and services stay as they are.
+unpack_current_etcd() {
+    local folder=$PWD/.venv/etcd mirror package
+    [ ! -x "$folder/usr/bin/etcd" ] || return 0
+    echo "unpacking Debian 13's etcd into .venv/etcd"
+    # shellcheck disable=SC2016
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep -m1 '/debian/$') ||
+        die "apt has no source for Debian 12's main archive, whose mirror would also have Debian 13's etcd; add one and try again"
+    rm -rf "$folder" "$folder.part"
+    mkdir -p "$folder.part/lists/partial"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror trixie main" >"$folder.part/sources.list"
+    local apt=(apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User="$(id -un)" -o Dir::Etc::SourceList="$folder.part/sources.list"
+        -o Dir::Etc::SourceParts=/nonexistent -o Dir::State::Lists="$folder.part/lists" -o Dir::State::Status=/dev/null -o Dir::Cache="$folder.part")
+    (cd "$folder.part" && "${apt[@]}" update && "${apt[@]}" download etcd-server etcd-client) ||
+        die "apt-get could not download etcd from Debian 13"
+    for package in "$folder.part"/*.deb; do dpkg-deb --extract "$package" "$folder.part/content"; done
+    mv "$folder.part/content" "$folder"
+    rm -r "$folder.part"
+}
+
 # A Debian without a toolchain, for Tests/Packages: what a VM has, what gulp's packages depend on, and python3 for the sample. The stamp is
 # the list that it was made from; it is written last.
 install_debian() {
@@ -151,6 +174,7 @@ install_packages
 if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
+    unpack_current_etcd
 fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then

@@ -102,6 +102,18 @@ def etcd_reference():
     return Server(in_venv("etcd"), "etcd")
 
 
+def current_etcd_program(name):
+    """`etcd`, `etcdctl` or `etcdutl` 3.5.16, from Debian 13's packages."""
+    path = ROOT / ".venv/etcd/usr/bin" / name
+    assert path.exists(), f"no {name} 3.5.16 in .venv/etcd; run: bash cluster/install-deps.sh test"
+    return str(path)
+
+
+def current_etcd():
+    """etcd 3.5.16, the reference for the conformance suite, TLS and logins."""
+    return Server(current_etcd_program("etcd"), "etcd")
+
+
 class Processes:
     """The processes of one test, ended by their pids when it is over."""
 
@@ -158,6 +170,10 @@ class Member:
     cluster: str
     flags: list = field(default_factory=list)
     environment: dict = field(default_factory=dict)
+    client_scheme: str = "http"
+    peer_scheme: str = "http"
+    # What `channel` connects with if the client scheme is https.
+    credentials: grpc.ChannelCredentials = None
     process: subprocess.Popen = None
     _log_start: int = 0
     _channel: grpc.Channel = None
@@ -165,6 +181,14 @@ class Member:
     @property
     def endpoint(self):
         return f"127.0.0.1:{self.client_port}"
+
+    @property
+    def client_url(self):
+        return f"{self.client_scheme}://127.0.0.1:{self.client_port}"
+
+    @property
+    def peer_url(self):
+        return f"{self.peer_scheme}://127.0.0.1:{self.peer_port}"
 
     @property
     def log_path(self):
@@ -184,7 +208,7 @@ class Member:
         return self.process is not None and self.process.poll() is None
 
     def argv(self):
-        client, peer = f"http://127.0.0.1:{self.client_port}", f"http://127.0.0.1:{self.peer_port}"
+        client, peer = self.client_url, self.peer_url
         return [
             self.server.binary, "--name", self.name, "--data-dir", self.data,
             "--listen-client-urls", client, "--advertise-client-urls", client,
@@ -228,10 +252,11 @@ class Member:
     @property
     def channel(self):
         if self._channel is None:
-            self._channel = grpc.insecure_channel(
-                self.endpoint,
-                options=[("grpc.initial_reconnect_backoff_ms", 100), ("grpc.max_reconnect_backoff_ms", 500)],
-            )
+            options = [("grpc.initial_reconnect_backoff_ms", 100), ("grpc.max_reconnect_backoff_ms", 500)]
+            if self.credentials:
+                self._channel = grpc.secure_channel(self.endpoint, self.credentials, options)
+            else:
+                self._channel = grpc.insecure_channel(self.endpoint, options)
         return self._channel
 
     @property
@@ -287,6 +312,25 @@ class Cluster:
             for name, client, peer in zip(names, clients, peers)
         ]  # fmt: skip
         (processes.directory / directory).mkdir(parents=True, exist_ok=True)
+
+    def secure(self, authority, clients=True, peers=True):
+        """Switches to mutual TLS with certificates of a `certificates.Authority`. Call it before `start`.
+
+        The members' `channel` then shows a certificate without a common name, which logs nobody in.
+        """
+        if peers:
+            self.initial_cluster = self.initial_cluster.replace("http://", "https://")
+        for member in self.members:
+            identity = authority.issue(member.name)
+            if clients:
+                member.client_scheme = "https"
+                member.flags += identity.server_flags()
+                member.credentials = authority.anonymous.grpc_credentials()
+            if peers:
+                member.peer_scheme = "https"
+                member.flags += identity.server_flags("peer-")
+                member.cluster = self.initial_cluster
+        return self
 
     def start(self):
         for member in self.members:
