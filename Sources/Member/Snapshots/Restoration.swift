@@ -35,11 +35,18 @@ package struct Restoration {
     ) throws -> (summary: SnapshotSummary, clusterID: UInt64, revision: Int64) {
         let stage = try StagedMember(
             dataDirectory: dataDirectory, walDirectory: walDirectory, setsMemberAside: setsMemberAside)
+        return try run(from: file, creating: stage.create)
+    }
+
+    /// Checks the whole file, and then has `create` make storage for the identity and fill it by the given function.
+    func run(
+        from file: SnapshotFile, creating create: (MemberIdentity, (MemberStorage) throws -> Void) throws -> Void
+    ) throws -> (summary: SnapshotSummary, clusterID: UInt64, revision: Int64) {
         let summary = try check(file)
         let revision = max(1, summary.revision) + revisionBump
         let compacted = revisionBump > 0 ? revision : summary.compactedRevision
         let identity = MemberIdentity(clusterID: clusterID(summary, compacted: compacted), memberID: member)
-        try stage.create(identity) { storage in
+        try create(identity) { storage in
             guard try fill(storage, from: file, compacted: compacted) == summary else {
                 throw SnapshotError("\(file.path) changed while it was read; restore from a copy that nothing writes")
             }
