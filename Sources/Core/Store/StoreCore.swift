@@ -13,6 +13,7 @@ struct StoreCore: Sendable {
     var events: [StoreEvent] = []
     var notes: [(key: [UInt8], value: [UInt8]?)] = []
     var compaction = Compaction()
+    var totals = StoreTotals()
 
     /// The most bytes of records kept in the index.
     var cacheLimit = 64 << 20
@@ -47,6 +48,7 @@ struct StoreCore: Sendable {
         case .leaseGrant(let grant):
             if let error = leases.grant(id: grant.id, ttl: grant.ttl) { return .failure(error) }
             let ttl = max(1, grant.ttl)
+            totals.countLease(ttl: ttl)
             notes.append((StoreNote.lease(grant.id), StoreNote.leaseValue(ttl: ttl, remainingTTL: 0)))
             return .success(.leaseGrant(revision: revision, id: grant.id, ttl: ttl))
         case .leaseRevoke(let revoke):
@@ -115,6 +117,7 @@ struct StoreCore: Sendable {
             return record
         }
         write.changes += 1
+        totals.putBytes += command.key.count + value.count
         leases.detach(command.key)
         if lease != 0 { leases.attach(command.key, to: lease) }
         events.append(

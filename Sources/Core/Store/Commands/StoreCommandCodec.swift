@@ -46,7 +46,7 @@ extension StoreCommand {
         case .alarm(let command):
             buffer.append(Kind.alarm.rawValue)
             buffer.append(command.action.rawValue)
-            buffer.append(command.alarm.kind.rawValue)
+            buffer.append(command.alarm.code)
             buffer.appendVarint(command.alarm.member)
         }
     }
@@ -89,9 +89,9 @@ extension StoreCommand {
             self = .leaseCheckpoint(checkpoints)
         case .alarm:
             guard let action = AlarmCommand.Action(rawValue: try reader.requireByte()),
-                let kind = Alarm.Kind(rawValue: try reader.requireByte())
+                let alarm = Alarm(code: try reader.requireByte(), member: try reader.requireVarint())
             else { throw CodecError("an unknown alarm before \(reader.offset)") }
-            self = .alarm(AlarmCommand(action, Alarm(kind, member: try reader.requireVarint())))
+            self = .alarm(AlarmCommand(action, alarm))
         }
         guard reader.isAtEnd else { throw CodecError("\(bytes.count - reader.offset) bytes follow the command") }
     }

@@ -22,16 +22,18 @@ enum StoreNote {
 
     static func alarm(_ alarm: Alarm) -> [UInt8] {
         var key = alarmPrefix
-        key.append(alarm.kind.rawValue)
+        key.append(alarm.code)
         key.appendBigEndian(Int64(bitPattern: alarm.member))
         return key
     }
 
     static func alarm(_ key: [UInt8], _ value: [UInt8]) throws(CodecError) -> Alarm {
         guard key.count == alarmPrefix.count + 9, value == alarmValue,
-            let kind = Alarm.Kind(rawValue: key[alarmPrefix.count])
+            let alarm = Alarm(
+                code: key[alarmPrefix.count],
+                member: UInt64(bitPattern: Int64(bigEndianBytes: key[(alarmPrefix.count + 1)...])))
         else { throw CodecError("an alarm's note of \(key.count) and \(value.count) bytes has an unknown format") }
-        return Alarm(kind, member: UInt64(bitPattern: Int64(bigEndianBytes: key[(alarmPrefix.count + 1)...])))
+        return alarm
     }
 
     static func leaseID(_ key: [UInt8]) throws(CodecError) -> Int64 {

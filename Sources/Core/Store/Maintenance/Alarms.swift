@@ -9,10 +9,35 @@ public struct Alarm: Sendable, Hashable {
     }
     public var kind: Kind
     public var member: UInt64
+    /// True for the corruption alarm that a comparison of hashes has raised. A quorum is known to be sound then, so
+    /// the alarm stops only its member. Clients see it as any other corruption alarm.
+    public private(set) var isQuarantine = false
 
     public init(_ kind: Kind, member: UInt64) {
         self.kind = kind
         self.member = member
+    }
+
+    /// The alarm for a member whose data differs from a quorum's. Members below protocol version 3 cannot read it.
+    public static func quarantine(of member: UInt64) -> Alarm {
+        var alarm = Alarm(.corrupt, member: member)
+        alarm.isQuarantine = true
+        return alarm
+    }
+
+    private static let quarantineCode: UInt8 = 3
+
+    /// The byte that stands for the kind in the log and in the state.
+    var code: UInt8 { isQuarantine ? Self.quarantineCode : kind.rawValue }
+
+    init?(code: UInt8, member: UInt64) {
+        if code == Self.quarantineCode {
+            self = .quarantine(of: member)
+        } else if let kind = Kind(rawValue: code) {
+            self.init(kind, member: member)
+        } else {
+            return nil
+        }
     }
 }
 
@@ -35,10 +60,10 @@ struct AlarmTable: Sendable {
     /// By kind, then by member.
     private(set) var active: [Alarm] = []
 
-    func contains(_ kind: Alarm.Kind) -> Bool { active.contains { $0.kind == kind } }
+    func contains(_ kind: Alarm.Kind) -> Bool { active.contains { $0.kind == kind && !$0.isQuarantine } }
 
     mutating func activate(_ alarm: Alarm) {
-        func precedes(_ a: Alarm, _ b: Alarm) -> Bool { (a.kind.rawValue, a.member) < (b.kind.rawValue, b.member) }
+        func precedes(_ a: Alarm, _ b: Alarm) -> Bool { (a.code, a.member) < (b.code, b.member) }
         guard !active.contains(alarm) else { return }
         active.insert(alarm, at: active.firstIndex { precedes(alarm, $0) } ?? active.endIndex)
     }
@@ -51,13 +76,15 @@ struct AlarmTable: Sendable {
     }
 
     /// Why a command is refused now. As in etcd 3.5: for want of space what could add to the state, whatever a
-    /// transaction would come to; for corruption whatever could change it, the end of a lease too.
+    /// transaction would come to; for corruption whatever could change it, the end of a lease too. A quarantine
+    /// refuses nothing.
     func refusal(of command: StoreCommand) -> StoreError? {
         if active.isEmpty { return nil }
         switch command {
         case .alarm, .leaseCheckpoint: return nil
         default: if contains(.corrupt) { return .corrupt }
         }
+        guard contains(.noSpace) else { return nil }
         switch command {
         case .put, .leaseGrant: return .noSpace
         case .transaction(let transaction): return transaction.puts ? .noSpace : nil
@@ -88,9 +115,15 @@ extension StoreCore {
             notes.append((StoreNote.alarm(command.alarm), StoreNote.alarmValue))
             return [command.alarm]
         case .deactivate:
-            guard alarms.deactivate(command.alarm) else { return [] }
-            notes.append((StoreNote.alarm(command.alarm), nil))
-            return [command.alarm]
+            var named = [command.alarm]
+            // A client cannot tell the two corruption alarms apart, so it clears both.
+            if command.alarm.kind == .corrupt { named.append(.quarantine(of: command.alarm.member)) }
+            var wasActive = false
+            for alarm in named where alarms.deactivate(alarm) {
+                notes.append((StoreNote.alarm(alarm), nil))
+                wasActive = true
+            }
+            return wasActive ? [command.alarm] : []
         }
     }
 }

@@ -3,6 +3,24 @@
 struct Compaction: Sendable {
     /// The first key not yet looked at; nil when nothing is left to remove.
     var cursor: [UInt8]?
+    /// The compactions since the last removal, oldest first.
+    var untouched: [CompactionSpan] = []
+}
+
+/// The revisions between two compactions.
+public struct CompactionSpan: Sendable, Equatable {
+    /// The revision of the earlier compaction; -1 for none.
+    public var previous: Int64
+    public var revision: Int64
+
+    /// The number of compactions whose hashes a member remembers, as in etcd.
+    public static let remembered = 10
+}
+
+extension Store {
+    /// The latest compactions of which no record is removed yet. ``StoreView/hashKV(before:checkCancellation:)`` works
+    /// for these.
+    public var untouchedCompactions: [CompactionSpan] { core.compaction.untouched }
 }
 
 extension StoreCore {
@@ -10,6 +28,8 @@ extension StoreCore {
     mutating func compact(_ target: Int64) -> StoreError? {
         if target <= compactedRevision { return .compacted }
         if target > revision { return .futureRevision }
+        if compaction.untouched.count == CompactionSpan.remembered { compaction.untouched.removeFirst() }
+        compaction.untouched.append(CompactionSpan(previous: compactedRevision, revision: target))
         compactedRevision = target
         notes.append((StoreNote.compacted, StoreNote.revisionValue(target)))
         compaction.cursor = []
@@ -19,6 +39,7 @@ extension StoreCore {
     /// Removes at most `budget` revisions, and looks at as many keys; answers what to remove from the history.
     mutating func compactStep(budget: Int) -> [(revision: Revision, tombstone: Bool)] {
         guard let cursor = compaction.cursor else { return [] }
+        compaction.untouched.removeAll()
         var removals: [(revision: Revision, tombstone: Bool)] = []
         var dropped: [(key: [UInt8], count: Int)] = []
         var next: [UInt8]?
@@ -40,6 +61,7 @@ extension StoreCore {
             return false
         }
         for (key, count) in dropped { index.removeOldest(count, of: key) }
+        totals.compactedRecords += removals.count
         compaction.cursor = next
         if next == nil {
             notes.append((StoreNote.compactionDone, StoreNote.revisionValue(compactedRevision)))

@@ -11,6 +11,38 @@ public struct HashKVResult: Sendable, Equatable {
     public var revision: Int64
 }
 
+/// The CRC-32C of stored rows, in the form in which etcd stores them.
+struct RowChecksum {
+    private(set) var value = CRC32C.checksum(Array("key".utf8))
+    private var rowKey: [UInt8] = []
+
+    mutating func add(_ row: Revision, tombstone: Bool, _ record: UnsafeRawBufferPointer) {
+        rowKey.removeAll(keepingCapacity: true)
+        rowKey.appendBigEndian(row.main)
+        rowKey.append(UInt8(ascii: "_"))
+        rowKey.appendBigEndian(row.sub)
+        if tombstone { rowKey.append(UInt8(ascii: "t")) }
+        value = CRC32C.checksum(rowKey, continuing: value)
+        value = CRC32C.checksum(record, continuing: value)
+    }
+}
+
+extension StoreView {
+    /// The answer that HashKV gave for a compaction's revision just before that compaction.
+    /// - Parameters:
+    ///   - span: one of the store's `untouchedCompactions` when this view was made.
+    ///   - checkCancellation: is called for each row, and may throw to end the work.
+    public func hashKV(before span: CompactionSpan, checkCancellation: () throws -> Void = {}) throws -> HashKVResult {
+        let earlier = RangeRead(index: read.index, currentRevision: revision, compactedRevision: span.previous)
+        return try earlier.hashKV(span.revision) { first, last, body in
+            try history.scan(from: first, through: last) { row, tombstone, record in
+                try checkCancellation()
+                return try body(row, tombstone, record)
+            }
+        }.get()
+    }
+}
+
 extension RangeRead {
     /// etcd's HashKV: CRC-32C over the bytes `key`, then over key and value of each stored row up to `revision`.
     /// A row's key is its main revision, `_`, its sub revision and, for a deletion, `t`. Of the rows that a compaction covers, only
@@ -30,8 +62,7 @@ extension RangeRead {
             anyLives = entry.newest(atOrBelow: target).map { !$0.isTombstone } ?? false
             return !anyLives
         }
-        var checksum = CRC32C.checksum(Array("key".utf8))
-        var rowKey: [UInt8] = []
+        var checksum = RowChecksum()
         try scan(Revision(main: 0), Revision(main: target, sub: .max)) { row, tombstone, record in
             if row.main < compactedRevision || row.main == compactedRevision && anyLives {
                 if tombstone { return true }
@@ -39,18 +70,12 @@ extension RangeRead {
                 let moment = anyLives ? target : compactedRevision
                 guard index.entry(key)?.newest(atOrBelow: moment)?.revision == row else { return true }
             }
-            rowKey.removeAll(keepingCapacity: true)
-            rowKey.appendBigEndian(row.main)
-            rowKey.append(UInt8(ascii: "_"))
-            rowKey.appendBigEndian(row.sub)
-            if tombstone { rowKey.append(UInt8(ascii: "t")) }
-            checksum = CRC32C.checksum(rowKey, continuing: checksum)
-            checksum = CRC32C.checksum(record, continuing: checksum)
+            checksum.add(row, tombstone: tombstone, record)
             return true
         }
         return .success(
             HashKVResult(
-                hash: checksum, compactedRevision: compactedRevision, hashRevision: target,
+                hash: checksum.value, compactedRevision: compactedRevision, hashRevision: target,
                 revision: currentRevision))
     }
 }
