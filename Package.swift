@@ -94,6 +94,7 @@ addWing(
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev"])]),
         .systemLibrary(name: "CArgon2", pkgConfig: "libargon2", providers: [.apt(["libargon2-dev"])]),
+        .systemLibrary(name: "CCrypt", pkgConfig: "libcrypt", providers: [.apt(["libcrypt-dev"])]),
         .systemLibrary(name: "CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
         .systemLibrary(name: "CFileSync"),
         .systemLibrary(name: "CLinux"),
@@ -174,6 +175,8 @@ addWing(
         .target(name: "Transport", dependencies: ["HostPort", "Retry", "ByteCoding", "Raft", logging] + nio),
         .target(name: "StateTransfer", dependencies: ["ByteCoding", "Raft", "Storage", "Transport", logging]),
         .target(name: "MemberIdentity", dependencies: ["Digests", "HostPort", "Raft"]),
+        .target(name: "Logins", dependencies: ["CCrypt", "COpenSSL", "Digests"], swiftSettings: hot),
+        .testTarget(name: "LoginsTests", dependencies: ["Logins"]),
         .target(name: "DiscoveryProtocol", dependencies: ["MemberIdentity"]),
         .target(
             name: "DiscoveryClient",
@@ -195,7 +198,7 @@ addWing(
             dependencies: [
                 "ByteCoding", "HostPort", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "GulpdFlags",
                 "StoreWire",
-                "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
+                "Logins", "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
         .target(
             name: "Autopilot",
@@ -221,7 +224,7 @@ addWing(
             dependencies: [
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
                 "EtcdAPI",
-                "Backups", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
+                "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(
             name: "DiscoveryService", dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
@@ -539,7 +542,9 @@ package.targets += [
     // Fuzzing targets look inside the modules, so they need `-enable-testing` when they are built in release.
     .target(
         name: "FuzzTargets",
-        dependencies: ["GzipCoding", "SeededRandom", "GRPC", "Transport", "Server", "Storage", "Replica", "EtcdAPI"]
+        dependencies: [
+            "GzipCoding", "Logins", "SeededRandom", "GRPC", "Transport", "Server", "Storage", "Replica", "EtcdAPI",
+        ]
             + nio
             + embeddedNIO,
         path: "Tests/Fuzz/Targets"),

@@ -15,7 +15,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 level=${1:-run}
-packages=(git ca-certificates pkg-config libarchive-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
+packages=(git ca-certificates pkg-config libarchive-dev libcrypt-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
 # The gateway and the analytics need these.
 packages+=(libargon2-dev libpq-dev libsqlite3-dev)
 # The samples start an nginx and a PostgreSQL of their own.
@@ -143,7 +143,7 @@ unpack_current_etcd() {
 # the list that it was made from; it is written last.
 install_debian() {
     local root=.build-packages/bookworm
-    local list=systemd-sysv,adduser,iproute2,python3,libarchive13,libargon2-1,libjemalloc2,libnghttp2-14,libpq5,librocksdb7.8,libsqlite3-0,libssl3,libsystemd0
+    local list=systemd-sysv,adduser,iproute2,python3,libarchive13,libargon2-1,libcrypt1,libjemalloc2,libnghttp2-14,libpq5,librocksdb7.8,libsqlite3-0,libssl3,libsystemd0
     [ "$(cat $root.list 2>/dev/null)" != $list ] || return 0
     echo "making a bare Debian in $root"
     mkdir -p .build-packages
