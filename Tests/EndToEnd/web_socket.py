@@ -8,12 +8,16 @@ import struct
 
 
 class WebSocket:
-    def __init__(self, port, path, timeout=30):
+    def __init__(self, port, path, timeout=30, context=None, headers=None):
+        """`context` is an `ssl.SSLContext` for a port with TLS."""
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+        if context:
+            self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
+        extra = "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())
         key = base64.b64encode(os.urandom(16)).decode()
         self.socket.sendall(
             f"GET {path} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
-            f"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {key}\r\n\r\n".encode()
+            f"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: {key}\r\n{extra}\r\n".encode()
         )
         self.input = self.socket.makefile("rb")
         self.status = int(self.input.readline().split()[1])
