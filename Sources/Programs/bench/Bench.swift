@@ -75,6 +75,8 @@ struct Common: ParsableArguments {
 /// Thousands of connections are as many open files, here and in the servers, and those end when this does.
 private func prepareProcess() {
     RunningServers.endWithThisProcess()
+    // A server may close a connection while a handshake is written to it.
+    signal(SIGPIPE, SIG_IGN)
     var limit = rlimit()
     getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
     limit.rlim_cur = limit.rlim_max

@@ -8,11 +8,11 @@ final class ConnectionSet {
     /// The connections whose sockets are full. They resume when the socket is writable.
     private var heldUp: Set<Int> = []
 
-    /// - Parameter ports: of the servers; connections go to them in turn.
-    init(ports: [Int], count: Int) throws {
+    /// - Parameter endpoints: of the servers; connections go to them in turn.
+    init(endpoints: [Endpoint], count: Int) throws {
         // With thousands of connections, each has little to do.
         connections = try (0..<count).map {
-            try LoadConnection(port: ports[$0 % ports.count], places: count > 64 ? 64 : 16_384)
+            try LoadConnection(to: endpoints[$0 % endpoints.count], places: count > 64 ? 64 : 16_384)
         }
         poller = epoll_create1(0)
         for (index, connection) in connections.enumerated() { watch(connection, index, EPOLL_CTL_ADD, forRoom: false) }

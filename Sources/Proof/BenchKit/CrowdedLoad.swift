@@ -8,8 +8,8 @@ struct CrowdedLoad {
     var readers: Int
 
     /// - Returns: the puts, which are made one at a time.
-    func run(ports: [Int], _ load: Load) throws -> Measurement {
-        let set = try ConnectionSet(ports: ports, count: 1)
+    func run(endpoints: [Endpoint], _ load: Load) throws -> Measurement {
+        let set = try ConnectionSet(endpoints: endpoints, count: 1)
         let connection = set.connections[0]
         let reads = Reads(keys, count: keys.count)
         let small = BenchKeys(count: 1_000, valueBytes: 256)

@@ -71,14 +71,14 @@ public enum Curve: String, CaseIterable, Codable, Sendable {
             count: self == .keys ? step : self == .values && step > 100_000 ? 20 : 1_000,
             valueBytes: self == .values ? step : 256)
         try cluster.fill(keys)
-        let port = [try cluster.leader().clientPort]
+        let port = [try cluster.leader().endpoint]
         func point(_ line: String, _ result: Measurement) -> Point {
             Point(
                 x: Double(step), contestant: contestant, line: line, rate: result.rate, p99: result.milliseconds(99),
                 memory: cluster.residentMebibytes.now)
         }
         if self == .watchers {
-            let result = try WatchLoad(keys: keys, watchers: step, target: .prefix).run(ports: port, bench.load())
+            let result = try WatchLoad(keys: keys, watchers: step, target: .prefix).run(endpoints: port, bench.load())
             try cluster.vouch(for: result)
             return [point("events", result)]
         }
@@ -88,8 +88,8 @@ public enum Curve: String, CaseIterable, Codable, Sendable {
             case .values where step > 10_000: bench.load(perConnection: 1)
             default: bench.load()
             }
-        let puts = try cluster.measure(Puts(keys), load, ports: port, changes: true).0
-        let reads = try cluster.measure(Reads(keys), load, ports: port).0
+        let puts = try cluster.measure(Puts(keys), load, endpoints: port, changes: true).0
+        let reads = try cluster.measure(Reads(keys), load, endpoints: port).0
         return [point("put", puts), point("range", reads)]
     }
 }

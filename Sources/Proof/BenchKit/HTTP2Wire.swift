@@ -40,18 +40,18 @@ extension [UInt8] {
 /// Encodes the heads of one connection's requests. Each field is sent in full once and by its place in the server's table from then
 /// on, as gRPC's clients do. (HPACK, RFC 7541.)
 struct RequestHeadEncoder {
-    private let authority: String
+    private let endpoint: Endpoint
     private var entries = 0
     /// Numbers of the table's entries, in the order in which they were made.
     private var common: [Int] = []
     private var paths: [Int?] = [Int?](repeating: nil, count: Method.allCases.count)
 
-    init(authority: String) { self.authority = authority }
+    init(for endpoint: Endpoint) { self.endpoint = endpoint }
 
     mutating func encode(_ method: Method, into bytes: inout [UInt8]) {
-        // `:method POST` and `:scheme http` of the static table.
+        // `:method POST` and `:scheme` of the static table.
         bytes.append(0x83)
-        bytes.append(0x86)
+        bytes.append(endpoint.certificates == nil ? 0x86 : 0x87)
         if let path = paths[method.rawValue] {
             appendEntry(path, to: &bytes)
         } else {
@@ -60,9 +60,10 @@ struct RequestHeadEncoder {
         }
         if common.isEmpty {
             common = [
-                insert(name: 1, authority, into: &bytes), insert(name: 31, "application/grpc", into: &bytes),
+                insert(name: 1, "127.0.0.1:\(endpoint.port)", into: &bytes), insert(name: 31, "application/grpc", into: &bytes),
                 insert(name: 58, "gulp-bench", into: &bytes), insert(name: "te", "trailers", into: &bytes),
             ]
+            if let token = endpoint.token { common.append(insert(name: "token", token, into: &bytes)) }
         } else {
             for entry in common { appendEntry(entry, to: &bytes) }
         }

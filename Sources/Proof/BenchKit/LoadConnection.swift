@@ -13,7 +13,7 @@ func now() -> Int64 {
     return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
 }
 
-/// One connection of the load generator: gRPC calls over a plain socket, many at a time. Everything happens on one thread, when
+/// One connection of the load generator: gRPC calls over a socket, many at a time. Everything happens on one thread, when
 /// `receive` and `flush` are called.
 final class LoadConnection {
     /// A call under way.
@@ -36,6 +36,7 @@ final class LoadConnection {
     /// A stream's place among them comes from its number.
     private(set) var calls: [Call]
     private(set) var openCalls = 0
+    private var tls: SecureSocket?
     private var head: RequestHeadEncoder
     private var nextStream: Int32 = 1
     private var output: [UInt8] = []
@@ -53,7 +54,8 @@ final class LoadConnection {
     var onAnswer: (_ place: Int, _ message: UnsafeRawBufferPointer?) -> Void = { _, _ in }
 
     /// - Parameter places: calls at a time, a power of two.
-    init(port: Int, places: Int = 1024) throws {
+    init(to endpoint: Endpoint, places: Int = 1024) throws {
+        let port = endpoint.port
         calls = [Call](repeating: Call(), count: places)
         let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         self.descriptor = descriptor
@@ -66,13 +68,14 @@ final class LoadConnection {
                 connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
             }
         }
-        head = RequestHeadEncoder(authority: "127.0.0.1:\(port)")
+        head = RequestHeadEncoder(for: endpoint)
         guard connected == 0 else {
             // (What was made is given back by `deinit`.)
             throw BenchError("connecting to 127.0.0.1:\(port): \(String(cString: strerror(errno)))")
         }
         var one: Int32 = 1
         setsockopt(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY, &one, socklen_t(MemoryLayout<Int32>.size))
+        tls = try endpoint.certificates.map { try SecureSocket(descriptor, $0) }
         _ = fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK)
 
         output += HTTP2Frame.preface
@@ -161,7 +164,10 @@ final class LoadConnection {
     @discardableResult
     func flush() throws -> Bool {
         while sent < output.count {
-            let written = output.withUnsafeBytes { write(descriptor, $0.baseAddress! + sent, $0.count - sent) }
+            let written = output.withUnsafeBytes {
+                let (start, count) = ($0.baseAddress! + sent, $0.count - sent)
+                return tls?.write(start, count) ?? write(descriptor, start, count)
+            }
             if written < 0 {
                 if errno == EAGAIN { return false }
                 if errno == EINTR { continue }
@@ -177,7 +183,8 @@ final class LoadConnection {
     /// Takes what has come, and tells `onAnswer` of it.
     func receive() throws {
         while true {
-            let count = read(descriptor, input.baseAddress! + filled, input.count - filled)
+            let (free, room) = (input.baseAddress! + filled, input.count - filled)
+            let count = tls?.read(free, room) ?? read(descriptor, free, room)
             if count == 0 { throw BenchError("the server closed the connection") }
             if count < 0 {
                 if errno == EAGAIN { return }
@@ -203,7 +210,7 @@ final class LoadConnection {
                 memmove(input.baseAddress!, input.baseAddress! + start, filled - start)
                 filled -= start
             }
-            if count < input.count / 4 { return }
+            if count < input.count / 4, tls?.hasPending != true { return }
         }
     }
 

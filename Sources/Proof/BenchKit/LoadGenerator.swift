@@ -48,10 +48,10 @@ final class LoadGenerator<Work: RequestSource> {
     private var isClosedLoop = true
     private var failure: (any Error)?
 
-    /// - Parameter ports: of the servers; connections go to them in turn.
-    init(_ work: Work, ports: [Int], connections: Int) throws {
+    /// - Parameter endpoints: of the servers; connections go to them in turn.
+    init(_ work: Work, endpoints: [Endpoint], connections: Int) throws {
         self.work = work
-        set = try ConnectionSet(ports: ports, count: connections)
+        set = try ConnectionSet(endpoints: endpoints, count: connections)
     }
 
     /// Makes the load, and returns when its last request is answered.

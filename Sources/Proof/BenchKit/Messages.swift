@@ -3,6 +3,7 @@ import ByteCoding
 /// The calls that the workloads make.
 enum Method: Int, CaseIterable {
     case range, put, txn, watch, leaseGrant, leaseKeepAlive, status, alarm
+    case authEnable, authenticate, userAdd, userGrantRole, roleAdd, roleGrantPermission
 
     var path: String {
         switch self {
@@ -14,6 +15,12 @@ enum Method: Int, CaseIterable {
         case .leaseKeepAlive: "/etcdserverpb.Lease/LeaseKeepAlive"
         case .status: "/etcdserverpb.Maintenance/Status"
         case .alarm: "/etcdserverpb.Maintenance/Alarm"
+        case .authEnable: "/etcdserverpb.Auth/AuthEnable"
+        case .authenticate: "/etcdserverpb.Auth/Authenticate"
+        case .userAdd: "/etcdserverpb.Auth/UserAdd"
+        case .userGrantRole: "/etcdserverpb.Auth/UserGrantRole"
+        case .roleAdd: "/etcdserverpb.Auth/RoleAdd"
+        case .roleGrantPermission: "/etcdserverpb.Auth/RoleGrantPermission"
         }
     }
 }

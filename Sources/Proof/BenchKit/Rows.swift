@@ -41,8 +41,8 @@ struct Bench: Sendable {
             seconds: settings.seconds)
     }
 
-    func cluster(_ contestant: Contestant, members: Int = 1, quotaBytes: Int? = nil) throws -> TestCluster {
-        try TestCluster(contestant, programs, members: members, quotaBytes: quotaBytes)
+    func cluster(_ contestant: Contestant, members: Int = 1, quotaBytes: Int? = nil, isSecure: Bool = false) throws -> TestCluster {
+        try TestCluster(contestant, programs, members: members, quotaBytes: quotaBytes, isSecure: isSecure)
     }
 }
 
@@ -58,9 +58,9 @@ extension TestCluster {
     /// Puts every key once.
     func fill(_ keys: BenchKeys) throws {
         let perConnection = 16
-        let ports = [try leader().clientPort]
+        let endpoints = [try leader().endpoint]
         var left = keys.count
-        let set = try ConnectionSet(ports: ports, count: 16)
+        let set = try ConnectionSet(endpoints: endpoints, count: 16)
         var puts = Puts(keys, isSequential: true)
         var answered = 0
         var failed = 0
@@ -91,11 +91,11 @@ extension TestCluster {
     /// Measures a load, and makes sure that it was served as it should be.
     /// - Parameter changes: whether each request makes a revision.
     func measure<Work: RequestSource>(
-        _ work: Work, _ load: Load, ports: [Int]? = nil, changes: Bool = false
+        _ work: Work, _ load: Load, endpoints: [Endpoint]? = nil, changes: Bool = false
     ) throws -> (Measurement, cpu: Double) {
         let before = changes ? try revision() : 0
         let cpuBefore = processorSeconds
-        let result = try LoadGenerator(work, ports: ports ?? self.ports, connections: load.connections).run(load)
+        let result = try LoadGenerator(work, endpoints: endpoints ?? self.endpoints, connections: load.connections).run(load)
         let cpu = (processorSeconds - cpuBefore) * 1e6 / Double(max(1, result.made))
         if changes {
             let made = try revision() - before
@@ -139,18 +139,18 @@ extension Stage {
 
     /// One row on fresh servers that hold a thousand keys.
     private static func single(
-        _ row: Row, members: Int = 1, keys: BenchKeys = small, isShort: Bool = false,
+        _ row: Row, members: Int = 1, keys: BenchKeys = small, isSecure: Bool = false, isShort: Bool = false,
         _ measure: @escaping @Sendable (inout Bench, TestCluster) throws -> Figures
     ) -> Stage {
         Stage(rows: [row], isShort: isShort) { bench, contestant in
-            let cluster = try bench.cluster(contestant, members: members)
+            let cluster = try bench.cluster(contestant, members: members, isSecure: isSecure)
             defer { cluster.stop() }
             try cluster.fill(keys)
             return [try measure(&bench, cluster)]
         }
     }
 
-    static let all: [Stage] = oneMember + [largeData] + threeMembers + streams
+    static let all: [Stage] = oneMember + [largeData] + threeMembers + streams + secure
 
     private static let oneMember: [Stage] =
         [
@@ -249,32 +249,32 @@ extension Stage {
     private static let threeMembers: [Stage] = [
         single(row("three-put", "three members: Put of 256 B, 256 in flight", atLeast: 4), members: 3, isShort: true) {
             bench, cluster in
-            let leader = try cluster.leader().clientPort
-            return Figures(try cluster.measure(Puts(small), bench.load(), ports: [leader], changes: true))
+            let leader = try cluster.leader().endpoint
+            return Figures(try cluster.measure(Puts(small), bench.load(), endpoints: [leader], changes: true))
         },
         single(
             row("three-put-alone", "three members: Put, one at a time: median", "ms", atMost: 0.6), members: 3,
             isShort: true
         ) { bench, cluster in
-            let leader = try cluster.leader().clientPort
+            let leader = try cluster.leader().endpoint
             let load = bench.load(connections: 1, perConnection: 1)
-            return Figures(try cluster.measure(Puts(small), load, ports: [leader], changes: true), percentile: 50)
+            return Figures(try cluster.measure(Puts(small), load, endpoints: [leader], changes: true), percentile: 50)
         },
         single(row("three-range", "three members: Range of one key, 128 in flight"), members: 3) { bench, cluster in
-            let leader = try cluster.leader().clientPort
-            return Figures(try cluster.measure(Reads(small), bench.load(perConnection: 8), ports: [leader]))
+            let leader = try cluster.leader().endpoint
+            return Figures(try cluster.measure(Reads(small), bench.load(perConnection: 8), endpoints: [leader]))
         },
         single(row("follower-put", "three members: Put through a follower, 256 in flight"), members: 3) {
             bench, cluster in
             Figures(
                 try cluster.measure(
-                    Puts(small), bench.load(), ports: [try cluster.follower().clientPort], changes: true))
+                    Puts(small), bench.load(), endpoints: [try cluster.follower().endpoint], changes: true))
         },
         single(row("follower-range", "three members: Range through a follower, 128 in flight"), members: 3) {
             bench, cluster in
             Figures(
                 try cluster.measure(
-                    Reads(small), bench.load(perConnection: 8), ports: [try cluster.follower().clientPort]))
+                    Reads(small), bench.load(perConnection: 8), endpoints: [try cluster.follower().endpoint]))
         },
         single(
             row("failover", "time without service after kill -9 of the leader", "s", atMost: 1), members: 3,
@@ -285,6 +285,24 @@ extension Stage {
         },
     ]
 
+    private static let secure: [Stage] = [
+        single(row("secure-range", "mutual TLS and logins: Range of one key, 128 in flight", atLeast: 5), isSecure: true, isShort: true) { bench, cluster in
+            Figures(try cluster.measure(Reads(small), bench.load(perConnection: 8)))
+        },
+        single(row("secure-put", "mutual TLS and logins: Put of 256 B, 256 in flight", atLeast: 3.5), isSecure: true, isShort: true) { bench, cluster in
+            Figures(try cluster.measure(Puts(small), bench.load(), changes: true))
+        },
+        single(row("secure-three-put", "mutual TLS and logins, three members: Put of 256 B, 256 in flight", atLeast: 3.5), members: 3, isSecure: true) { bench, cluster in
+            let leader = try cluster.leader().endpoint
+            return Figures(try cluster.measure(Puts(small), bench.load(), endpoints: [leader], changes: true))
+        },
+        single(row("login-burst", "three members: 200 puts a second beside 1,000 logins at once: p99", "ms", atMost: 1), members: 3, isSecure: true) { bench, cluster in
+            var load = bench.load(connections: 4, rate: 200)
+            load.warmUp = 0
+            return try cluster.measureLoginBurst(logins: 1_000, keys: small, load)
+        },
+    ]
+
     /// 10 MB.
     private static let crowd = BenchKeys(count: 40, valueBytes: 250_000)
 
@@ -292,13 +310,13 @@ extension Stage {
         single(row("watch-prefix", "events to 1,000 watchers of one prefix", atLeast: 5), isShort: true) {
             bench, cluster in
             let result = try WatchLoad(keys: small, watchers: 1_000, target: .prefix).run(
-                ports: cluster.ports, bench.load())
+                endpoints: cluster.endpoints, bench.load())
             try cluster.vouch(for: result)
             return Figures(result)
         },
         single(row("watch-keys", "events to 10,000 watchers of one key each")) { bench, cluster in
             let result = try WatchLoad(keys: small, watchers: 10_000, target: .ownKey).run(
-                ports: cluster.ports, bench.load())
+                endpoints: cluster.endpoints, bench.load())
             try cluster.vouch(for: result)
             return Figures(result)
         },
@@ -306,12 +324,12 @@ extension Stage {
             row("crowded", "Put beside ten readers of 10 MB on its connection: median", "ms", atMost: 1),
             keys: crowd, isShort: true
         ) { bench, cluster in
-            let result = try CrowdedLoad(keys: crowd, readers: 10).run(ports: cluster.ports, bench.load())
+            let result = try CrowdedLoad(keys: crowd, readers: 10).run(endpoints: cluster.endpoints, bench.load())
             try cluster.vouch(for: result)
             return Figures(result, percentile: 50)
         },
         single(row("keep-alive", "lease renewals, 256 leases at a time")) { bench, cluster in
-            let result = try KeepAliveLoad(leases: 256).run(ports: cluster.ports, bench.load())
+            let result = try KeepAliveLoad(leases: 256).run(endpoints: cluster.endpoints, bench.load())
             try cluster.vouch(for: result)
             return Figures(result)
         },
@@ -330,8 +348,8 @@ extension TestCluster {
         var seconds: [Double] = []
         for _ in 0..<times {
             let leader = try leader()
-            let ports = members.filter { $0 !== leader }.map(\.clientPort)
-            let set = try ConnectionSet(ports: ports, count: ports.count)
+            let endpoints = members.filter { $0 !== leader }.map(\.endpoint)
+            let set = try ConnectionSet(endpoints: endpoints, count: endpoints.count)
             var request = ProtoMessage()
             Puts.write(0, BenchKeys(count: 1, valueBytes: 16), into: &request.bytes)
             let killed = now()
@@ -350,7 +368,7 @@ extension TestCluster {
         let late = try follower()
         stop(late)
         try fill(BenchKeys(count: puts, valueBytes: 256))
-        let leader = try LoadConnection(port: leader().clientPort)
+        let leader = try LoadConnection(to: leader().endpoint)
         var request = ProtoMessage()
         request.field(1, Array("ready?".utf8))
         let revision = try leader.call(.range, request).withUnsafeBytes { FieldSequence.revision(in: $0) }
@@ -359,7 +377,7 @@ extension TestCluster {
         request.field(7, 1 as UInt64)
         while true {
             guard now() - begin < 120_000_000_000 else { throw BenchError("it has not caught up within two minutes") }
-            if let connection = try? LoadConnection(port: late.clientPort),
+            if let connection = try? LoadConnection(to: late.endpoint),
                 let answer = try? connection.call(.range, request, timeout: 5),
                 answer.withUnsafeBytes({ FieldSequence.revision(in: $0) }) >= revision
             {

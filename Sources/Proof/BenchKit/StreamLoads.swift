@@ -15,9 +15,9 @@ struct WatchLoad {
     private static let connections = 16
 
     /// - Returns: as of a load whose answers are the events; a latency is that of a put's last event.
-    func run(ports: [Int], _ load: Load) throws -> Measurement {
+    func run(endpoints: [Endpoint], _ load: Load) throws -> Measurement {
         // One more connection writes.
-        let set = try ConnectionSet(ports: ports, count: min(Self.connections, watchers) + 1)
+        let set = try ConnectionSet(endpoints: endpoints, count: min(Self.connections, watchers) + 1)
         let watching = Array(set.connections.dropLast())
         let writer = set.connections[set.connections.count - 1]
         var created = 0
@@ -93,8 +93,8 @@ struct WatchLoad {
 struct KeepAliveLoad {
     var leases: Int
 
-    func run(ports: [Int], _ load: Load) throws -> Measurement {
-        let set = try ConnectionSet(ports: ports, count: load.connections)
+    func run(endpoints: [Endpoint], _ load: Load) throws -> Measurement {
+        let set = try ConnectionSet(endpoints: endpoints, count: load.connections)
         var result = Measurement()
         for number in 1...leases {
             var grant = ProtoMessage()

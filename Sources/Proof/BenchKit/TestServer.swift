@@ -45,13 +45,13 @@ public enum RunningServers {
 /// One to seven members of one program on loopback, with their default settings, on fresh directories. They end with `stop`.
 final class TestCluster {
     final class Member {
-        let clientPort: Int
+        fileprivate(set) var endpoint: Endpoint
         let peerPort: Int
         let name: String
         fileprivate(set) var process: Process?
-        init(_ number: Int, clientPort: Int, peerPort: Int) {
+        init(_ number: Int, endpoint: Endpoint, peerPort: Int) {
             name = "m\(number)"
-            self.clientPort = clientPort
+            self.endpoint = endpoint
             self.peerPort = peerPort
         }
     }
@@ -62,39 +62,50 @@ final class TestCluster {
     private let quotaBytes: Int?
     private let directory: URL
 
-    /// - Parameter quotaBytes: the room for data that is more than either program has by default.
-    init(_ contestant: Contestant, _ programs: Programs, members count: Int = 1, quotaBytes: Int? = nil) throws {
+    /// - Parameters:
+    ///   - quotaBytes: the room for data that is more than either program has by default.
+    ///   - isSecure: with mutual TLS for clients and peers, and with logins on.
+    init(_ contestant: Contestant, _ programs: Programs, members count: Int = 1, quotaBytes: Int? = nil, isSecure: Bool = false) throws {
         self.quotaBytes = quotaBytes
         self.contestant = contestant
         program = programs.path(of: contestant)
         directory = FileManager.default.temporaryDirectory.appending(path: "gulp-bench-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         let ports = try FreePorts.find(2 * count)
-        members = (0..<count).map { Member($0 + 1, clientPort: ports[2 * $0], peerPort: ports[2 * $0 + 1]) }
+        let certificates = isSecure ? try BenchCertificates(in: directory) : nil
+        members = (0..<count).map {
+            Member($0 + 1, endpoint: Endpoint(port: ports[2 * $0], certificates: certificates), peerPort: ports[2 * $0 + 1])
+        }
         do {
             for member in members { try start(member) }
             for member in members { try awaitService(member) }
+            if isSecure {
+                let token = try BenchUser.enableLogins(on: LoadConnection(to: members[0].endpoint))
+                for member in members { member.endpoint.token = token }
+            }
         } catch {
             stop()
             throw error
         }
     }
 
-    var ports: [Int] { members.map(\.clientPort) }
+    var endpoints: [Endpoint] { members.map(\.endpoint) }
 
     func dataDirectory(of member: Member) -> URL { directory.appending(path: member.name) }
 
     func start(_ member: Member) throws {
+        let scheme = member.endpoint.certificates == nil ? "http" : "https"
         let process = Process()
         process.executableURL = URL(filePath: program)
         process.arguments = [
             "--name", member.name, "--data-dir", dataDirectory(of: member).path,
-            "--listen-client-urls", "http://127.0.0.1:\(member.clientPort)",
-            "--advertise-client-urls", "http://127.0.0.1:\(member.clientPort)",
-            "--listen-peer-urls", "http://127.0.0.1:\(member.peerPort)",
-            "--initial-advertise-peer-urls", "http://127.0.0.1:\(member.peerPort)",
-            "--initial-cluster", members.map { "\($0.name)=http://127.0.0.1:\($0.peerPort)" }.joined(separator: ","),
+            "--listen-client-urls", "\(scheme)://127.0.0.1:\(member.endpoint.port)",
+            "--advertise-client-urls", "\(scheme)://127.0.0.1:\(member.endpoint.port)",
+            "--listen-peer-urls", "\(scheme)://127.0.0.1:\(member.peerPort)",
+            "--initial-advertise-peer-urls", "\(scheme)://127.0.0.1:\(member.peerPort)",
+            "--initial-cluster", members.map { "\($0.name)=\(scheme)://127.0.0.1:\($0.peerPort)" }.joined(separator: ","),
         ]
+        process.arguments? += member.endpoint.certificates?.memberFlags ?? []
         if let quotaBytes { process.arguments?.append("--quota-backend-bytes=\(quotaBytes)") }
         let log = directory.appending(path: "\(member.name).log")
         if !FileManager.default.fileExists(atPath: log.path) {
@@ -125,7 +136,7 @@ final class TestCluster {
                     (try? String(contentsOf: directory.appending(path: "\(member.name).log"), encoding: .utf8)) ?? ""
                 throw BenchError("\(contestant) \(member.name) ended: \(log.suffix(500))")
             }
-            if let connection = try? LoadConnection(port: member.clientPort),
+            if let connection = try? LoadConnection(to: member.endpoint),
                 (try? connection.call(.range, request, timeout: 10)) != nil
             {
                 return Double(now() - start) / 1e9
@@ -157,7 +168,7 @@ final class TestCluster {
     /// The member that leads, by what it says of itself.
     func leader() throws -> Member {
         for member in members where member.process != nil {
-            guard let connection = try? LoadConnection(port: member.clientPort),
+            guard let connection = try? LoadConnection(to: member.endpoint),
                 let answer = try? connection.call(.status, ProtoMessage(), timeout: 5)
             else { continue }
             // StatusResponse: header 1 { member_id 2 }, leader 4.
@@ -219,7 +230,7 @@ final class TestCluster {
     func requireNoAlarm() throws {
         var request = ProtoMessage()
         request.field(1, 0 as UInt64)
-        let answer = try LoadConnection(port: leader().clientPort).call(.alarm, request)
+        let answer = try LoadConnection(to: leader().endpoint).call(.alarm, request)
         if answer.withUnsafeBytes({ FieldSequence.part(2, in: $0) != nil }) {
             throw BenchError("\(contestant) has raised an alarm")
         }
@@ -229,7 +240,7 @@ final class TestCluster {
     func revision() throws -> Int64 {
         var request = ProtoMessage()
         request.field(1, Array("ready?".utf8))
-        let answer = try LoadConnection(port: members[0].clientPort).call(.range, request)
+        let answer = try LoadConnection(to: members[0].endpoint).call(.range, request)
         return answer.withUnsafeBytes { FieldSequence.revision(in: $0) }
     }
 }
