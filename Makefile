@@ -98,7 +98,7 @@ test-counts-optimised: deps-test
 test-end-to-end: release deps-test
 	$(PYTHON) -m pytest $(if $(ONLY),'Tests/EndToEnd/$(ONLY)',Tests/EndToEnd -n $(WORKERS) --dist loadfile $(if $(GULP_LONG),,-m 'not long'))
 
-# The same calls to gulpd and etcd 3.5.1, all answers compared: see Tests/Conformance/conformance.py.
+# The same calls to gulpd and etcd 3.5.16, all answers compared: see Tests/Conformance/conformance.py.
 test-conformance: release deps-test
 	$(PYTHON) -m pytest Tests/Conformance -n 2 --dist loadfile
 

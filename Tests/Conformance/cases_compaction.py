@@ -2,7 +2,6 @@
 
 from cases_range import six_keys
 from conformance import Cases
-from differences import DELETIONS_HASHED, HASH_AT_COMPACTED
 from session import compare, op_delete, op_put, op_range, op_txn
 
 CASES = Cases()
@@ -141,12 +140,14 @@ def hash_compacted(s):
         s.hash_kv(s.revision - age)
 
 
-@CASES.case("hash: of the compacted revision itself", later=HASH_AT_COMPACTED)
+@CASES.case("hash: of the compacted revision itself")
 def hash_at_compacted(s):
     six_keys(s)
     compacted = s.revision - 3
     s.compact(compacted)
-    s.get_all(revision=compacted)
+    s.hash_kv(compacted)
+    s.put("a")
+    s.compact(s.revision)
     s.hash_kv(compacted)
 
 
@@ -176,7 +177,7 @@ def hash_none_lives(s):
     s.hash_kv()
 
 
-@CASES.case("hash: when no key lives since the compacted revision", later=DELETIONS_HASHED)
+@CASES.case("hash: when no key lives since the compacted revision")
 def hash_deletions(s):
     s.put("a")
     s.put("b")

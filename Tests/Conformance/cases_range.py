@@ -1,7 +1,6 @@
 """Range: which keys, in what order, as of when, and how much of it."""
 
 from conformance import Cases
-from differences import EQUALS_BY_KEY
 from session import op_put, op_range
 
 CASES = Cases()
@@ -166,7 +165,7 @@ def binary(s):
     s.get(b"\0", b"\x01")
 
 
-@CASES.case("range: equal ones stay in the order of their keys", later=EQUALS_BY_KEY)
+@CASES.case("range: equal ones stay in the order of their keys")
 def equals(s):
     s.txn(success=[op_put(key, "last" if key < "g" else "first") for key in "abcdefg"])
     s.get_all(sort_target="VALUE")

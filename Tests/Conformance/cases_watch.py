@@ -303,7 +303,7 @@ def from_compacted_put(s):
     w.settle()
 
 
-@CASES.case("watch: from the compacted revision, where a key was deleted", later=differences.DELETION_TOLD)
+@CASES.case("watch: from the compacted revision, where a key was deleted")
 def from_compacted_deletion(s):
     w = s.watch_stream()
     s.put("a")
@@ -361,7 +361,7 @@ def progress_several(s):
     w.progress()
 
 
-@CASES.case("watch: a progress request without a watch is not answered", later=differences.PROGRESS_OF_NOTHING)
+@CASES.case("watch: a progress request without a watch is not answered")
 def progress_without(s):
     w = s.watch_stream()
     w.send(progress_request={})

@@ -7,7 +7,10 @@ but only if it has the expected form: a header without a member id does not equa
 from dataclasses import dataclass
 
 # May hold any value in either answer, as long as both hold one.
-ASIDE = {"etcdserverpb.ResponseHeader": {"cluster_id", "member_id", "raft_term"}}
+ASIDE = {
+    "etcdserverpb.ResponseHeader": {"cluster_id", "member_id", "raft_term"},
+    "etcdserverpb.AuthenticateResponse": {"token"},
+}
 
 # A lease has so many seconds less than it was granted, at the most, when a case asks for them.
 LEASE_SECONDS_PASSED = 10

@@ -13,11 +13,15 @@ sys.path.insert(0, str(Path(__file__).parent))
 
 from servers import Pair
 
+PAIRS = {"one member": {}, "a follower of three with TLS and logins": {"size": 3, "secure": True}}
+if os.environ.get("GULP_LONG"):
+    PAIRS["a follower of three"] = {"size": 3}
 
-@pytest.fixture(scope="session", params=[1, 3], ids=["one member", "a follower of three"])
+
+@pytest.fixture(scope="session", params=PAIRS, ids=list(PAIRS))
 def pair(request):
     """An etcd and a gulpd that the cases ask."""
-    pair = Pair(request.param)
+    pair = Pair(**PAIRS[request.param])
     yield pair
     pair.end()
 

@@ -1,4 +1,4 @@
-"""The differential fuzzer: random operations from a seed, asked of gulpd and of etcd 3.5.1, and every answer compared.
+"""The differential fuzzer: random operations from a seed, asked of gulpd and of etcd 3.5.16, and every answer compared.
 
     .venv/bin/python Tests/Conformance/fuzz.py --operations 100000
     .venv/bin/python Tests/Conformance/fuzz.py --seed 7 --members 3
@@ -9,7 +9,7 @@ On a difference it prints the seed, what differs, and a short sequence of reques
 Operations name revisions by their distance from the newest, so that a sequence keeps its meaning when others are left
 out. From time to time, and before every compaction, the events that the watches were told are compared, and HashKV.
 
-It keeps away from where 3.5.1 is known to answer otherwise (differences.py), and from two kinds of transactions that
+It keeps away from where 3.5.16 is known to answer otherwise (differences.py), and from two kinds of transactions that
 3.5.1 does not stand. A transaction that deletes from a key on, and then puts a deleted key with `ignore_value`, crashes the server.
 A transaction that writes, and reads the revision after the newest, is refused by the member that was asked and done by the others; so it is
 left out for three members. Even so three members of 3.5.1 came to disagree among themselves after some 30,000
@@ -371,9 +371,6 @@ class Comparison:
     def _watch(self, operation):
         request = operation.request
         if operation.method == "create":
-            # Deletions at the compacted revision are told since 3.5.16 only.
-            if request.start_revision == self.compacted:
-                request.start_revision = self.compacted + 1
             self.is_behind |= request.start_revision > 0
         elif request.watch_id not in self.watches:
             return
@@ -466,7 +463,7 @@ def fuzz(seed, count, members=1, seconds_to_shorten=120, progress=lambda done: N
 
 
 def main():
-    parser = argparse.ArgumentParser(description="Compares gulpd with etcd 3.5.1 by random operations.")
+    parser = argparse.ArgumentParser(description="Compares gulpd with etcd 3.5.16 by random operations.")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--operations", type=int, default=100_000)
     parser.add_argument("--members", type=int, default=1, choices=[1, 3])

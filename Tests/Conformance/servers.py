@@ -1,4 +1,4 @@
-"""gulpd and etcd 3.5.1 beside each other, asked the same things."""
+"""gulpd and etcd 3.5.16 beside each other, asked the same things."""
 
 import os
 import shutil
@@ -9,8 +9,10 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "EndToEnd"))
 
+from certificates import Authority
 from comparer import difference, plain
-from harness import ROOT, Cluster, Processes, Server, etcd_reference
+from harness import ROOT, Cluster, Processes, Server, current_etcd
+from messages import pb
 from session import Session, op_delete, op_put, op_txn
 
 FILLER_KEY = b"\xff\xff filler"
@@ -23,10 +25,21 @@ def gulpd():
     return Server(os.path.abspath(binary), "gulpd")
 
 
-class Pair:
-    """An etcd and a gulpd of `size` members each; of three, a follower is asked."""
+def enable_logins(session: Session, password: str | None = None) -> None:
+    """Adds root, without a password if none is given, and switches logins on."""
+    session.call("UserAdd", name="root", password=password or "", options=pb.UserAddOptions(no_password=not password))
+    session.call("UserGrantRole", user="root", role="root")
+    assert session.call("AuthEnable"), session.transcript[-3:]
 
-    def __init__(self, size=1, flags=()):
+
+class Pair:
+    """An etcd and a gulpd of `size` members each; of three, a follower is asked.
+
+    A secure pair has mutual TLS for clients and peers, and logins on. Its client is root, by its certificate's name.
+    """
+
+    def __init__(self, size=1, flags=(), secure=False):
+        self.secure = secure
         self.size = size
         self.directory = Path(tempfile.mkdtemp(prefix="gulp-conformance-"))
         self.processes = {}
@@ -35,7 +48,7 @@ class Pair:
         self._threads = ThreadPoolExecutor(2)
         try:
             self.targets = list(
-                self._threads.map(lambda server: self._start(server, flags), [etcd_reference(), gulpd()])
+                self._threads.map(lambda server: self._start(server, flags), [current_etcd(), gulpd()])
             )
         except BaseException:
             self.end()
@@ -47,8 +60,15 @@ class Pair:
         processes = self.processes[server.kind] = Processes(directory)
         cluster = Cluster(server, processes, self.size, flags=flags, token="conformance")
         self.clusters.append(cluster)
+        if self.secure:
+            authority = Authority(directory / "authority")
+            root = authority.issue("root").grpc_credentials()
+            for member in cluster.secure(authority).members:
+                member.credentials = root
         cluster.start()
         leader = cluster.leader()
+        if self.secure:
+            enable_logins(Session(leader.channel))
         return next((member for member in cluster.members if member is not leader), leader)
 
     def end(self):
@@ -120,7 +140,7 @@ def judge(case, transcripts):
     if case.later is not None:
         assert first_difference(
             etcd, found
-        ), f"etcd 3.5.1 answers like gulpd: no difference of {case.later.release} is left"
+        ), f"etcd 3.5.16 answers like gulpd: no difference of {case.later.release} is left"
         case.later.apply(etcd)
     return first_difference(etcd, found)
 

@@ -60,6 +60,8 @@ class Session:
         self.asks_leader = asks_leader
         self.transcript = []
         self.given_leases = []
+        # Sent with every call: the token of a login.
+        self.metadata = ()
         # Of the last answer that had one.
         self.revision = 0
         self._streams = []
@@ -82,7 +84,7 @@ class Session:
                 response_deserializer=kind.response.FromString,
             )
         try:
-            response, call = self._stubs[method].with_call(request, timeout=DEADLINE)
+            response, call = self._stubs[method].with_call(request, timeout=DEADLINE, metadata=self.metadata)
         except grpc.RpcError as error:
             self.transcript.append((text, failure_of(error)))
             return None
@@ -102,7 +104,7 @@ class Session:
         stub = self.channel.unary_unary(
             kind.path, request_serializer=kind.request.SerializeToString, response_deserializer=kind.response.FromString
         )
-        return stub(kind.request(key=key), timeout=DEADLINE).header.revision
+        return stub(kind.request(key=key), timeout=DEADLINE, metadata=self.metadata).header.revision
 
     def put(self, key, value="", **options):
         return self.call("Put", key=as_bytes(key), value=as_bytes(value), **options)
@@ -137,7 +139,7 @@ class Session:
         kind = METHODS["LeaseKeepAlive"]
         call = self.channel.stream_stream(
             kind.path, request_serializer=kind.request.SerializeToString, response_deserializer=kind.response.FromString
-        )(iter([kind.request(ID=lease) for lease in leases]), timeout=DEADLINE)
+        )(iter([kind.request(ID=lease) for lease in leases]), timeout=DEADLINE, metadata=self.metadata)
         answers = []
         try:
             answers += call
@@ -147,8 +149,9 @@ class Session:
         self.transcript.append((f"LeaseKeepAlive {leases}", answers))
         return answers
 
-    def watch_stream(self):
-        stream = WatchStream(self)
+    def watch_stream(self, marked=True):
+        """A stream that is not `marked` writes no marker, which its user may lack the right to, and awaits no events."""
+        stream = WatchStream(self, marked)
         self._streams.append(stream)
         return stream
 
@@ -167,18 +170,20 @@ class Session:
 class WatchStream:
     """One call of Watch with any number of watches. Responses are kept for each watch, because the order between watches is free."""
 
-    def __init__(self, session):
+    def __init__(self, session, marked=True):
         self.session = session
         self.responses = []
         self.status = None
-        self.mark()
+        self._marker = None
+        if marked:
+            self.mark()
         self._markers = 0
         self._requests = queue.SimpleQueue()
         self._changed = threading.Condition()
         kind = METHODS["Watch"]
         self.call = session.channel.stream_stream(
             kind.path, request_serializer=kind.request.SerializeToString, response_deserializer=kind.response.FromString
-        )(iter(self._requests.get, None))
+        )(iter(self._requests.get, None), metadata=session.metadata)
         self._half_closed = False
         threading.Thread(target=self._read, daemon=True).start()
 
@@ -273,7 +278,7 @@ class WatchStream:
 
     def close(self):
         """Waits until all that was under way has come; returns the responses by watch."""
-        if self.status is None and not self._half_closed:
+        if self._marker and self.status is None and not self._half_closed:
             self._pass()
         self.call.cancel()
         by_watch = {}

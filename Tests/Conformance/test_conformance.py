@@ -7,7 +7,9 @@ import cases_put
 import cases_range
 import cases_txn
 import cases_watch
+import differences
 import pytest
+from harness import ROOT
 from servers import judge
 
 SUBJECTS = [cases_range, cases_put, cases_delete, cases_txn, cases_compaction, cases_lease, cases_watch]
@@ -22,3 +24,9 @@ def test_gulpd_answers_as_etcd_does(pair, case):
 
 def test_there_are_as_many_cases_as_promised():
     assert len(CASES) >= 400
+
+
+def test_the_manual_lists_every_difference() -> None:
+    page = (ROOT / "docs/compatibility.md").read_text()
+    changes = [entry.change for entry in vars(differences).values() if isinstance(entry, differences.Later)]
+    assert changes and not [change for change in changes if change not in page]

@@ -60,7 +60,8 @@ struct RequestHeadEncoder {
         }
         if common.isEmpty {
             common = [
-                insert(name: 1, "127.0.0.1:\(endpoint.port)", into: &bytes), insert(name: 31, "application/grpc", into: &bytes),
+                insert(name: 1, "127.0.0.1:\(endpoint.port)", into: &bytes),
+                insert(name: 31, "application/grpc", into: &bytes),
                 insert(name: 58, "gulp-bench", into: &bytes), insert(name: "te", "trailers", into: &bytes),
             ]
             if let token = endpoint.token { common.append(insert(name: "token", token, into: &bytes)) }

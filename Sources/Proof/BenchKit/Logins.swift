@@ -47,7 +47,8 @@ extension TestCluster {
         let leader = try leader().endpoint
         let termBefore = try term()
         let puts = try LoadGenerator(Puts(keys), endpoints: [leader], connections: load.connections)
-        let crowd = try ConnectionSet(endpoints: [Endpoint(port: leader.port, certificates: leader.certificates)], count: 100)
+        let crowd = try ConnectionSet(
+            endpoints: [Endpoint(port: leader.port, certificates: leader.certificates)], count: 100)
         var (answered, refused) = (0, 0)
         for number in 0..<logins {
             let connection = crowd.connections[number % crowd.connections.count]

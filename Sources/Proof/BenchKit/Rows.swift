@@ -41,7 +41,9 @@ struct Bench: Sendable {
             seconds: settings.seconds)
     }
 
-    func cluster(_ contestant: Contestant, members: Int = 1, quotaBytes: Int? = nil, isSecure: Bool = false) throws -> TestCluster {
+    func cluster(_ contestant: Contestant, members: Int = 1, quotaBytes: Int? = nil, isSecure: Bool = false) throws
+        -> TestCluster
+    {
         try TestCluster(contestant, programs, members: members, quotaBytes: quotaBytes, isSecure: isSecure)
     }
 }
@@ -95,7 +97,8 @@ extension TestCluster {
     ) throws -> (Measurement, cpu: Double) {
         let before = changes ? try revision() : 0
         let cpuBefore = processorSeconds
-        let result = try LoadGenerator(work, endpoints: endpoints ?? self.endpoints, connections: load.connections).run(load)
+        let result = try LoadGenerator(work, endpoints: endpoints ?? self.endpoints, connections: load.connections).run(
+            load)
         let cpu = (processorSeconds - cpuBefore) * 1e6 / Double(max(1, result.made))
         if changes {
             let made = try revision() - before
@@ -286,17 +289,29 @@ extension Stage {
     ]
 
     private static let secure: [Stage] = [
-        single(row("secure-range", "mutual TLS and logins: Range of one key, 128 in flight", atLeast: 5), isSecure: true, isShort: true) { bench, cluster in
+        single(
+            row("secure-range", "mutual TLS and logins: Range of one key, 128 in flight", atLeast: 5), isSecure: true,
+            isShort: true
+        ) { bench, cluster in
             Figures(try cluster.measure(Reads(small), bench.load(perConnection: 8)))
         },
-        single(row("secure-put", "mutual TLS and logins: Put of 256 B, 256 in flight", atLeast: 3.5), isSecure: true, isShort: true) { bench, cluster in
+        single(
+            row("secure-put", "mutual TLS and logins: Put of 256 B, 256 in flight", atLeast: 3.5), isSecure: true,
+            isShort: true
+        ) { bench, cluster in
             Figures(try cluster.measure(Puts(small), bench.load(), changes: true))
         },
-        single(row("secure-three-put", "mutual TLS and logins, three members: Put of 256 B, 256 in flight", atLeast: 3.5), members: 3, isSecure: true) { bench, cluster in
+        single(
+            row("secure-three-put", "mutual TLS and logins, three members: Put of 256 B, 256 in flight", atLeast: 3.5),
+            members: 3, isSecure: true
+        ) { bench, cluster in
             let leader = try cluster.leader().endpoint
             return Figures(try cluster.measure(Puts(small), bench.load(), endpoints: [leader], changes: true))
         },
-        single(row("login-burst", "three members: 200 puts a second beside 1,000 logins at once: p99", "ms", atMost: 1), members: 3, isSecure: true) { bench, cluster in
+        single(
+            row("login-burst", "three members: 200 puts a second beside 1,000 logins at once: p99", "ms", atMost: 1),
+            members: 3, isSecure: true
+        ) { bench, cluster in
             var load = bench.load(connections: 4, rate: 200)
             load.warmUp = 0
             return try cluster.measureLoginBurst(logins: 1_000, keys: small, load)

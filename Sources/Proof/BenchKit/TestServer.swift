@@ -65,7 +65,10 @@ final class TestCluster {
     /// - Parameters:
     ///   - quotaBytes: the room for data that is more than either program has by default.
     ///   - isSecure: with mutual TLS for clients and peers, and with logins on.
-    init(_ contestant: Contestant, _ programs: Programs, members count: Int = 1, quotaBytes: Int? = nil, isSecure: Bool = false) throws {
+    init(
+        _ contestant: Contestant, _ programs: Programs, members count: Int = 1, quotaBytes: Int? = nil,
+        isSecure: Bool = false
+    ) throws {
         self.quotaBytes = quotaBytes
         self.contestant = contestant
         program = programs.path(of: contestant)
@@ -74,7 +77,9 @@ final class TestCluster {
         let ports = try FreePorts.find(2 * count)
         let certificates = isSecure ? try BenchCertificates(in: directory) : nil
         members = (0..<count).map {
-            Member($0 + 1, endpoint: Endpoint(port: ports[2 * $0], certificates: certificates), peerPort: ports[2 * $0 + 1])
+            Member(
+                $0 + 1, endpoint: Endpoint(port: ports[2 * $0], certificates: certificates), peerPort: ports[2 * $0 + 1]
+            )
         }
         do {
             for member in members { try start(member) }
@@ -103,7 +108,8 @@ final class TestCluster {
             "--advertise-client-urls", "\(scheme)://127.0.0.1:\(member.endpoint.port)",
             "--listen-peer-urls", "\(scheme)://127.0.0.1:\(member.peerPort)",
             "--initial-advertise-peer-urls", "\(scheme)://127.0.0.1:\(member.peerPort)",
-            "--initial-cluster", members.map { "\($0.name)=\(scheme)://127.0.0.1:\($0.peerPort)" }.joined(separator: ","),
+            "--initial-cluster",
+            members.map { "\($0.name)=\(scheme)://127.0.0.1:\($0.peerPort)" }.joined(separator: ","),
         ]
         process.arguments? += member.endpoint.certificates?.memberFlags ?? []
         if let quotaBytes { process.arguments?.append("--quota-backend-bytes=\(quotaBytes)") }
