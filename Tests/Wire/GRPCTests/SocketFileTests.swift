@@ -27,16 +27,11 @@ import Testing
         await #expect(throws: IOError.self) { try await second.listen(socketPath: path) }
         await second.shutdown()
 
-        let received = try await ClientBootstrap(group: group).connect(unixDomainSocketPath: path) { channel in
-            channel.eventLoop.makeCompletedFuture {
-                try NIOAsyncChannel<ByteBuffer, ByteBuffer>(wrappingChannelSynchronously: channel)
-            }
-        }.executeThenClose { input, output in
-            try await output.write(ByteBuffer(string: "GET /a HTTP/1.0\r\n\r\n"))
-            var text = ""
-            for try await part in input { text += String(buffer: part) }
-            return text
-        }
+        // A plain socket: NIO's asynchronous writer may fail if the server answers and closes before the write returns.
+        let client = FileHandle(fileDescriptor: socket(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0), closeOnDealloc: true)
+        try #require(address.withSockAddr { connect(client.fileDescriptor, $0, socklen_t($1)) } == 0)
+        try client.write(contentsOf: Data("GET /a HTTP/1.0\r\n\r\n".utf8))
+        let received = String(decoding: try client.readToEnd() ?? Data(), as: UTF8.self)
         #expect(received.hasSuffix("/a 0"))
         await first.shutdown()
         #expect(!FileManager.default.fileExists(atPath: path))
