@@ -30,7 +30,7 @@ def measure(*arguments: object) -> subprocess.CompletedProcess:
 
 def test_rows_have_figures_of_both(tmp_path):
     file = tmp_path / "figures.json"
-    rows = ["range", "put", "txn", "put-1MiB", "watch-keys", "keep-alive"]
+    rows = ["range", "put", "txn", "put-1MiB", "watch-keys", "keep-alive", "secure-range"]
     done = measure("--rounds", 1, "--json", file, *rows)
     assert done.returncode == 0, done.stdout + done.stderr
     report = json.loads(file.read_text())
