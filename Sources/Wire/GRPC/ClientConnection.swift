@@ -119,7 +119,7 @@ final class ClientConnection: HTTP2Connection {
             return
         }
         var headers: [(String, String)] = [
-            (":method", "POST"), (":scheme", options.scheme), (":path", path),
+            (":method", "POST"), (":scheme", options.tls == nil ? options.scheme : "https"), (":path", path),
             (":authority", options.authority ?? target), ("te", "trailers"),
             ("content-type", "application/grpc"), ("user-agent", options.userAgent),
         ]

@@ -8,7 +8,7 @@
 /// per stream: at a few microseconds a request each of those would be most of the cost.
 ///
 /// ```
-///   socket ─▶ [TLS slot] ─▶ ProtocolDetector ─┬─▶ ServerConnection (HTTP/2) ─▶ RPCLoop ─▶ RPCLoopService
+///   socket ─▶ [  TLS   ] ─▶ ProtocolDetector ─┬─▶ ServerConnection (HTTP/2) ─▶ RPCLoop ─▶ RPCLoopService
 ///                                             └─▶ HTTP1Connection ─────────────────────▶ .handleHTTP
 /// ```
 ///

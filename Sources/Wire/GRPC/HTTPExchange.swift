@@ -1,5 +1,6 @@
 import HTTPWire
 import NIOCore
+import TLS
 
 /// The transport that brings a request and takes its answer.
 protocol HTTPCarrier: AnyObject {
@@ -32,7 +33,10 @@ public final class HTTPExchange: @unchecked Sendable {
     /// Names as sent, in order.
     public let headers: [(name: String, value: String)]
     public let body: ByteBuffer
-    public let clientIdentity: ClientIdentity?
+    /// The client's certificate, if the listener has verified one.
+    public let clientIdentity: TLSIdentity?
+    /// Whether the request came over TLS.
+    public let isSecure: Bool
     public let remoteAddress: SocketAddress?
     public let eventLoop: any EventLoop
 
@@ -60,6 +64,7 @@ public final class HTTPExchange: @unchecked Sendable {
         offersWebSocket = webSocket != nil
         self.body = body
         clientIdentity = peer.identity
+        isSecure = peer.isSecure
         remoteAddress = peer.address
         eventLoop = loop.eventLoop
         self.carrier = carrier

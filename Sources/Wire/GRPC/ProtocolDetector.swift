@@ -1,4 +1,5 @@
 import NIOCore
+import TLS
 
 /// The first handler of an accepted connection after the transport's: tells HTTP/2 (by its preface,
 /// RFC 9113, 3.4) from HTTP/1.1, puts the protocol's handlers in its place and goes.
@@ -43,7 +44,10 @@ final class ProtocolDetector: ChannelInboundHandler, RemovableChannelHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if let identified = event as? ClientIdentified { peer.identity = identified.identity }
+        if let established = event as? TLSEstablished {
+            peer.identity = established.identity
+            peer.isSecure = true
+        }
         context.fireUserInboundEventTriggered(event)
     }
 

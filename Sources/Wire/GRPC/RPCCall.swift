@@ -1,4 +1,5 @@
 import NIOCore
+import TLS
 
 /// A handle on one call of a server: small, safe to carry to other threads and to keep.
 ///
@@ -146,11 +147,19 @@ public struct RPCCall: Hashable, Sendable {
         }
     }
 
-    /// The peer's identity, if the transport established it.
-    public var clientIdentity: ClientIdentity? {
+    /// The client's certificate, if the listener has verified one.
+    public var clientIdentity: TLSIdentity? {
         switch carrier {
         case .http2(let stream): stream.connection.peer.identity
         case .http1(let call): call.exchange.clientIdentity
+        }
+    }
+
+    /// Whether the call came over TLS.
+    public var isSecure: Bool {
+        switch carrier {
+        case .http2(let stream): stream.connection.peer.isSecure
+        case .http1(let call): call.exchange.isSecure
         }
     }
 
@@ -208,21 +217,9 @@ public struct RPCLoopCalls {
     }
 }
 
-/// The name a transport has established for a peer, for instance from its certificate.
-public struct ClientIdentity: Sendable, Hashable {
-    public var commonName: String
-    public init(commonName: String) { self.commonName = commonName }
-}
-
-/// The inbound user event by which a transport handler (TLS) makes the peer's identity known. It must
-/// come before the first byte.
-public struct ClientIdentified: Sendable {
-    public var identity: ClientIdentity
-    public init(_ identity: ClientIdentity) { self.identity = identity }
-}
-
 /// A connection's other end.
 struct Peer: Sendable {
     var address: SocketAddress?
-    var identity: ClientIdentity?
+    var identity: TLSIdentity?
+    var isSecure = false
 }

@@ -2,6 +2,7 @@ import Glibc
 import HostPort
 import NIOCore
 import NIOPosix
+import TLS
 
 /// How a client's connection behaves.
 public struct RPCClientOptions: Sendable {
@@ -15,13 +16,15 @@ public struct RPCClientOptions: Sendable {
     public var userAgent = "gulp-grpc"
     /// The `:authority` sent; host and port by default.
     public var authority: String?
-    /// The `:scheme` sent; `https` over TLS.
+    /// Makes the connection use TLS.
+    public var tls: TLSClient?
+    /// The `:scheme` sent without `tls`.
     public var scheme = "http"
     /// How long the server may be silent before it is asked whether it lives (PING); nil to never ask.
     public var keepaliveInterval: TimeAmount?
     /// How long it may take to answer that before the connection counts as lost.
     public var keepaliveTimeout = TimeAmount.seconds(6)
-    /// Called on the connection's loop before anything else is in its pipeline: the place of TLS.
+    /// Called on the connection's loop before anything else is in its pipeline.
     public var prepareTransport: (@Sendable (any Channel) throws -> Void)?
 
     public init() {}
@@ -51,25 +54,56 @@ public final class RPCClient: Sendable {
         options: RPCClientOptions = RPCClientOptions()
     ) async throws -> RPCClient {
         let target = HostAndPort(host: host, port: port).description
-        @Sendable func failure(_ reason: String) -> RPCError {
-            RPCError(.unavailable, "connecting to \(target): \(reason)", origin: .neverSent)
+        return try await connect(group: group, target: target, host: host, timeout: timeout, options: options) {
+            $0.channelOption(.tcpOption(.tcp_nodelay), value: 1)
+                .channelOption(.socketOption(.so_keepalive), value: 1)
+                .connect(host: host, port: port)
+        }
+    }
+
+    /// The same for a socket in the file system. Over TLS, the server's certificate must carry the file's name.
+    public static func connect(
+        group: any EventLoopGroup, socketPath path: String, timeout: TimeAmount = .seconds(5),
+        options: RPCClientOptions = RPCClientOptions()
+    ) async throws -> RPCClient {
+        var options = options
+        options.authority = options.authority ?? "localhost"
+        let host = TLSClient.host(ofSocket: path)
+        return try await connect(group: group, target: path, host: host, timeout: timeout, options: options) {
+            $0.connect(unixDomainSocketPath: path)
+        }
+    }
+
+    private static func connect(
+        group: any EventLoopGroup, target: String, host: String, timeout: TimeAmount, options: RPCClientOptions,
+        dial: (ClientBootstrap) -> EventLoopFuture<any Channel>
+    ) async throws -> RPCClient {
+        @Sendable func failure(_ reason: String, tls: TLSError? = nil) -> RPCError {
+            var error = RPCError(.unavailable, "connecting to \(target): \(reason)", origin: .neverSent)
+            error.tlsFailure = tls
+            return error
         }
         let eventLoop = group.next()
         let ready = eventLoop.makePromise(of: NIOLoopBound<ClientConnection>.self)
         do {
-            let channel = try await ClientBootstrap(group: eventLoop)
-                .connectTimeout(timeout)
-                .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-                .channelOption(.socketOption(.so_keepalive), value: 1)
-                .channelInitializer { channel in
-                    channel.eventLoop.makeCompletedFuture {
-                        try options.prepareTransport?(channel)
-                        try channel.pipeline.syncOperations.addHandler(
-                            ClientConnection(
-                                eventLoop: channel.eventLoop, options: options, target: target, ready: ready))
+            let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(timeout).channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture { try options.prepareTransport?(channel) }
+            }
+            // A name may have several addresses, each tried on a channel of its own. Only the winner gets handlers.
+            let channel = try await dial(bootstrap).flatMapThrowing { channel in
+                do {
+                    guard channel.isActive else { throw failure("the connection was closed at once") }
+                    try options.tls?.secure(channel, host: host, offersHTTP2: true) {
+                        ready.fail(failure($0.description, tls: $0))
                     }
+                    try channel.pipeline.syncOperations.addHandler(
+                        ClientConnection(eventLoop: eventLoop, options: options, target: target, ready: ready))
+                } catch {
+                    channel.close(promise: nil)
+                    throw error
                 }
-                .connect(host: host, port: port).get()
+                return channel
+            }.get()
             let expiry = eventLoop.scheduleTask(in: timeout) {
                 ready.fail(failure("no HTTP/2 settings within the timeout"))
             }
@@ -84,7 +118,7 @@ public final class RPCClient: Sendable {
             }
         } catch {
             ready.fail(error)
-            throw (error as? RPCError) ?? failure(describe(error))
+            throw (error as? RPCError) ?? failure(describe(error), tls: error as? TLSError)
         }
     }
 

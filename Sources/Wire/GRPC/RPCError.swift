@@ -1,3 +1,5 @@
+import TLS
+
 /// The failure of a client's call. It prints as in Go's gRPC.
 public struct RPCError: Error, Sendable, Hashable, CustomStringConvertible {
     /// Where a call has failed. The code alone does not tell whether the server has seen the request.
@@ -19,6 +21,8 @@ public struct RPCError: Error, Sendable, Hashable, CustomStringConvertible {
     public var code: GRPCStatus.Code
     public var message: String
     public var origin: Origin
+    /// Set if no connection was made because one side refused the TLS handshake.
+    public var tlsFailure: TLSError?
 
     public init(_ code: GRPCStatus.Code, _ message: String, origin: Origin = .server) {
         self.code = code

@@ -57,8 +57,8 @@ public struct RPCServerOptions: Sendable {
     public var tcpKeepaliveSeconds = 15
     /// Bytes a connection's socket may owe before its output waits.
     public var writeBufferBytes = 1 << 20
-    /// Called for each accepted connection, on its loop, before anything else is in its pipeline: the
-    /// place of TLS. Its handlers may fire `ClientIdentified`. A thrown error closes the connection.
+    /// Called for each accepted connection, on its loop, before anything else is in its pipeline.
+    /// A thrown error closes the connection.
     public var prepareTransport: (@Sendable (any Channel) throws -> Void)?
 
     public init() {}
@@ -88,7 +88,7 @@ public final class RPCServer: Sendable {
     private let loops: [ObjectIdentifier: NIOLoopBound<RPCLoop>]
     /// The call counters of each loop.
     public let counters: [CallCounters]
-    private let listeners = NIOLockedValueBox<[any Channel]>([])
+    private let listeners = NIOLockedValueBox<[(channel: any Channel, security: RPCSecurity)]>([])
     private let connections = ConnectionCount()
 
     /// - Parameters:
@@ -118,12 +118,12 @@ public final class RPCServer: Sendable {
 
     /// Listens on one more address; port 0 takes a free one. Answers the address bound.
     @discardableResult
-    public func listen(host: String, port: Int) async throws -> SocketAddress {
-        try remember(try await tcpBootstrap().bind(host: host, port: port).get())
+    public func listen(host: String, port: Int, security: RPCSecurity = .plain) async throws -> SocketAddress {
+        try remember(try await tcpBootstrap(security).bind(host: host, port: port).get(), security)
     }
 
-    private func tcpBootstrap() -> ServerBootstrap {
-        bootstrap()
+    private func tcpBootstrap(_ security: RPCSecurity) -> ServerBootstrap {
+        bootstrap(security)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.socketOption(.so_keepalive), value: 1)
             .childChannelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: options.tcpKeepaliveSeconds)
@@ -132,32 +132,33 @@ public final class RPCServer: Sendable {
 
     /// Listens on a socket in the file system. A stale socket file is replaced; one that a process still serves is not.
     @discardableResult
-    public func listen(socketPath path: String) async throws -> SocketAddress {
+    public func listen(socketPath path: String, security: RPCSecurity = .plain) async throws -> SocketAddress {
         let listener: any Channel
         do {
-            listener = try await bootstrap().bind(unixDomainSocketPath: path).get()
+            listener = try await bootstrap(security).bind(unixDomainSocketPath: path).get()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
             if let other = try? await ClientBootstrap(group: group).connect(unixDomainSocketPath: path).get() {
                 try? await other.close()
                 throw error
             }
-            listener = try await bootstrap().bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
+            listener = try await bootstrap(security).bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true)
+                .get()
         }
-        return try remember(listener)
+        return try remember(listener, security)
     }
 
-    private func remember(_ listener: any Channel) throws -> SocketAddress {
-        listeners.withLockedValue { $0.append(listener) }
+    private func remember(_ listener: any Channel, _ security: RPCSecurity) throws -> SocketAddress {
+        listeners.withLockedValue { $0.append((listener, security)) }
         guard let address = listener.localAddress else { throw ChannelError.ioOnClosedChannel }
         return address
     }
 
-    /// Gives the listening sockets to `successor`, so that no attempt to connect is refused in between.
+    /// Gives the listening sockets to `successor`, so that no attempt to connect is refused in between. They keep their TLS.
     ///
     /// This server keeps its open connections. An HTTP/1.1 connection ends after its next answer, because its client
     /// could otherwise poll the old server for ever.
     public func handOverListeners(to successor: RPCServer) async throws {
-        while let listener = listeners.withLockedValue({ $0.last }) {
+        while let (listener, security) = listeners.withLockedValue({ $0.last }) {
             let descriptor = try await listener.eventLoop.submit {
                 try listener.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
                     let copy = fcntl($0, F_DUPFD_CLOEXEC, 0)
@@ -166,15 +167,16 @@ public final class RPCServer: Sendable {
                 }
             }.get()
             guard let descriptor else { throw ChannelError.operationUnsupported }
-            let bootstrap = listener.localAddress?.pathname == nil ? successor.tcpBootstrap() : successor.bootstrap()
-            _ = try successor.remember(try await bootstrap.withBoundSocket(descriptor).get())
-            listeners.withLockedValue { $0.removeAll { $0 === listener } }
+            let isTCP = listener.localAddress?.pathname == nil
+            let bootstrap = isTCP ? successor.tcpBootstrap(security) : successor.bootstrap(security)
+            _ = try successor.remember(try await bootstrap.withBoundSocket(descriptor).get(), security)
+            listeners.withLockedValue { $0.removeAll { $0.channel === listener } }
             try await listener.close()
         }
         for loop in loops.values { loop.eventLoop.execute { loop.value.endKeepAlive() } }
     }
 
-    private func bootstrap() -> ServerBootstrap {
+    private func bootstrap(_ security: RPCSecurity) -> ServerBootstrap {
         let loops = loops
         let options = options
         let connections = connections
@@ -193,6 +195,7 @@ public final class RPCServer: Sendable {
                         preconditionFailure("a connection on a loop that is not of the group")
                     }
                     try options.prepareTransport?(channel)
+                    try security.prepare(channel)
                     try channel.pipeline.syncOperations.addHandler(
                         ProtocolDetector(loop: loop.value, remoteAddress: channel.remoteAddress))
                 }
@@ -206,7 +209,7 @@ public final class RPCServer: Sendable {
             defer { listeners = [] }
             return listeners
         }
-        for listener in listening {
+        for (listener, _) in listening {
             let path = listener.localAddress?.pathname
             try? await listener.close()
             // A socket's name must not outlive it, or clients would wait for an answer there.

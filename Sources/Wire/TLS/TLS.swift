@@ -1,29 +1,22 @@
 /// TLS 1.2 and 1.3 for NIO channels, by the system's OpenSSL.
 ///
-/// A ``TLSClient`` holds the trusted authorities and the client's own certificate, and puts a handler into a channel. A ``TLSServer`` does so
-/// for accepted connections. OpenSSL is set up only when the first of them is made, so a process that speaks no TLS pays nothing for it.
-import COpenSSL
+/// A ``TLSServer`` or ``TLSClient`` is made once from its settings, and puts a handler into each channel.
+///
+///     files ──▶ ContextSource ──▶ TLSContext ──▶ TLSSession ◀──▶ TLSHandler ◀──▶ the channel
+///               notices changes   one version    one connection  on the event loop
+///
+/// Guarantees:
+/// - Every handshake uses the files as they are then. A key pair or a bundle of authorities that cannot be used leaves
+///   the last good one in place. A revocation list that cannot be read refuses everybody.
+/// - Sessions are never resumed, so every connection is judged in full.
+/// - No byte reaches the handlers above before the other side has passed all checks. ``TLSEstablished`` comes first.
+/// - A server computes its handshakes, reads its files and asks the DNS on threads of its own, never on an event loop.
+/// - Writes reach the channel at once, except for less than one record. So the channel's writability stays true.
+///
+/// OpenSSL is set up only when the first server or client is made, so a process that speaks no TLS pays nothing for it.
 
-/// A file could not be used, or one side rejected the other. Trying again does not help.
-public struct TLSError: Error, CustomStringConvertible {
-    public let description: String
-
-    /// Appends the reason that OpenSSL has queued for this thread, unless one is given, and empties the queue.
-    init(_ text: String, reason: UnsafePointer<CChar>? = nil) {
-        let reason = reason ?? ERR_reason_error_string(ERR_get_error())
-        ERR_clear_error()
-        description = reason.map { "\(text): \(String(cString: $0))" } ?? text
-    }
-}
-
-/// Reads a certificate chain and its key from PEM files.
-func loadIdentity(_ identity: (certificate: String, key: String), into context: OpaquePointer) throws(TLSError) {
-    // OpenSSL would otherwise ask for a pass phrase on the terminal.
-    SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in 0 }
-    guard SSL_CTX_use_certificate_chain_file(context, identity.certificate) == 1 else {
-        throw TLSError("cannot read the certificate in \(identity.certificate)")
-    }
-    guard SSL_CTX_use_PrivateKey_file(context, identity.key, X509_FILETYPE_PEM) == 1,
-        SSL_CTX_check_private_key(context) == 1
-    else { throw TLSError("cannot use the key in \(identity.key)") }
+/// The inbound user event that ends a handshake. It comes before the first byte.
+public struct TLSEstablished: Sendable {
+    /// The other side's certificate; nil unless it was verified.
+    public let identity: TLSIdentity?
 }

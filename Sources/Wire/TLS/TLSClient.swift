@@ -1,55 +1,58 @@
-import COpenSSL
+import Logging
 import NIOCore
 
 /// Makes TLS connections that share their trust and their certificate.
-///
-/// `@unchecked Sendable`: the context does not change after `init`, and OpenSSL lets threads share such a context.
-public final class TLSClient: @unchecked Sendable {
-    private let context: OpaquePointer
+public final class TLSClient: Sendable {
+    public let settings: TLSClientSettings
+    private let source: ContextSource
 
-    /// All files are PEM.
-    /// - Parameters:
-    ///   - authorities: the certificates to trust; nil for those of the system.
-    ///   - identity: the client's certificate chain and its key, which has no pass phrase.
-    ///   - verifies: false accepts any server.
-    public init(
-        authorities: String? = nil, identity: (certificate: String, key: String)? = nil, verifies: Bool = true
-    ) throws(TLSError) {
-        guard let context = SSL_CTX_new(TLS_client_method()) else { throw TLSError("cannot set up TLS") }
-        self.context = context
-        SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
-        SSL_CTX_set_verify(context, verifies ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nil)
-        if let authorities {
-            guard SSL_CTX_load_verify_locations(context, authorities, nil) == 1 else {
-                throw TLSError("cannot read the authorities in \(authorities)")
-            }
-        } else {
-            SSL_CTX_set_default_verify_paths(context)
-        }
-        if let identity { try loadIdentity(identity, into: context) }
+    /// - Parameter logger: gets a line for each changed file.
+    /// - Throws: if a file or a setting cannot be used.
+    public convenience init(_ settings: TLSClientSettings, logger: Logger? = nil) throws(TLSError) {
+        try self.init(settings, isLenient: false, logger: logger)
     }
 
-    deinit { SSL_CTX_free(context) }
+    /// A client for web servers. Like curl, it accepts a certificate that has the host only as its common name.
+    /// - Parameters:
+    ///   - authorities: the PEM file of the certificates to trust; nil for those of the system.
+    ///   - identity: the PEM files of the client's certificate chain and of its key, which has no pass phrase.
+    ///   - verifies: false accepts any server.
+    public convenience init(
+        authorities: String? = nil, identity: (certificate: String, key: String)? = nil, verifies: Bool = true
+    ) throws(TLSError) {
+        var settings = TLSClientSettings()
+        settings.authoritiesFile = authorities
+        settings.keyPair = identity.map { TLSKeyPair(certificateFile: $0.certificate, keyFile: $0.key) }
+        settings.verifiesServer = verifies
+        try self.init(settings, isLenient: true, logger: nil)
+    }
+
+    private init(_ settings: TLSClientSettings, isLenient: Bool, logger: Logger?) throws(TLSError) {
+        self.settings = settings
+        let rules = TLSRules(
+            isServer: false, keyPair: settings.keyPair, verifiesPeer: settings.verifiesServer,
+            authoritiesFile: settings.authoritiesFile, revocationsFile: settings.revocationsFile,
+            allowedNames: settings.allowedNames, protocols: settings.protocols, isLenient: isLenient)
+        source = try ContextSource(rules, logger: logger)
+    }
 
     /// Adds TLS at the end of the channel's pipeline. Call it on the channel's event loop.
     /// - Parameters:
-    ///   - host: the name or address that the server's certificate must carry.
+    ///   - host: the name or address that the server's certificate must carry, unless the settings name another.
     ///   - offersHTTP2: whether `h2` is offered by ALPN.
     ///   - onFailure: gets the error that also goes down the pipeline, before the channel is closed.
     public func secure(
         _ channel: any Channel, host: String, offersHTTP2: Bool = false,
         onFailure: @escaping (TLSError) -> Void = { _ in }
     ) throws {
-        guard let session = SSL_new(context) else { throw TLSError("cannot set up TLS") }
-        SSL_set_connect_state(session)
-        let handler = TLSHandler(owning: session, onFailure: onFailure)
-        if X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host) != 1 {
-            // An empty name would switch the check off.
-            guard !host.isEmpty, SSL_set1_host(session, host) == 1 else { throw TLSError("cannot verify \"\(host)\"") }
-            var name = Array(host.utf8CString)
-            SSL_ctrl(session, SSL_CTRL_SET_TLSEXT_HOSTNAME, Int(TLSEXT_NAMETYPE_host_name), &name)
-        }
-        if offersHTTP2 { SSL_set_alpn_protos(session, "\u{2}h2", 3) }
-        try channel.pipeline.syncOperations.addHandler(handler)
+        let session = try TLSSession(source.current(), offersHTTP2: offersHTTP2)
+        try session.expect(host: settings.serverName ?? host)
+        try channel.pipeline.syncOperations.addHandler(TLSHandler(.client(session, onFailure: onFailure)))
+    }
+
+    /// The name that etcd expects of a server on a local socket: the file's name, without a `:PORT` at its end.
+    public static func host(ofSocket path: String) -> String {
+        let file = path.split(separator: "/").last ?? ""
+        return String(file.prefix { $0 != ":" })
     }
 }

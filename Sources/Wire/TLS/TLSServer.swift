@@ -1,28 +1,102 @@
-import COpenSSL
+import Logging
+import NIOConcurrencyHelpers
 import NIOCore
 
-/// Accepts TLS connections with one certificate. It asks for none from the clients.
-///
-/// `@unchecked Sendable`: the context does not change after `init`, and OpenSSL lets threads share such a context.
-public final class TLSServer: @unchecked Sendable {
-    private let context: OpaquePointer
+/// Accepts TLS connections. Listeners with the same settings share one.
+public final class TLSServer: Sendable {
+    /// The first byte that every TLS client sends. No HTTP request starts with it.
+    public static let firstByte: UInt8 = 0x16
 
-    /// - Parameter identity: the PEM files of the certificate chain and of its key, which has no pass phrase.
-    public init(identity: (certificate: String, key: String)) throws(TLSError) {
-        guard let context = SSL_CTX_new(TLS_server_method()) else { throw TLSError("cannot set up TLS") }
-        self.context = context
-        SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, Int(TLS1_2_VERSION), nil)
-        // TLS 1.2 also has ciphers without forward secrecy.
-        SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20")
-        try loadIdentity(identity, into: context)
+    public let settings: TLSServerSettings
+
+    private let source: ContextSource
+    private let sourceCheck: SourceCheck?
+    /// A handshake costs a millisecond. On an event loop, a thousand of them would hold up the peers' heartbeats.
+    /// Nil computes on the event loop, as an embedded channel needs it.
+    private let workers: Workers?
+    private let logger: Logger?
+    private let rate = NIOLockedValueBox(RejectionRate())
+
+    /// - Parameter logger: gets a line for each rejected connection, at a bounded rate, and for each changed file.
+    /// - Throws: if a file or a setting cannot be used.
+    public convenience init(_ settings: TLSServerSettings, logger: Logger?) throws(TLSError) {
+        let workers = Workers(label: "tls-handshake", threads: min(4, max(1, System.coreCount / 2)))
+        try self.init(settings, logger: logger, workers: workers, resolver: .system)
     }
 
-    deinit { SSL_CTX_free(context) }
+    /// A server that asks for no certificates and logs nothing.
+    /// - Parameter identity: the PEM files of the certificate chain and of its key, which has no pass phrase.
+    public convenience init(identity: (certificate: String, key: String)) throws(TLSError) {
+        let keyPair = TLSKeyPair(certificateFile: identity.certificate, keyFile: identity.key)
+        try self.init(TLSServerSettings(keyPair: keyPair), logger: nil)
+    }
 
-    /// Adds TLS at the end of the channel's pipeline. Call it on the channel's event loop.
-    public func secure(_ channel: any Channel) throws {
-        guard let session = SSL_new(context) else { throw TLSError("cannot set up TLS") }
-        SSL_set_accept_state(session)
-        try channel.pipeline.syncOperations.addHandler(TLSHandler(owning: session) { _ in })
+    init(
+        _ settings: TLSServerSettings, logger: Logger?, workers: Workers?, resolver: SourceCheck.Resolver
+    ) throws(TLSError) {
+        guard settings.verifiesClients || settings.allowedNames == .any else {
+            throw TLSError(
+                .unusableSettings, "allowed names need client certificates; name the file of their authority")
+        }
+        self.settings = settings
+        self.logger = logger
+        self.workers = workers
+        sourceCheck = settings.checksSourceAddress ? SourceCheck(resolver: resolver) : nil
+        let rules = TLSRules(
+            isServer: true, keyPair: settings.keyPair, verifiesPeer: settings.verifiesClients,
+            authoritiesFile: settings.authoritiesFile, revocationsFile: settings.revocationsFile,
+            allowedNames: settings.allowedNames, protocols: settings.protocols)
+        source = try ContextSource(rules, logger: logger)
+    }
+
+    /// Adds TLS to the channel's pipeline. Call it on the channel's event loop.
+    /// - Parameter offersHTTP2: whether `h2` and `http/1.1` are offered by ALPN.
+    public func secure(
+        _ channel: any Channel, offersHTTP2: Bool = false,
+        position: ChannelPipeline.SynchronousOperations.Position = .last
+    ) throws {
+        let handler = TLSHandler(.server(self, offersHTTP2: offersHTTP2))
+        try channel.pipeline.syncOperations.addHandler(handler, position: position)
+    }
+
+    /// Takes a handshake as far as the step's bytes allow. The future never fails.
+    func perform(_ step: HandshakeStep, for eventLoop: any EventLoop) -> EventLoopFuture<HandshakeStep.Outcome> {
+        let promise = eventLoop.makePromise(of: HandshakeStep.Outcome.self)
+        @Sendable func work() {
+            let outcome = shakeHands(step)
+            guard case .success(true) = outcome.result, let sourceCheck, let identity = outcome.session?.identity else {
+                return promise.succeed(outcome)
+            }
+            sourceCheck.check(identity, from: step.source) { error in
+                promise.succeed(error.map { .init(session: outcome.session, result: .failure($0)) } ?? outcome)
+            }
+        }
+        if let workers { workers.submit(work) } else { work() }
+        return promise.futureResult
+    }
+
+    private func shakeHands(_ step: HandshakeStep) -> HandshakeStep.Outcome {
+        var session = step.session
+        guard step.isWorthTaking else { return .init(session: session, result: .success(false)) }
+        let result = Result { () throws(TLSError) in
+            if session == nil { session = try TLSSession(source.current(), offersHTTP2: step.offersHTTP2) }
+            session?.incoming = step.input
+            return try session?.shakeHands() ?? false
+        }
+        return .init(session: session, result: result)
+    }
+
+    /// Logs a rejected connection, with etcd's message and fields.
+    func report(_ error: TLSError, from address: SocketAddress?) {
+        guard let logger, let skipped = rate.withLockedValue({ $0.admit(error.reason, at: .now()) }) else { return }
+        var origin = "a local socket"
+        if let host = address?.ipAddress, let port = address?.port {
+            origin = host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+        }
+        var metadata: Logger.Metadata = [
+            "remote-addr": "\(origin)", "reason": "\(error.reason.rawValue)", "error": "\(error)",
+        ]
+        if skipped > 0 { metadata["skipped"] = "\(skipped)" }
+        logger.warning("rejected connection", metadata: metadata)
     }
 }

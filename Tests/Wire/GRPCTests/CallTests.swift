@@ -37,24 +37,6 @@ import Testing
         }
     }
 
-    @Test func theTransportTellsTheServiceWhoCalls() async throws {
-        final class Identifier: ChannelInboundHandler, Sendable {
-            typealias InboundIn = ByteBuffer
-            func channelActive(context: ChannelHandlerContext) {
-                context.fireUserInboundEventTriggered(ClientIdentified(ClientIdentity(commonName: "alice")))
-                context.fireChannelActive()
-            }
-        }
-        var options = RPCServerOptions()
-        options.prepareTransport = { try $0.pipeline.syncOperations.addHandler(Identifier()) }
-        try await withServer(options) { server in
-            let client = try await server.client()
-            let answer = try await client.unary(path: TestMethod.caller.path, message: [])
-            #expect(answer == Array("alice".utf8))
-            await client.close()
-        }
-    }
-
     @Test func messagesOfAStreamGoBothWaysInOrder() async throws {
         try await withServer { server in
             let client = try await server.client()
