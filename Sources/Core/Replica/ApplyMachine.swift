@@ -4,6 +4,12 @@ public struct AppliedBatch: Sendable {
     public var answers: [Answer] = []
     /// The deliveries for the watches on this member.
     public var deliveries: [WatchDelivery] = []
+    /// The watches whose callers lost their right. They are cancelled; tell their clients after `deliveries`.
+    public var endedWatches: [EndedWatch] = []
+    /// Whether the store's ``AuthState`` may have changed. Share the new one before the answers leave.
+    public var changedAuth = false
+    /// The logins of all members' clients, in log order.
+    public var logins: [GrantedLogin] = []
     /// Members that made their name and client URLs known.
     public var published: [MemberID] = []
     /// The requests by which this member published itself.
@@ -26,8 +32,11 @@ public struct AppliedBatch: Sendable {
 public struct Answer: Sendable {
     public enum Outcome: Sendable {
         case command(CommandOutcome)
-        /// The proposal was admitted under permissions that have changed since; it changed nothing.
-        case authRevisionOld
+        /// The caller may not do this, or an auth command failed. Nothing has changed.
+        case refused(AuthError)
+        /// An auth command succeeded, and left this auth revision.
+        case auth(revision: UInt64)
+        case loggedIn(GrantedLogin)
         /// The members after the change, or why it changed nothing.
         case membership(Result<[MemberAttributes], MembershipError>)
     }
@@ -122,9 +131,11 @@ public struct ApplyMachine<History: HistoryLog> {
     }
 
     /// Replaces the state with that of an installed snapshot. Watches stay and catch up from the new history.
+    /// - Returns: the watches that the new state forbids. They are cancelled.
+    @discardableResult
     public mutating func replaceState(
         _ history: History, applied: LogIndex, term: Term, configuration: ConfState
-    ) throws {
+    ) throws -> [EndedWatch] {
         precondition(applied >= self.applied, "a snapshot at \(applied) is behind the applied \(self.applied)")
         let checkpointInterval = store.leases.checkpointInterval
         try store.replaceHistory(with: history)
@@ -135,6 +146,9 @@ public struct ApplyMachine<History: HistoryLog> {
         self.applied = applied
         appliedTerm = term
         watches.historyReplaced(upTo: store.revision)
+        let forbidden = watches.endForbidden(in: store)
+        for ended in forbidden { watches.cancel(ended.watch) }
+        return forbidden
     }
 
     // MARK: Commands
@@ -163,6 +177,7 @@ public struct ApplyMachine<History: HistoryLog> {
         let events = store.takeEvents()
         batch.counts.countEvents(events)
         if !events.isEmpty { batch.deliveries = try watches.publish(events, from: store) }
+        for ended in batch.endedWatches { watches.cancel(ended.watch) }
         return batch
     }
 
@@ -179,11 +194,33 @@ public struct ApplyMachine<History: HistoryLog> {
         case .members:
             throw ProposalError.misplacedMembershipChange
         case .protocolVersion(let version):
-            guard version > clusterVersion else { return }
-            clusterVersion = try version.checked(bySpeakerOf: spoken)
-            version.recordAsClusters(in: &store.history)
-            batch.clusterVersion = version
+            try raiseVersion(to: version, &batch)
+        case .auth(let command):
+            try raiseVersion(to: .logins, &batch)
+            let outcome = apply(command, into: &batch)
+            answer(proposal, outcome, &batch)
         }
+    }
+
+    private mutating func raiseVersion(to version: ProtocolVersion, _ batch: inout AppliedBatch) throws {
+        guard version > clusterVersion else { return }
+        clusterVersion = try version.checked(bySpeakerOf: spoken)
+        version.recordAsClusters(in: &store.history)
+        batch.clusterVersion = version
+    }
+
+    private mutating func apply(_ command: AuthCommand, into batch: inout AppliedBatch) -> Answer.Outcome {
+        if let error = store.apply(auth: command) { return .refused(error) }
+        if case .login(let name, _, let token) = command {
+            let caller = Caller.simpleToken(name, revision: store.auth.revision)
+            let login = GrantedLogin(caller: caller, token: token, index: applied.next)
+            batch.logins.append(login)
+            return .loggedIn(login)
+        }
+        batch.changedAuth = true
+        // Judge the watches now, because a later entry of this batch may write a key or give the right back.
+        if command.mayTakeRights { batch.endedWatches += watches.endForbidden(in: store) }
+        return .auth(revision: store.auth.revision)
     }
 
     /// Returns true if the proposal was not applied before and its origin still waits for it.
@@ -217,11 +254,25 @@ public struct ApplyMachine<History: HistoryLog> {
         }
     }
 
-    /// Refuses a proposal whose auth revision is not zero. Auth is off, so no other revision is valid.
+    /// Judges the proposal's caller by the state just before its entry, which is the same on every member.
     private func admits(_ proposal: Proposal, _ batch: inout AppliedBatch) -> Bool {
-        if proposal.authRevision == 0 { return true }
-        answer(proposal, .authRevisionOld, &batch)
+        guard let error = refusal(of: proposal) else { return true }
+        answer(proposal, .refused(error), &batch)
         return false
+    }
+
+    private func refusal(of proposal: Proposal) -> AuthError? {
+        guard store.auth.isEnabled else {
+            // Older programs refuse every named caller. While one may be a member, all must do the same.
+            return clusterVersion < .logins && !proposal.caller.isNameless ? .oldRevision : nil
+        }
+        switch proposal.command {
+        case .store(let command): return store.refusal(of: .command(command), by: proposal.caller)
+        case .auth(let command): return store.refusal(of: .auth(command), by: proposal.caller)
+        case .members: return store.refusal(of: .changeMembers, by: proposal.caller)
+        // No request of a client leads to these.
+        case .publish, .protocolVersion: return nil
+        }
     }
 
     private func answer(_ proposal: Proposal, _ outcome: Answer.Outcome, _ batch: inout AppliedBatch) {
@@ -272,7 +323,11 @@ extension ApplyMachine {
         set { watches.nearRevisions = newValue }
     }
 
-    public mutating func createWatch(_ request: WatchRequest) -> Result<WatchID, StoreError> { watches.create(request) }
+    /// Begins a watch if its caller may read the range.
+    public mutating func createWatch(_ request: WatchRequest) -> Result<WatchID, StoreError> {
+        if let error = store.refusal(of: .watch(request.range), by: request.caller) { return .failure(.auth(error)) }
+        return watches.create(request)
+    }
 
     /// See ``WatchHub/quietWatches()``.
     public mutating func quietWatches() -> [WatchID] { watches.quietWatches() }

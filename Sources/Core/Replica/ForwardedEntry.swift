@@ -12,7 +12,7 @@ extension Entry {
             case .members: return false
             // Only a leader raises the cluster's version, and a leader forwards nothing.
             case .protocolVersion: return false
-            case .store, .publish: return true
+            case .store, .publish, .auth: return true
             }
         case .confChange, .confChangeV2:
             guard let change = try? ConfChangeV2(self) else { return false }

@@ -37,32 +37,30 @@ public enum ReplicatedCommand: Sendable {
     case members([MemberListChange])
     /// The cluster speaks this version from here on, if it does not speak a newer one already.
     case protocolVersion(ProtocolVersion)
+    /// Propose it only while ``ApplyMachine/loginsObstacle`` is nil.
+    case auth(AuthCommand)
 }
 
-/// The payload of a normal log entry: a command, its origin and the user who asked for it.
+/// The payload of a normal log entry: a command, its origin and the caller who asked for it.
 ///
-/// Layout, little-endian: format byte (1), origin member (8), request id (8), auth revision (8),
-/// length of the user's name (2) and the name, the command's kind (1), the command. Format 2 is the same with a
+/// Layout, little-endian: format byte (1), origin member (8), request id (8),
+/// the caller (10 and its name), the command's kind (1), the command. Format 2 is the same with a
 /// ``SessionStamp`` behind it; it is written once the cluster speaks ``ProtocolVersion/sessions``.
 public struct Proposal: Sendable {
     /// The member whose client waits for the answer.
     public var origin: MemberID
     public var requestID: RequestID
-    /// The caller and the revision of the auth store that admitted it; checked again at apply,
-    /// since permissions may have changed in between. Empty and zero while auth is off.
-    public var user: String
-    public var authRevision: UInt64
+    /// Every member judges the caller when it applies the entry, because rights may have changed since the proposal.
+    /// A client is anonymous while logins are off.
+    public var caller: Caller
     public var command: ReplicatedCommand
     /// The stamp is nil for a proposal that is never repeated.
     public var stamp: SessionStamp?
 
-    public init(
-        origin: MemberID, requestID: RequestID, user: String = "", authRevision: UInt64 = 0, command: ReplicatedCommand
-    ) {
+    public init(origin: MemberID, requestID: RequestID, caller: Caller = .anonymous, command: ReplicatedCommand) {
         self.origin = origin
         self.requestID = requestID
-        self.user = user
-        self.authRevision = authRevision
+        self.caller = caller
         self.command = command
     }
 
@@ -73,9 +71,10 @@ public struct Proposal: Sendable {
         case publish = 2
         case members = 3
         case protocolVersion = 4
+        case auth = 5
     }
 
-    /// Returns the entry's payload. The user's name must not exceed 65,535 bytes of UTF-8.
+    /// Returns the entry's payload.
     /// - Parameter bytes: an estimate of the command's size.
     public func encoded(commandBytes bytes: Int = 0) -> [UInt8] {
         var out: [UInt8] = []
@@ -89,11 +88,7 @@ public struct Proposal: Sendable {
         out.append(stamp == nil ? Proposal.format : Proposal.stampedFormat)
         out.appendLittleEndian(origin.rawValue)
         out.appendLittleEndian(requestID.rawValue)
-        out.appendLittleEndian(authRevision)
-        let name = user.utf8
-        precondition(name.count <= Int(UInt16.max), "a user's name is bounded before it is proposed")
-        out.appendLittleEndian(UInt16(name.count))
-        out.append(contentsOf: name)
+        caller.encode(into: &out)
         switch command {
         case .store(let command):
             out.append(CommandKind.store.rawValue)
@@ -108,6 +103,9 @@ public struct Proposal: Sendable {
         case .protocolVersion(let version):
             out.append(CommandKind.protocolVersion.rawValue)
             out.appendLittleEndian(version.rawValue)
+        case .auth(let command):
+            out.append(CommandKind.auth.rawValue)
+            command.encode(into: &out)
         }
         stamp?.append(to: &out)
     }
@@ -131,8 +129,7 @@ public struct Proposal: Sendable {
         var reader = ByteReader(UnsafeRawBufferPointer(rebasing: memory[1..<end]))
         origin = MemberID(try reader.integer(UInt64.self))
         requestID = RequestID(try reader.integer(UInt64.self))
-        authRevision = try reader.integer(UInt64.self)
-        user = try reader.string(Int(reader.integer(UInt16.self)))
+        caller = try Caller(decoding: &reader)
         let kind = try reader.integer(UInt8.self)
         switch CommandKind(rawValue: kind) {
         case .store: command = .store(try StoreCommand(decoding: bytes[(end - reader.remaining)..<end]))
@@ -141,6 +138,7 @@ public struct Proposal: Sendable {
             let count = try reader.integer(UInt16.self)
             command = .members(try (0..<count).map { _ in try MemberListChange(decoding: &reader) })
         case .protocolVersion: command = .protocolVersion(ProtocolVersion(try reader.integer(UInt16.self)))
+        case .auth: command = .auth(try AuthCommand(decoding: reader.rest()))
         case nil: throw ProposalError.unknownCommand(kind)
         }
     }
@@ -155,6 +153,7 @@ public enum ProposalError: Error, Equatable, CustomStringConvertible {
     /// A change of the members stands outside a configuration change, or disagrees with the one that carries it.
     case misplacedMembershipChange
     case invalidStamp
+    case unknownCaller
 
     public var description: String {
         switch self {
@@ -166,6 +165,8 @@ public enum ProposalError: Error, Equatable, CustomStringConvertible {
             "a log entry holds a command of kind \(kind), which this version does not know; run the version that wrote it"
         case .misplacedMembershipChange: "a log entry changes the members otherwise than it changes the configuration"
         case .invalidStamp: "a log entry counts itself among a member's proposals in a way that cannot be"
+        case .unknownCaller:
+            "a log entry has a kind of caller that this version does not know; run the version that wrote it"
         }
     }
 }
@@ -213,8 +214,6 @@ extension ByteReader {
     }
 
     mutating func string(_ count: Int) throws -> String {
-        // Most proposals have no user, and validating UTF-8 takes longer than decoding all the rest.
-        if count == 0 { return "" }
         guard let field = slice(count) else { throw ProposalError.truncated }
         guard let text = String(validating: field, as: UTF8.self) else {
             throw ProposalError.invalidText

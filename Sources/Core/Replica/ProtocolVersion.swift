@@ -14,8 +14,10 @@ public struct ProtocolVersion: Hashable, Comparable, Sendable, CustomStringConve
     public static let first = ProtocolVersion(1)
     /// Proposals carry a ``SessionStamp``, so that one that was made twice is applied once.
     public static let sessions = ProtocolVersion(2)
+    /// The log holds auth commands, and proposals name their callers.
+    public static let logins = ProtocolVersion(3)
     /// The newest version that this program speaks.
-    public static let current = sessions
+    public static let current = logins
 }
 
 /// The cluster has agreed on a version that this program does not speak.

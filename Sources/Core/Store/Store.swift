@@ -16,10 +16,12 @@
 /// One thread owns a store. Others read through a `StoreView`.
 ///
 /// The folders follow the diagram: `Commands`, `Index`, `History`, `Leases`, `Ranges` and `Watches`. `Maintenance` has compaction, alarms
-/// and hashes. They are one module, because every request passes several of them and the compiler optimises within a module best.
+/// and hashes, and `Auth` has users, roles and the function that decides who may do what. They are one module, because every request passes several of them and the compiler optimises within a module best.
 public struct Store<History: HistoryLog> {
     public var history: History
     var core: StoreCore
+    /// The users and roles. The store does not consult them itself: its owner asks ``refusal(of:by:)`` first.
+    public private(set) var auth: AuthState
 
     /// Rebuilds the index, the leases and the marks from what the history holds.
     ///
@@ -27,6 +29,7 @@ public struct Store<History: HistoryLog> {
     /// - Throws: what the history throws; `CodecError` for a record that is none.
     public init(history: History, cacheBytes: Int = 64 << 20) throws {
         self.history = history
+        auth = try AuthState(notesOf: history)
         core = StoreCore()
         core.cacheLimit = cacheBytes
         try core.rebuild(from: history)
@@ -73,6 +76,21 @@ public struct Store<History: HistoryLog> {
         }
         writeNotes()
         return outcome
+    }
+
+    /// Applies an auth command. It leaves the store's revision alone, and no alarm forbids it.
+    /// - Returns: nil, or why the command changed nothing.
+    public mutating func apply(auth command: AuthCommand) -> AuthError? {
+        let (wasEnabled, formerRevision) = (auth.isEnabled, auth.revision)
+        var changes = AuthState.Changes()
+        if let error = auth.apply(command, &changes) { return error }
+        if auth.isEnabled != wasEnabled || auth.revision != formerRevision { auth.record(changes, in: &history) }
+        return nil
+    }
+
+    /// Decides a request by the present users, roles and leases; nil if it is permitted.
+    public func refusal(of request: AccessRequest, by caller: Caller) -> AuthError? {
+        auth.isEnabled ? auth.refusal(of: request, by: caller, leases: core.leases) : nil
     }
 
     // Apart from `apply`, so that the closure borrows the history while the core is changed.

@@ -20,7 +20,6 @@ extension GRPCStatus {
     package static let leaseTTLTooLarge = GRPCStatus(.outOfRange, "etcdserver: too large lease TTL")
     package static let emptyKey = GRPCStatus(.invalidArgument, "etcdserver: key is not provided")
     package static let authNotEnabled = GRPCStatus(.failedPrecondition, "etcdserver: authentication is not enabled")
-    package static let oldAuthRevision = GRPCStatus(.invalidArgument, "etcdserver: revision of auth store is old")
     package static let answerTooLarge = GRPCStatus(
         .resourceExhausted, "the answer is larger than 2 GiB; ask for less at once, with a limit or a narrower range")
     /// The error with which grpc's own servers answer a request that cannot be decoded.
@@ -41,9 +40,29 @@ extension GRPCStatus {
             case .corrupt: .dataLoss
             case .leaseNotFound: .notFound
             case .leaseExists, .notPrimary: .failedPrecondition
+            case .auth(let error): GRPCStatus(error).code
             }
         self.init(code, error.message)
     }
+
+    package init(_ error: AuthError) {
+        let code: Code =
+            switch error {
+            case .userEmpty, .roleEmpty, .authenticationFailed, .permissionNotGiven, .invalidManagement, .oldRevision,
+                .nameTooLong, .hashTooLong:
+                .invalidArgument
+            case .rootUserMissing, .rootRoleMissing, .userExists, .userNotFound, .roleExists, .roleNotFound,
+                .roleNotGranted, .permissionNotGranted, .notEnabled, .tooManyUsers, .tooManyRoles, .tooManyRolesOfUser,
+                .roleTooLarge, .tooManyHeldPermissions:
+                .failedPrecondition
+            case .permissionDenied: .permissionDenied
+            case .invalidToken: .unauthenticated
+            case .noPasswordUser, .passwordTooLong: .unknown
+            }
+        self.init(code, error.message)
+    }
+
+    package init(_ obstacle: LoginsObstacle) { self.init(.failedPrecondition, obstacle.message) }
 
     package init(_ error: MembershipError) {
         switch error {

@@ -29,7 +29,7 @@
 public enum PeerProtocol {
     /// The newest version of the protocol between members that is spoken here. It grows with every change of what they say to
     /// each other, in messages or by the log; which version knows what is the replica's matter.
-    public static let version: UInt16 = 2
+    public static let version: UInt16 = 3
     /// The lowest that is still understood.
     static let lowestVersion: UInt16 = 1
 }

@@ -84,7 +84,7 @@ extension MemberLife {
                 cluster.reply(answer.requestID, outcome, revision: answer.revision, from: self)
             case .membership(.success): cluster.answerOperator(answer.requestID, refusal: nil)
             case .membership(.failure(let error)): cluster.answerOperator(answer.requestID, refusal: error)
-            case .authRevisionOld: break
+            case .refused, .auth, .loggedIn: break
             }
         }
         deliver(batch.deliveries)

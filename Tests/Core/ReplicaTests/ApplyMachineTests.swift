@@ -10,10 +10,10 @@ import Testing
         try ApplyMachine(id: us, history: history, applied: .zero, term: .zero, configuration: ConfState())
     }
 
-    private func put(_ index: UInt64, _ key: String, by origin: MemberID, authRevision: UInt64 = 0) -> Entry {
+    private func put(_ index: UInt64, _ key: String, by origin: MemberID, caller: Caller = .anonymous) -> Entry {
         let command = StoreCommand.put(PutCommand(key: Array(key.utf8), value: Array("v\(index)".utf8)))
         let proposal = Proposal(
-            origin: origin, requestID: RequestID(index), authRevision: authRevision, command: .store(command))
+            origin: origin, requestID: RequestID(index), caller: caller, command: .store(command))
         return Entry(term: Term(1), index: LogIndex(index), payload: proposal.encoded())
     }
 
@@ -32,10 +32,10 @@ import Testing
         #expect(batch.answers.isEmpty && machine.store.revision == 1 && machine.applied == LogIndex(1))
     }
 
-    @Test func aProposalAdmittedUnderOtherPermissionsChangesNothing() throws {
+    @Test func aNamedCallerIsRefusedWhileOlderProgramsWouldRefuseIt() throws {
         var machine = try machine()
-        let batch = try machine.apply([put(1, "a", by: us, authRevision: 4)])
-        guard case .authRevisionOld = try #require(batch.answers.first).outcome else {
+        let batch = try machine.apply([put(1, "a", by: us, caller: .signedToken("ann", revision: 4))])
+        guard case .refused(.oldRevision) = try #require(batch.answers.first).outcome else {
             Issue.record("the proposal was carried out")
             return
         }

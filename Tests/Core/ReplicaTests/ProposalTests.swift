@@ -24,7 +24,8 @@ import Testing
         let plain =
             commands.map {
                 Proposal(
-                    origin: MemberID(1), requestID: RequestID(2), user: "ann", authRevision: 3, command: .store($0))
+                    origin: MemberID(1), requestID: RequestID(2), caller: .signedToken("ann", revision: 3),
+                    command: .store($0))
             }
             + [
                 Proposal(origin: MemberID(.max), requestID: RequestID(.max), command: .publish(member)),
@@ -49,7 +50,7 @@ import Testing
             let bytes = proposal.encoded()
             let read = try Proposal(decoding: bytes)
             #expect(read.origin == proposal.origin && read.requestID == proposal.requestID)
-            #expect(read.user == proposal.user && read.authRevision == proposal.authRevision)
+            #expect(read.caller == proposal.caller)
             #expect(read.stamp == proposal.stamp)
             switch (read.command, proposal.command) {
             case (.store(let a), .store(let b)): #expect(a == b)

@@ -42,7 +42,7 @@ import Testing
         }
         #expect(cluster[leader].consensus.leadership.isLeader)
         try cluster.agreeOnVersion()
-        #expect(versions(cluster) == [2, 2, 2])
+        #expect(versions(cluster) == [3, 3, 3])
         try cluster.put(20, on: 3, "k")
         #expect(cluster[1].entries.last.flatMap { ProposalHead($0) }?.requestID == RequestID(20))
         #expect(try cluster[1].apply.digest() == cluster[3].apply.digest())

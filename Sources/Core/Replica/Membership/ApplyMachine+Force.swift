@@ -14,7 +14,7 @@ extension ApplyMachine {
         guard isLearner || configuration.voters.contains(id) else { return nil }
         let removals = members.filter { $0.id != id }.map { MemberListChange.remove($0.id) }
         for change in (isLearner ? [.promote(id)] : []) + removals {
-            let proposal = MembershipProposal(requestID: RequestID(0), changes: [change])
+            let proposal = MembershipProposal(requestID: RequestID(0), caller: .member, changes: [change])
             entries.append(try force(proposal.confChange(origin: .none), term: term))
         }
         return entries

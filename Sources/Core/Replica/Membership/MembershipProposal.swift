@@ -20,23 +20,20 @@ public enum MemberListChange: Sendable, Equatable {
 public struct MembershipProposal: Sendable, Equatable {
     public var requestID: RequestID
     /// As in ``Proposal``.
-    public var user: String
-    public var authRevision: UInt64
+    public var caller: Caller
     /// A single change is made directly. Several are made together, through a joint configuration. (Dissertation, 4.3.)
     public var changes: [MemberListChange]
 
-    public init(requestID: RequestID, user: String = "", authRevision: UInt64 = 0, changes: [MemberListChange]) {
+    public init(requestID: RequestID, caller: Caller = .anonymous, changes: [MemberListChange]) {
         precondition(!changes.isEmpty && changes.count <= Int(UInt16.max), "a proposal changes something, and not all")
         self.requestID = requestID
-        self.user = user
-        self.authRevision = authRevision
+        self.caller = caller
         self.changes = changes
     }
 
     /// Returns the configuration change that carries this proposal.
     func confChange(origin: MemberID) -> ConfChangeV2 {
-        let proposal = Proposal(
-            origin: origin, requestID: requestID, user: user, authRevision: authRevision, command: .members(changes))
+        let proposal = Proposal(origin: origin, requestID: requestID, caller: caller, command: .members(changes))
         return ConfChangeV2(changes: changes.map(\.memberChange), context: proposal.encoded())
     }
 }

@@ -18,6 +18,8 @@ public enum StoreError: Error, Sendable, Equatable, Hashable {
     case notPrimary
     /// A watch of a range that no key can be in.
     case emptyWatchRange
+    /// The caller may not make the request.
+    case auth(AuthError)
 
     public var message: String {
         switch self {
@@ -36,6 +38,7 @@ public enum StoreError: Error, Sendable, Equatable, Hashable {
         case .leaseTTLTooLarge: "etcdserver: too large lease TTL"
         case .notPrimary: "etcdserver: not leader"
         case .emptyWatchRange: "watcher range is empty"
+        case .auth(let error): error.message
         }
     }
 }

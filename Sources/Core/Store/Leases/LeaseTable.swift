@@ -20,8 +20,20 @@ public struct LeaseTable: Sendable {
         /// From the last checkpoint, 0 for none.
         var remainingTTL: Int64
         var keys: Set<[UInt8]> = []
+        /// No key that was ever attached is outside these. They only speed up checks of access, so members may differ.
+        var bounds: (least: [UInt8], greatest: [UInt8])?
 
         var secondsToRun: Int64 { remainingTTL > 0 ? remainingTTL : ttl }
+
+        mutating func attach(_ key: [UInt8]) {
+            keys.insert(key)
+            guard let (least, greatest) = bounds else {
+                bounds = (key, key)
+                return
+            }
+            if compareBytes(key, least) < 0 { bounds = (key, greatest) }
+            if compareBytes(key, greatest) > 0 { bounds = (least, key) }
+        }
     }
 
     private(set) var leases: [Int64: Lease] = [:]
@@ -68,7 +80,7 @@ public struct LeaseTable: Sendable {
     }
 
     mutating func attach(_ key: [UInt8], to id: Int64) {
-        leases[id]?.keys.insert(key)
+        leases[id]?.attach(key)
         leaseOfKey[key] = id
     }
 

@@ -16,11 +16,13 @@ public struct WatchRequest: Sendable, Equatable {
     public var previousKV: Bool
     /// The client wants to hear of the revision when nothing happens. For the caller; see `WatchHub.quietWatches`.
     public var progressNotify: Bool
+    /// The watch ends when this caller may no longer read the range.
+    public var caller: Caller
 
     /// As the API: an empty key stands for the key of one byte 0.
     public init(
         key: [UInt8], rangeEnd: [UInt8] = [], startRevision: Int64 = 0, noPut: Bool = false, noDelete: Bool = false,
-        previousKV: Bool = false, progressNotify: Bool = false
+        previousKV: Bool = false, progressNotify: Bool = false, caller: Caller = .anonymous
     ) {
         range = KeyRange(key: key.isEmpty ? [0] : key, rangeEnd: rangeEnd)
         self.startRevision = startRevision
@@ -28,7 +30,14 @@ public struct WatchRequest: Sendable, Equatable {
         self.noDelete = noDelete
         self.previousKV = previousKV
         self.progressNotify = progressNotify
+        self.caller = caller
     }
+}
+
+/// A watch that was cancelled because its caller lost the right to it.
+public struct EndedWatch: Sendable, Equatable {
+    public var watch: WatchID
+    public var reason: AuthError
 }
 
 /// A message for one watch.
@@ -87,9 +96,12 @@ public struct WatchHub: Sendable {
         var wasTold = false
         /// Its place in `waiting`; -1 when it is not there.
         var place = -1
+        /// The revision at which its caller lost the right to it. Later events are withheld until it is cancelled.
+        var lastPermitted = Int64.max
 
         func wants(_ event: StoreEvent) -> Bool {
-            event.revision.main >= next && !(event.isDelete ? request.noDelete : request.noPut)
+            event.revision.main >= next && event.revision.main <= lastPermitted
+                && !(event.isDelete ? request.noDelete : request.noPut)
         }
     }
 
@@ -152,6 +164,21 @@ public struct WatchHub: Sendable {
         watches[slot] = nil
         freeSlots.append(slot)
         return true
+    }
+
+    /// Finds the watches whose callers may no longer read their ranges, and withholds all later events from them.
+    /// Publish the earlier events, and then cancel these watches.
+    public mutating func endForbidden<History>(in store: Store<History>) -> [EndedWatch] {
+        guard store.auth.isEnabled else { return [] }
+        var ended: [EndedWatch] = []
+        for slot in watches.indices {
+            guard let watch = watches[slot], watch.lastPermitted == .max,
+                let reason = store.refusal(of: .watch(watch.request.range), by: watch.request.caller.ofRunningStream)
+            else { continue }
+            watches[slot]?.lastPermitted = store.revision
+            ended.append(EndedWatch(watch: watch.id, reason: reason))
+        }
+        return ended.sorted { $0.watch < $1.watch }
     }
 
     /// True if everything published so far was delivered to the watch (or did not concern it).

@@ -51,7 +51,7 @@ extension ApplyDriver {
         let entries = commands.map { command in
             nextInternalCount += 1
             let call = CallID(loop: CallID.internalLoop, count: nextInternalCount)
-            let proposal = Proposal(origin: id, requestID: call.requestID, command: command)
+            let proposal = Proposal(origin: id, requestID: call.requestID, caller: .member, command: command)
             return ProposedEntry(requestID: call.requestID, payload: proposal.encoded(), leadingTerm: leadingTerm)
         }
         consensus.enqueue(.proposals(entries))

@@ -311,7 +311,8 @@ final class ApplyDriver: TurnWorker {
             let body: LoopAnswer.Body =
                 switch answer.outcome {
                 case .command(let outcome): .command(outcome)
-                case .authRevisionOld: .failed(.oldAuthRevision)
+                case .refused(let error): .failed(GRPCStatus(error))
+                case .auth, .loggedIn: .failed(.wrongAnswer)
                 case .membership(.success(let members)): .members(members)
                 case .membership(.failure(let error)): .membersUnchanged(error)
                 }
