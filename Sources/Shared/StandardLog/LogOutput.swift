@@ -15,7 +15,7 @@ final class LogOutput: Sendable {
     static let standardError: LogOutput = {
         let output = LogOutput(descriptor: STDERR_FILENO)
         // The last lines of a program often say why it ends.
-        atexit { LogOutput.standardError.flush(within: .seconds(2)) }
+        atexit { StandardLog.flush() }
         return output
     }()
 
@@ -29,6 +29,7 @@ final class LogOutput: Sendable {
     }
 
     private let descriptor: Int32
+    private let file: LogFile?
     private let mostBytes: Int
     private let retryInterval: Duration
     private let state = Mutex(State())
@@ -38,8 +39,12 @@ final class LogOutput: Sendable {
     /// - Parameters:
     ///   - mostBytes: how much may wait for a slow reader.
     ///   - retryInterval: after which the thread tries again to say that lines were lost, if nothing else is logged.
-    init(descriptor: Int32, mostBytes: Int = 4 << 20, retryInterval: Duration = .seconds(10)) {
+    ///   - file: the file that has this descriptor, if it is to be rotated.
+    init(
+        descriptor: Int32, file: LogFile? = nil, mostBytes: Int = 4 << 20, retryInterval: Duration = .seconds(10)
+    ) {
         self.descriptor = descriptor
+        self.file = file
         self.mostBytes = mostBytes
         self.retryInterval = retryInterval
         // A thread of its own: a write that does not return would permanently take a thread from a pool.
@@ -92,7 +97,10 @@ final class LogOutput: Sendable {
                 state = State(isClosed: taken.isClosed)
                 return taken
             }
-            for line in taken.lines { writer.write(line) }
+            for line in taken.lines {
+                file?.makeRoom(for: line.count)
+                writer.write(line)
+            }
             if taken.refused > 0 { writer.lose(taken.refused, reason: "the log's reader is too slow") }
             writer.reportLostLines()
             for flush in taken.flushes { flush.signal() }
@@ -130,10 +138,10 @@ private struct LineWriter {
 
     mutating func reportLostLines() {
         guard lost > 0 else { return }
-        let report = JSONLine(
+        let report = LogLine(
             level: .warning, caller: "\(#fileID):\(#line)", message: "lines of this log were lost",
             metadata: ["lines": "\(lost)", "reason": "\(reason)"])
-        if let error = put(Array(report.text.utf8)) { reason = error } else { lost = 0 }
+        if let error = put(Array(report.text(as: StandardLog.format).utf8)) { reason = error } else { lost = 0 }
     }
 
     /// - Returns: why it could not be written; nil if it is.

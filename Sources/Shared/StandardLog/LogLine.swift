@@ -1,8 +1,8 @@
 import Foundation
 import Logging
 
-/// A line of the log: a JSON object with etcd's field names.
-struct JSONLine {
+/// A line of the log, with etcd's field names.
+struct LogLine {
     var level: Logger.Level
     /// Where in the program it comes from: `Server/Member.swift:42`.
     var caller: String
@@ -10,12 +10,19 @@ struct JSONLine {
     var metadata: Logger.Metadata
 
     /// With the present time, and a newline at its end.
-    var text: String {
-        var line = #"{"level":"\#(levelName)","ts":"\#(timestamp)","caller":"\#(caller)","msg":\#(quoted(message))"#
-        for (key, value) in metadata.sorted(by: { $0.key < $1.key }) {
-            line += ",\(quoted(key)):\(quoted("\(value)"))"
+    func text(as format: LogSettings.Format) -> String {
+        let fields = metadata.sorted { $0.key < $1.key }.map { (quoted($0.key), quoted("\($0.value)")) }
+        switch format {
+        case .json:
+            let head = #"{"level":"\#(levelName)","ts":"\#(timestamp)","caller":"\#(caller)","msg":\#(quoted(message))"#
+            return head + fields.map { ",\($0):\($1)" }.joined() + "}\n"
+        case .console:
+            // A message may quote a client, who must not be able to start a line of its own.
+            let hasControls = message.unicodeScalars.contains { $0.value < 0x20 }
+            var columns = [timestamp, levelName, caller, hasControls ? quoted(message) : message]
+            if !fields.isEmpty { columns.append("{" + fields.map { "\($0): \($1)" }.joined(separator: ", ") + "}") }
+            return columns.joined(separator: "\t") + "\n"
         }
-        return line + "}\n"
     }
 
     private var levelName: String {
