@@ -118,7 +118,7 @@ addWing(
         .target(name: "TextFile"),
         .target(name: "SizeText"),
         .target(name: "TimeText"),
-        .target(name: "StandardLog", dependencies: ["MonotonicWait", logging]),
+        .target(name: "StandardLog", dependencies: ["CZlib", "MonotonicWait", logging]),
         .testTarget(name: "AtomicFilesTests", dependencies: ["AtomicFiles"]),
         .testTarget(name: "DigestsTests", dependencies: ["Digests"]),
         .testTarget(name: "HostPortTests", dependencies: ["HostPort", "SeededRandom"]),
@@ -187,7 +187,9 @@ addWing(
             ] + nio),
         .target(
             name: "GulpdFlags",
-            dependencies: ["HostPort", "SizeText", "GoValues", "MemberIdentity", "Release", "TextFile", yams]),
+            dependencies: [
+                "HostPort", "SizeText", "GoValues", "MemberIdentity", "Release", "StandardLog", "TextFile", "TLS", yams,
+            ]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
         .target(
@@ -213,7 +215,7 @@ addWing(
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime", "SeededRandom"] + nio),
         .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),
         .testTarget(name: "MemberIdentityTests", dependencies: ["MemberIdentity"]),
-        .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags", "HostPort"]),
+        .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags", "HostPort", "StandardLog", "TLS"]),
     ])
 
 addWing(

@@ -1,13 +1,11 @@
-import GoValues
 import TextFile
 import Yams
 
 extension Settings {
-    /// Reads a configuration file in etcd's form: a YAML mapping whose keys are the names of flags, and two mappings
-    /// for TLS, `client-transport-security` and `peer-transport-security`, whose keys are the flags' without prefix.
+    /// Reads a configuration file in etcd's form: a YAML mapping whose keys are the names of flags or of ``FileSections``.
     ///
-    /// A key without a value is as good as not there. etcd passes over keys it does not know; here they are refused,
-    /// because they are settings that somebody wanted.
+    /// A key without a value counts as absent. etcd ignores keys that it does not know; here they are refused, because
+    /// a mistyped key could switch a protection off.
     static func readFile(_ bytes: [UInt8], path: String) throws(ConfigurationError) -> Settings {
         let text: String
         do { text = JSONText.asYAML(try TextFile.decode(bytes)) } catch {
@@ -24,23 +22,26 @@ extension Settings {
         guard let mapping = root.mapping else {
             throw ConfigurationError("configuration file \(path) must be a mapping of settings, as in \"name: m1\"")
         }
+        try settings.read(mapping, under: "", path: path)
+        return settings
+    }
+
+    /// - Parameter prefix: the keys of the enclosing sections, each followed by a dot.
+    private mutating func read(_ mapping: Node.Mapping, under prefix: String, path: String) throws(ConfigurationError) {
         for (keyNode, value) in mapping {
-            let key = keyNode.string ?? ""
-            let prefix = ["client-transport-security": "", "peer-transport-security": "peer-"][key]
-            guard let prefix else {
-                try settings.set(fileKey: key, flag: key, value, path: path)
-                continue
-            }
-            if isNull(value) { continue }
-            guard let section = value.mapping else {
-                throw ConfigurationError("\(key) in \(path) must be a mapping")
-            }
-            for (nestedNode, value) in section {
-                let nested = nestedNode.string ?? ""
-                try settings.set(fileKey: "\(key).\(nested)", flag: prefix + nested, value, path: path)
+            let key = prefix + (keyNode.string ?? "")
+            if FileSections.names.contains(key) {
+                if Self.isNull(value) { continue }
+                guard let section = value.mapping else {
+                    throw ConfigurationError("\(key) in \(path) must be a mapping")
+                }
+                try read(section, under: key + ".", path: path)
+            } else if let reason = FileSections.idleKeys[key] {
+                if Self.asksForSomething(value) { warnings.append("\(key) in \(path) changes nothing: \(reason)") }
+            } else {
+                try set(fileKey: key, flag: FileSections.flagNames[key] ?? key, value, path: path)
             }
         }
-        return settings
     }
 
     private static func notYAML(_ text: String, _ error: any Error, path: String) -> ConfigurationError {
@@ -58,7 +59,6 @@ extension Settings {
     private mutating func set(
         fileKey key: String, flag name: String, _ node: Node, path: String
     ) throws(ConfigurationError) {
-        if name == "debug" { return try setDebug(node, path: path) }
         guard let flag = Flag.named(name), flag.kind != .ignored, name != "config-file", name != "version" else {
             throw ConfigurationError(
                 "unknown setting \"\(key)\" in \(path); the keys are the flags' names, which gulpd --help lists")
@@ -75,7 +75,8 @@ extension Settings {
             throw ConfigurationError("\(key) in \(path) must be a plain value")
         }
         // An empty string in the file stands for "not set", as it does for etcd.
-        if text.isEmpty { return }
+        // Only for the kind of token does it mean something: that none is issued.
+        if text.isEmpty, name != "auth-token" { return }
         try set(flag, Self.flagText(text, flag.kind), from: .file(key: key, path: path))
     }
 
@@ -91,12 +92,9 @@ extension Settings {
         }
     }
 
-    /// etcd's sample files had this key until `log-level` took its place.
-    private mutating func setDebug(_ node: Node, path: String) throws(ConfigurationError) {
-        let text = Self.isNull(node) ? "" : Self.flagText(node.scalar?.string ?? "", .boolean)
-        guard text.isEmpty || (try? GoSyntax.bool(text)) == false else {
-            throw ConfigurationError("debug in \(path) is no setting any more; write log-level: debug")
-        }
+    private static func asksForSomething(_ node: Node) -> Bool {
+        guard let scalar = node.scalar else { return node.sequence?.isEmpty != true }
+        return !isNull(node) && !["", "0", "false"].contains(flagText(scalar.string, .boolean))
     }
 
     private static func isNull(_ node: Node) -> Bool {

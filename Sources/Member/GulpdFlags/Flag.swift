@@ -13,6 +13,8 @@ struct Flag: Sendable {
         /// As the system has it, whose names need not be UTF-8 (``SystemText``).
         case path
         case urls
+        /// URLs, or nothing.
+        case optionalURLs
         case choice([String])
         /// A flag of etcd's first versions that it still takes and ignores.
         case ignored
@@ -25,10 +27,26 @@ struct Flag: Sendable {
     let help: String?
     /// Values that ask for what happens anyway, beside the default.
     var equivalents: [String] = []
-    /// Why any value may be taken though it changes nothing here; the log says so. nil when it is served or refused.
+    /// Why any value is accepted though it changes nothing here; the log says so. nil when it is served or refused.
     var idleReason: String?
     /// Whether the values of a repeated flag are joined by commas. Otherwise the last value counts.
     var accumulates = false
+    /// Why a value other than the default is refused, and the fix. nil when it is served or ignored.
+    var refusalReason: String?
+    /// Whether the flag is also known with `experimental-` before its name.
+    var hasExperimentalName = false
+
+    /// The same flag, also known with `experimental-` before its name.
+    var onceExperimental: Flag {
+        var flag = self
+        flag.hasExperimentalName = true
+        return flag
+    }
+
+    /// The flag under its name with `experimental-`; nil if it has none.
+    var experimentalForm: Flag? {
+        hasExperimentalName ? Flag("experimental-\(name)", kind, defaultText) : nil
+    }
 
     var isServed: Bool { help != nil }
 
@@ -54,7 +72,8 @@ struct Flag: Sendable {
             } catch {
                 return error.isOutOfRange ? "value out of range" : "parse error"
             }
-        case .urls:
+        case .optionalURLs where value.isEmpty: return nil
+        case .urls, .optionalURLs:
             do throws(MemberURLError) {
                 _ = try MemberURL.list(value)
                 return nil
@@ -74,7 +93,7 @@ struct Flag: Sendable {
                 return false
             }
             return given == usual
-        case .text, .path, .urls, .choice: return false
+        case .text, .path, .urls, .optionalURLs, .choice: return false
         }
     }
 

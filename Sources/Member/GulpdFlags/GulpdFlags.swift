@@ -8,10 +8,9 @@ import Release
 ///                                          ├──▶ settings by flag name ──▶ MemberConfiguration
 ///     --config-file ─ YAML, etcd's keys ───┘ (when given, nothing else is looked at)
 ///
-/// The flags, their defaults and their spelling are those of etcd 3.5, so that a unit file or a manifest written for
-/// etcd starts a member here. One table lists them all (`Flag.all`). A flag that has no effect here is accepted, and
-/// the log says why. A flag that is not served is accepted at its default. Any other value is an error that names the
-/// flag, because a silently ignored setting is worse than a refusal.
+/// The flags, their defaults and their spelling are those of etcd 3.5 and 3.6, so that a unit file or a manifest written
+/// for etcd starts a member here. One table lists them all (`Flag.all`). A flag that has no effect here is accepted, and
+/// the log says why. A flag is refused only if ignoring it would be unsafe (docs/decisions/050).
 ///
 /// Paths are bytes and stay what they are, in whatever encoding (``SystemText``).
 ///

@@ -1,4 +1,5 @@
 import MemberIdentity
+import StandardLog
 
 /// Everything a member can be told, with etcd's defaults. `resolve` fills it from flags, environment and file; a
 /// program or a test may also build it directly, and call `check()` itself.
@@ -21,6 +22,29 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var advertiseClientURLs: [MemberURL]
     public var listenPeerURLs: [MemberURL]
     public var initialAdvertisePeerURLs: [MemberURL]
+    /// If there are any, they serve HTTP, and ``listenClientURLs`` serve only gRPC.
+    public var listenClientHTTPURLs: [MemberURL] = []
+    /// They serve only `/metrics` and the health pages.
+    public var listenMetricsURLs: [MemberURL] = []
+    /// Every URL on which ``clientTLS`` applies.
+    public var allClientURLs: [MemberURL] { listenClientURLs + listenClientHTTPURLs + listenMetricsURLs }
+    /// Whether listeners set SO_REUSEPORT.
+    public var reusesPorts = false
+    /// Whether the API is served as JSON too.
+    public var servesJSON = true
+    /// The web pages that may call.
+    public var browsers = BrowserPolicy()
+
+    /// TLS towards clients.
+    public var clientTLS = TransportSecurity()
+    /// TLS between members.
+    public var peerTLS = TransportSecurity(checksSourceAddress: true)
+    /// How long a certificate is valid that the member makes itself, in years of 365 days.
+    public var selfSignedCertificateYears = 1
+    /// Tokens and password hashes.
+    public var logins = LoginSettings()
+    /// When the members compare their data.
+    public var corruptionChecks = CorruptionCheckSettings()
 
     public var initialCluster: InitialCluster
     /// Why the list that was given for it is none. A member that has data does not look at it; `checkFounding()` tells the others.
@@ -38,6 +62,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var electionTimeoutMilliseconds: Int
     /// Entries applied between two snapshots.
     public var snapshotCount: Int
+    /// Entries that stay in the log before a snapshot, for slow followers.
+    public var catchUpEntries = 5000
     public var catchUp = CatchUpSettings()
     public var maxRequestBytes: Int
     public var maxTransactionOperations: Int
@@ -58,9 +84,13 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var clientPings = ClientPings()
 
     public var logLevel: LogLevel
+    /// The log's format and outputs.
+    public var log = LogSettings()
 
     /// The agent that runs beside the member, or in its place; nil for none.
     public var agent: AgentSettings?
+    /// How this gulpd's own clients connect to the store.
+    public var storeAccess = StoreAccessSettings()
 
     /// Whether a member of the store runs in this gulpd.
     public var runsMember: Bool { agent?.endpoints == nil }
@@ -121,15 +151,27 @@ public struct MemberConfiguration: Hashable, Sendable {
         try check(advertiseClientURLs, of: "advertise-client-urls") { url throws(MemberURLError) in
             try url.checkReachable()
         }
-        // Clients may be advertised a proxy that speaks TLS; what this member itself listens on or dials cannot.
-        try refuseTLS(listenPeerURLs + listenClientURLs)
+        try checkFurtherListeners()
+        try clientTLS.checkListening(on: allClientURLs, as: .client)
+        try peerTLS.checkListening(on: listenPeerURLs, as: .peer)
         try checkTimes()
         try checkAgentAddress()
     }
 
-    private func refuseTLS(_ urls: [MemberURL]) throws(ConfigurationError) {
-        guard let url = urls.first(where: \.scheme.isSecure) else { return }
-        throw ConfigurationError("\(url): TLS is not served yet by gulpd \(VersionText.own); use http")
+    private func checkFurtherListeners() throws(ConfigurationError) {
+        var earlier = [("listen-client-urls", listenClientURLs), ("listen-peer-urls", listenPeerURLs)]
+        let further = [("listen-client-http-urls", listenClientHTTPURLs), ("listen-metrics-urls", listenMetricsURLs)]
+        for (flag, urls) in further where !urls.isEmpty {
+            try check(urls, of: flag) { url throws(MemberURLError) in try url.checkBindable() }
+            for url in urls where url.port != 0 || url.scheme.isLocalSocket {
+                for (other, taken) in earlier
+                where taken.contains(where: { $0.host == url.host && $0.port == url.port }) {
+                    throw ConfigurationError(
+                        "cannot bind both --\(other) and --\(flag) on the same url \(url); give each its own port")
+                }
+            }
+            earlier.append((flag, urls))
+        }
     }
 
     private func checkTimes() throws(ConfigurationError) {
@@ -171,7 +213,6 @@ public struct MemberConfiguration: Hashable, Sendable {
     /// A name and an address are taken for the same host here, since only a resolver could tell.
     public func checkFounding() throws(ConfigurationError) {
         if let initialClusterMistake { throw initialClusterMistake }
-        try refuseTLS(initialAdvertisePeerURLs + initialCluster.members.flatMap(\.peerURLs))
         guard initialCluster[name] != nil else {
             throw ConfigurationError(
                 "couldn't find local name \"\(name)\" in the initial cluster configuration \(initialCluster.text); "

@@ -14,8 +14,7 @@ public struct MembershipSettings: Hashable, Sendable {
         Flag(
             "strict-reconfig-check", .boolean, "true",
             "Refuse changes of the members that leave fewer active voters than a quorum."),
-        Flag("max-learners", .unsigned, "1", "The most learners that the cluster may have."),
-        Flag("experimental-max-learners", .integer, "1", "The former name of --max-learners."),
+        Flag("max-learners", .unsigned, "1", "The most learners that the cluster may have.").onceExperimental,
         Flag(
             "force-new-cluster", .boolean, "false",
             "Keep the data and remove all other members. For one start, after a majority is permanently lost."),
@@ -23,8 +22,7 @@ public struct MembershipSettings: Hashable, Sendable {
 
     init(_ settings: Settings) throws(ConfigurationError) {
         isStrict = settings.isOn("strict-reconfig-check")
-        maxLearners = try settings.integer(
-            settings["max-learners"] == nil ? "experimental-max-learners" : "max-learners")
+        maxLearners = try settings.integer("max-learners")
         forcesNewCluster = settings.isOn("force-new-cluster")
     }
 }

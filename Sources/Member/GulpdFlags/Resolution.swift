@@ -1,5 +1,6 @@
 import GoValues
 import MemberIdentity
+import StandardLog
 
 #if canImport(Glibc)
     import Glibc
@@ -52,30 +53,32 @@ extension MemberConfiguration {
                     "--advertise-client-urls is required when --listen-client-urls is set explicitly")
             }
         }
-        try refuseUnserved(settings)
-        warnings += idleSettings(settings)
-        let configuration = try MemberConfiguration(settings)
+        settings.adoptExperimentalNames()
+        try settings.adoptFeatureGates()
+        try checkUnserved(&settings)
+        let configuration = try MemberConfiguration(&settings)
         try configuration.check()
-        return .run(configuration, warnings: warnings)
+        return .run(configuration, warnings: warnings + settings.warnings + configuration.plainURLWarnings)
     }
 
-    private static func idleSettings(_ settings: Settings) -> [String] {
-        Flag.idle.compactMap { flag in
-            guard let value = settings[flag.name], !flag.isDefault(value.text) else { return nil }
-            return "\(value.source.name(of: flag)) changes nothing: \(flag.idleReason ?? "")"
-        }
-    }
-
-    private static func refuseUnserved(_ settings: Settings) throws(ConfigurationError) {
-        for flag in Flag.unserved {
+    /// Refuses the flags that would be unsafe to ignore, and warns of the others.
+    private static func checkUnserved(_ settings: inout Settings) throws(ConfigurationError) {
+        for flag in Flag.refused + Flag.idle {
             guard let value = settings[flag.name], !flag.isDefault(value.text) else { continue }
-            throw ConfigurationError(
-                "\(value.source.name(of: flag)) is not served yet by gulpd \(VersionText.own); "
-                    + "leave it at its default '\(flag.defaultText)'")
+            if let reason = flag.refusalReason {
+                throw ConfigurationError("\(settings.spelling(flag.name)) must be '\(flag.defaultText)': \(reason)")
+            }
+            settings.ignore(flag.name, because: flag.idleReason ?? "")
         }
     }
 
-    private init(_ settings: Settings) throws(ConfigurationError) {
+    private var plainURLWarnings: [String] {
+        // A metrics URL without TLS is usual, because probes have no certificate.
+        clientTLS.warnings(about: listenClientURLs + listenClientHTTPURLs, as: .client)
+            + peerTLS.warnings(about: listenPeerURLs, as: .peer)
+    }
+
+    private init(_ settings: inout Settings) throws(ConfigurationError) {
         let name = settings["name"]?.text ?? "default"
         let directory = settings["data-dir"].map(\.text).flatMap { $0.isEmpty ? nil : $0 }
         let logDirectory = settings["wal-dir"].map(\.text).flatMap { $0.isEmpty ? nil : $0 }
@@ -95,9 +98,9 @@ extension MemberConfiguration {
 
         self.init(
             name: name, dataDirectory: directory, logDirectory: logDirectory,
-            listenClientURLs: try settings.urls("listen-client-urls"),
+            listenClientURLs: try settings.listenURLs("listen-client-urls"),
             advertiseClientURLs: try settings.urls("advertise-client-urls"),
-            listenPeerURLs: try settings.urls("listen-peer-urls"), initialAdvertisePeerURLs: advertised,
+            listenPeerURLs: try settings.listenURLs("listen-peer-urls"), initialAdvertisePeerURLs: advertised,
             initialCluster: founders,
             initialClusterState: try settings.choice("initial-cluster-state"),
             initialClusterToken: settings["initial-cluster-token"]?.text ?? Discovery.defaultToken,
@@ -112,11 +115,11 @@ extension MemberConfiguration {
         isNamed = settings["name"] != nil
         // 0 stands for the default, as it does for etcd: a snapshot after every entry is of no use.
         if snapshotCount == 0 { snapshotCount = MemberConfiguration().snapshotCount }
+        catchUpEntries = try settings.integer("snapshot-catchup-entries")
+        if catchUpEntries == 0 { catchUpEntries = MemberConfiguration().catchUpEntries }
         catchUp = try CatchUpSettings(settings)
         // As etcd has it, 0 and less stand for the default, and less than 100 ms for that.
-        if let interval = settings["experimental-watch-progress-notify-interval"].flatMap({
-            try? GoDuration.nanoseconds($0.text)
-        }), interval > 0 {
+        if case let interval = settings.duration("watch-progress-notify-interval"), interval > 0 {
             watchProgressIntervalMilliseconds = max(100, Int(interval / 1_000_000))
         }
 
@@ -128,6 +131,37 @@ extension MemberConfiguration {
         autoCompaction = try AutoCompaction(
             mode: settings.text("auto-compaction-mode"), retention: settings.text("auto-compaction-retention"))
         boundsPlatformHistory = settings["auto-compaction-retention"]?.text.isEmpty ?? true
+        corruptionChecks = try CorruptionCheckSettings(settings)
+        storeAccess = try StoreAccessSettings(settings)
+        logins = try LoginSettings(&settings)
+        log = try LogSettings(&settings)
+        try readListeners(settings)
+        try readTLS(&settings)
+    }
+
+    private mutating func readTLS(_ settings: inout Settings) throws(ConfigurationError) {
+        clientTLS = try TransportSecurity(.client, &settings)
+        peerTLS = try TransportSecurity(.peer, &settings)
+        let years = try settings.integer("self-signed-cert-validity")
+        // A certificate's dates end with the year 9999.
+        guard years == 0 else {
+            selfSignedCertificateYears = min(years, 7000)
+            return
+        }
+        // As in etcd, 0 in a file stands for the default.
+        if case .file? = settings["self-signed-cert-validity"]?.source { return }
+        guard !clientTLS.isAutomatic, !peerTLS.isAutomatic else {
+            throw ConfigurationError(
+                "\(settings.spelling("self-signed-cert-validity")) is invalid, it should be greater than 0")
+        }
+    }
+
+    private mutating func readListeners(_ settings: Settings) throws(ConfigurationError) {
+        listenClientHTTPURLs = try settings.listenURLs("listen-client-http-urls")
+        listenMetricsURLs = try settings.listenURLs("listen-metrics-urls")
+        servesJSON = settings.isOn("enable-grpc-gateway")
+        reusesPorts = settings.isOn("socket-reuse-port")
+        browsers = try BrowserPolicy(settings)
         maxConcurrentStreams = min(
             maxConcurrentStreams, UInt32(clamping: try settings.integer("max-concurrent-streams")))
         clientPings.minimumInterval = settings.duration("grpc-keepalive-min-time")

@@ -14,6 +14,28 @@ extension Settings {
         }
     }
 
+    /// Returns the URLs of listeners. kubeadm lists a URL twice if the node's address is the loopback address.
+    func listenURLs(_ name: String) throws(ConfigurationError) -> [MemberURL] {
+        if Flag.named(name)?.kind == .optionalURLs, text(name).isEmpty { return [] }
+        var seen: Set<MemberURL> = []
+        return try urls(name).filter { seen.insert($0).inserted }
+    }
+
+    /// Returns nil for an empty text.
+    func optionalText(_ name: String) -> String? { self[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
+
+    /// Returns the items of a flag whose value is separated by commas.
+    func list(_ name: String) -> [String] { Self.items(of: text(name)) }
+
+    /// Splits a text, and drops empty items and the spaces around the others.
+    static func items(of text: String, separator: Character = ",") -> [String] {
+        text.split(separator: separator).compactMap { item in
+            guard let first = item.firstIndex(where: { $0 != " " }), let last = item.lastIndex(where: { $0 != " " })
+            else { return nil }
+            return String(item[first...last])
+        }
+    }
+
     func integer(_ name: String) throws(ConfigurationError) -> Int {
         let value = value(name)
         guard let number = try? GoSyntax.uint64(value.text), let small = Int(exactly: number) else {

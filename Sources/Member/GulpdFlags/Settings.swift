@@ -19,11 +19,49 @@ struct Settings {
     struct Value: Equatable {
         var text: String
         var source: Source
+        /// The setting's name as the user wrote it, if that is another name than the flag's.
+        var spelling: String?
     }
 
     private(set) var values: [String: Value] = [:]
 
+    /// Lines for the log about settings that have no effect.
+    var warnings: [String] = []
+
     subscript(name: String) -> Value? { values[name] }
+
+    /// Returns a flag's name for a message, as the user wrote it.
+    func spelling(_ name: String) -> String {
+        guard let value = values[name], let flag = Flag.named(name) else { return "--\(name)" }
+        return value.spelling ?? value.source.name(of: flag)
+    }
+
+    /// Adds the warning that a flag has no effect.
+    mutating func ignore(_ name: String, because reason: String) {
+        warnings.append("\(spelling(name)) changes nothing: \(reason)")
+    }
+
+    /// Returns the error for the given value of a flag.
+    func refusal(of name: String, _ complaint: String) -> ConfigurationError {
+        Self.invalid(name, values[name]?.text ?? "", values[name]?.source ?? .flag, complaint)
+    }
+
+    /// Stores a value that was given under another name.
+    mutating func adopt(_ value: Value, as name: String) { values[name] = value }
+
+    /// Stores the values of `experimental-` flags under the present names. If both are given, the present name wins,
+    /// unless it is a variable and the other is a flag.
+    mutating func adoptExperimentalNames() {
+        for flag in Flag.current {
+            guard let former = flag.experimentalForm, var value = values[former.name] else { continue }
+            if let present = values[flag.name], present.source == .flag || value.source != .flag {
+                if present.text != value.text { ignore(former.name, because: "\(spelling(flag.name)) is also given") }
+                continue
+            }
+            value.spelling = spelling(former.name)
+            values[flag.name] = value
+        }
+    }
 
     /// Takes a value unless it cannot be one of the flag.
     mutating func set(_ flag: Flag, _ text: String, from source: Source) throws(ConfigurationError) {

@@ -7,20 +7,23 @@ enum Usage {
             "  gulpd grpc-proxy start [flags]", "  gulpd gateway start [flags]",
             "    Start a proxy of the v3 API, or of TCP connections. Each has its own --help.", "",
             "Every flag may also be given as an environment variable: --data-dir as GULPD_DATA_DIR or ETCD_DATA_DIR.",
-            "A flag wins over GULPD_…, and that over ETCD_…", "", "Flags:",
+            "A flag wins over GULPD_…, and that over ETCD_…",
+            "Flags marked * are also accepted with experimental- before their name.",
         ]
-        for flag in Flag.served {
-            lines.append(flag.kind == .boolean ? "  --\(flag.name)" : "  --\(flag.name) '\(flag.defaultText)'")
-            if let help = flag.help { lines.append("    \(help)") }
+        func name(_ flag: Flag) -> String { "  --\(flag.name)" }
+        func mark(_ flag: Flag) -> String { flag.hasExperimentalName ? " *" : "" }
+        for section in Flag.sections {
+            lines += ["", "\(section.title):"]
+            for flag in section.flags {
+                let isSwitch = flag.kind == .boolean && flag.defaultText == "false"
+                lines.append(name(flag) + (isSwitch ? "" : " '\(flag.defaultText)'") + mark(flag))
+                if let help = flag.help { lines.append("    \(help)") }
+            }
         }
-        lines += ["  --help", "    Print this text and exit.", ""]
-        lines.append("Flags of etcd that are taken and change nothing here:")
-        for flag in Flag.idle { lines.append("  --\(flag.name): \(flag.idleReason ?? "")") }
-        lines.append("")
-        lines.append("Flags of etcd that are known but not served yet; a value other than the default is an error:")
-        for flag in Flag.unserved where flag.kind != .ignored {
-            lines.append("  --\(flag.name) '\(flag.defaultText)'")
-        }
+        lines += ["", "Flags of etcd that are accepted with a warning, because they change nothing here:"]
+        lines += Flag.idle.map { "\(name($0))\(mark($0)): \($0.idleReason ?? "")" }
+        lines += ["", "Flags of etcd that are accepted only at their default:"]
+        lines += Flag.refused.map { "\(name($0)) '\($0.defaultText)': \($0.refusalReason ?? "")" }
         return lines.joined(separator: "\n") + "\n"
     }()
 }

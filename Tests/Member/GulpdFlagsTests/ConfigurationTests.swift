@@ -216,8 +216,8 @@ private func resolve(
         ("version: true", "unknown setting \"version\""),
         ("client-transport-security: {bogus: 1}", "unknown setting \"client-transport-security.bogus\""),
         ("client-transport-security: 5", "must be a mapping"),
-        ("client-transport-security: {cert-file: a}", "client-transport-security.cert-file in f.yml is not served"),
-        ("peer-transport-security: {auto-tls: true}", "peer-transport-security.auto-tls in f.yml is not served"),
+        ("client-transport-security: {cert-file: a}", "client-transport-security.cert-file in f.yml needs --key-file"),
+        ("peer-transport-security: {name: a}", "unknown setting \"peer-transport-security.name\""),
         ("snapshot-count: abc", "invalid value \"abc\" for snapshot-count in f.yml: parse error"),
         ("listen-client-urls: foo", "invalid value \"foo\" for listen-client-urls in f.yml: URL scheme"),
         ("name: {a: b}", "name in f.yml must be a plain value"),
@@ -304,8 +304,10 @@ private func resolve(
     }
 
     @Test func anEmptyValueIsNoValue() throws {
-        let text = Flag.all.filter { $0.kind != .ignored && $0.name != "config-file" && $0.name != "version" }
-            .map { "\($0.name): ''" }.joined(separator: "\n")
+        let text = Flag.all.filter {
+            $0.kind != .ignored && !["config-file", "version", "auth-token"].contains($0.name)
+        }
+        .map { "\($0.name): ''" }.joined(separator: "\n")
         #expect(try resolve(Array(text.utf8)).0 == MemberConfiguration())
     }
 
@@ -336,7 +338,7 @@ private func resolve(
 
     @Test func truthHasTheWordsOfYAML() throws {
         #expect(try resolve(Array("force-new-cluster: no\npre-vote: On".utf8)).0 == MemberConfiguration())
-        #expect(throws: ConfigurationError.self) { try resolve(Array("pre-vote: off".utf8)) }
+        #expect(try !resolve(Array("enable-grpc-gateway: off".utf8)).0.servesJSON)
     }
 }
 
@@ -407,20 +409,13 @@ private func resolve(
             (["--initial-cluster=default=http://h:1,b=http://h:1"], 1, "has duplicate url http://h:1"),
             (["--initial-advertise-peer-urls=http://h:1,http://h:1"], 1, "has duplicate url"),
             (["--config-file=none.yml"], 1, "open none.yml: no such file or directory"),
-            // Not as etcd: these are served there.
-            (
-                ["--cert-file=a.pem"], 1,
-                "--cert-file is not served yet by gulpd \(VersionText.own); leave it at its default ''"
-            ),
-            (["--pre-vote=false"], 1, "--pre-vote is not served yet"),
+            (["--proxy=on"], 1, "--proxy must be 'off': the v2 proxy is not served"),  // etcd 3.5 serves it
             (["--auto-compaction-mode=bogus"], 1, "unknown --auto-compaction-mode \"bogus\""),
             (["--auto-compaction-retention=soon"], 1, "error parsing --auto-compaction-retention \"soon\""),
             (
                 ["--auto-compaction-mode=revision", "--auto-compaction-retention=5m"], 1,
                 "it is how many revisions are kept"
             ),
-            (["--experimental-enable-lease-checkpoint"], 1, "--experimental-enable-lease-checkpoint is not served yet"),
-            (["--listen-peer-urls=https://127.0.0.1:1"], 1, "TLS is not served yet"),
             (["--log-level=bogus"], 1, "unrecognized --log-level: \"bogus\""),  // etcd panics
         ] as [([String], Int32, String)])
     func aMistakeIsRefusedInOneLine(arguments: [String], exitCode: Int32, expected: String) throws {
@@ -433,7 +428,7 @@ private func resolve(
     /// As in etcd: a member that has data starts whatever these say, so that only one without any may be refused for them.
     @Test(arguments: [
         ["--initial-cluster=foo=http://h:1"], ["--initial-cluster=foo"], ["--initial-cluster="],
-        ["--initial-cluster=default=https://h:1"], ["--initial-cluster=default=http://h:1,b=http://h:1"],
+        ["--initial-cluster=default=http://h:1,b=http://h:1"],
         ["--initial-advertise-peer-urls=http://h:1,http://h:1"],
         ["--initial-advertise-peer-urls=http://h:1", "--initial-cluster=default=http://h:2"],
     ])
@@ -445,8 +440,8 @@ private func resolve(
     @Test func aBadVariableIsAConfigurationMistake() throws {
         let error = #expect(throws: ConfigurationError.self) { try resolve([], ["ETCD_SNAPSHOT_COUNT": "abc"]) }
         #expect(error == ConfigurationError("invalid value \"abc\" for ETCD_SNAPSHOT_COUNT: parse error"))
-        let unserved = #expect(throws: ConfigurationError.self) { try resolve([], ["GULPD_AUTO_TLS": "1"]) }
-        #expect(unserved?.message.hasPrefix("GULPD_AUTO_TLS (--auto-tls) is not served yet") == true)
+        let unserved = #expect(throws: ConfigurationError.self) { try resolve([], ["GULPD_PROXY": "on"]) }
+        #expect(unserved?.message.hasPrefix("GULPD_PROXY (--proxy) must be 'off'") == true)
     }
 
     @Test(arguments: [
