@@ -6,6 +6,7 @@ import NIOCore
 import NIOPosix
 import Replica
 import Storage
+import TLS
 import Transport
 
 /// A running member: from ``start(_:logger:)`` until ``stop()``, or until it is removed or fails
@@ -123,16 +124,28 @@ public final class Member: Sendable {
         return options
     }
 
-    package static func listen(_ server: RPCServer, _ urls: [MemberURL]) async throws -> [SocketAddress] {
+    /// Listens on each URL. An address that is listed with and without TLS gets one listener, which serves both.
+    /// - Parameter tls: serves the https and unixs URLs.
+    package static func listen(
+        _ server: RPCServer, _ urls: [MemberURL], tls: TLSServer? = nil
+    ) async throws -> [SocketAddress] {
         var addresses: [SocketAddress] = []
-        for url in urls {
+        for (index, url) in urls.enumerated() {
+            let twin = urls.firstIndex(where: url.differsOnlyInTLS)
+            if let twin, twin < index {
+                addresses.append(addresses[twin])
+                continue
+            }
+            var security = RPCSecurity.plain
+            if url.scheme.isSecure || twin != nil {
+                guard let tls else { throw MemberError.listen(url: url.text, reason: "no certificate is given") }
+                security = twin == nil ? .tls(tls) : .both(tls)
+            }
             do {
                 if url.scheme.isLocalSocket {
-                    addresses.append(try await server.listen(socketPath: url.host))
+                    addresses.append(try await server.listen(socketPath: url.host, security: security))
                 } else {
-                    // Use the same address on every host, because resolvers may return either ::1 or 127.0.0.1.
-                    let host = url.host == "localhost" ? "127.0.0.1" : url.host
-                    addresses.append(try await server.listen(host: host, port: url.port))
+                    addresses.append(try await server.listen(host: url.hostToBind, port: url.port, security: security))
                 }
             } catch {
                 throw MemberError.listen(url: url.text, reason: describeNetworkError(error))

@@ -22,7 +22,9 @@ package enum AddressCheck {
             }
             return failure(toBind: host, port)
         }
-        for url in configuration.listenClientURLs {
+        let clientURLs = configuration.listenClientURLs
+        // One listener serves an address that is listed with and without TLS.
+        for url in clientURLs where !url.scheme.isSecure || !clientURLs.contains(where: url.differsOnlyInTLS) {
             let reason = url.scheme.isLocalSocket ? failure(toMakeSocket: url.host) : reason(url.host, url.port)
             if let reason { throw MemberError.listen(url: url.text, reason: reason) }
         }
