@@ -15,9 +15,20 @@ struct MemberPlaces {
     var lock: String { member + "/lock" }
     var states: String { member + "/state" }
 
+    /// etcd's layout begins with the same name. A member's own `--wal-dir` may be `member/wal` too.
+    var holdsEtcdData: Bool {
+        Files.exists(member + "/snap") || ((try? Files.list(member + "/wal")) ?? []).contains { $0.hasSuffix(".wal") }
+    }
+
+    /// Makes the files of a closed state durable.
+    func syncState() throws {
+        let state = try StateDirectory.live(in: states)
+        for name in try Files.list(state) { try Files.sync(state + "/" + name) }
+        try Files.sync(state)
+    }
+
     func refuseForeignData() throws {
-        // etcd's own layout begins with the same name.
-        guard Files.exists(member + "/snap") || Files.exists(member + "/wal") else { return }
+        guard holdsEtcdData else { return }
         throw StorageError(
             .unknownFormat, dataDirectory,
             "the data directory \(dataDirectory) holds the data of an etcd member, which this program does not read; "

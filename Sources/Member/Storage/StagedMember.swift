@@ -6,7 +6,7 @@ import Glibc
 package struct StagedMember {
     private static let stageName = "unfinished-restore"
     /// A file system's own directory, and what outlasts a member: see ``DataDirectory``. Components outlive a restore.
-    private static let toleratedNames = ["lost+found", "agent", "cluster.json", "set-aside"]
+    private static let toleratedNames = ["lost+found", "agent", "cluster.json", "earlier-cluster", "set-aside"]
     /// A member's entries in the data directory and in the log's directory.
     private static let memberNames = ["member", "records"]
 
@@ -70,9 +70,7 @@ package struct StagedMember {
         try fill(MemberStorage.open(dataDirectory: stage, walDirectory: logStage, newIdentity: identity).0)
 
         let staged = MemberPlaces(dataDirectory: stage, walDirectory: logStage)
-        let state = try StateDirectory.live(in: staged.states)
-        for name in try Files.list(state) { try Files.sync(state + "/" + name) }
-        try Files.sync(state)
+        try staged.syncState()
         _ = try predecessor?.directory.setMemberAside(as: "before-restore")
         // A rename never replaces a directory that holds something. The log goes first: after a crash between the two
         // renames, a member refuses the log that has no identity.

@@ -47,6 +47,7 @@ struct StoreRoles: Sendable {
     }
 
     private func firstRole() async throws -> Role {
+        try await convertEtcdData()
         var note = try directory.loadNote(canSearch: canSearch)
         let stored = try? MemberStorage.storedIdentity(dataDirectory: directory.path)
         // A restore has put a member of a new cluster here.

@@ -1,0 +1,172 @@
+"""gulpd on a data directory of etcd: docs/snapshots.md, "Move from and to etcd"."""
+
+import fcntl
+import hashlib
+import json
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import grpc
+import pytest
+from discovery_harness import ask
+from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
+from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program, in_venv, wait_until
+from snapshots import MakeCluster, founder_flags, keys, leases, put, save, snapshot
+
+sys.path.append(str(ROOT / "Tests/CrashPoints"))
+import model
+
+pytestmark = pytest.mark.gulpd_only("etcd converts nothing")
+
+QUICK = ["--heartbeat-interval=50", "--election-timeout=500"]
+REVISION = 4
+
+
+@pytest.fixture(scope="module")
+def saved(module_processes: Processes) -> Iterator[tuple[Path, tuple]]:
+    """A snapshot of etcd with a history and a lease, and its HashKV."""
+    cluster = Cluster(current_etcd(), module_processes, 1, flags=QUICK).start()
+    member = cluster.members[0]
+    rpc_pb2_grpc.LeaseStub(member.channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(ID=7, TTL=900), timeout=30)
+    put(member, b"a", b"old")
+    put(member, b"a", b"new")
+    assert put(member, b"leased", lease=7) == REVISION
+    result = save(current_etcd_program("etcdctl"), member), member.hash_kv()
+    member.kill()
+    cluster.close()
+    yield result
+
+
+def restore(file: Path, member: Member, *flags: str) -> Member:
+    snapshot(current_etcd_program("etcdutl"), "restore", file, *founder_flags(member), *flags)
+    member.flags += QUICK
+    return member
+
+
+def files(directory: Path) -> dict[str, str]:
+    return {str(path.relative_to(directory)): hashlib.sha1(path.read_bytes()).hexdigest() for path in directory.rglob("*") if path.is_file()}
+
+
+def listed(member: Member) -> list[tuple]:
+    answer = rpc_pb2_grpc.ClusterStub(member.channel).MemberList(rpc_pb2.MemberListRequest(), timeout=30)
+    return sorted((entry.ID, list(entry.peerURLs)) for entry in answer.members)
+
+
+def assert_refused(member: Member, text: str) -> None:
+    before = files(member.data)
+    assert member.start().wait_end(60) == 1 and text in member.log, member.log[-2000:]
+    assert files(member.data) == before
+
+
+def test_three_restored_directories_become_the_cluster_that_etcd_makes_of_them(make_cluster: MakeCluster, saved: tuple) -> None:
+    file, hashed = saved
+    cluster = make_cluster(3, token="restored")
+    for member in cluster.members:
+        restore(file, member)
+        # The directory names the members, whatever the flags say.
+        member.flags.append("--initial-cluster-token=other")
+    first = cluster.members[0]
+    original = files(first.data)
+    cluster.start()
+    assert [member.hash_kv() for member in cluster.members] == [hashed] * 3
+    assert leases(first) == {7: (900, [b"leased"])} and put(first, b"b") == REVISION + 1
+    assert files(first.data / "set-aside/etcd") == original
+    members = listed(first)
+    cluster.kill_all()
+    assert len(keys(cluster.start().members[2])) == 3 and "converting" not in first.log
+    cluster.kill_all()
+
+    first.server, first.data = current_etcd(), first.data / "set-aside/etcd"
+    first.start()
+    # Without a quorum etcd answers only on its peer port.
+    wait_until(lambda: ask(f"{first.peer_url}/members")[0] == 200, 30, "etcd to list the members")
+    answer = ask(f"{first.peer_url}/members")[1]
+    assert sorted((entry["id"], entry["peerURLs"]) for entry in json.loads(answer)) == members
+
+
+@pytest.mark.parametrize("log", ["elsewhere", "member/wal"])
+def test_a_bumped_revision_and_a_log_of_its_own_are_kept(make_cluster: MakeCluster, saved: tuple, log: str) -> None:
+    member = make_cluster(1).members[0]
+    member.flags.append(f"--wal-dir={member.data.parent / log if log == 'elsewhere' else member.data / log}")
+    restore(saved[0], member, "--bump-revision=1000", "--mark-compacted")
+    if log == "elsewhere":
+        flags, member.flags = member.flags, []
+        assert_refused(member, "give the --wal-dir")
+        member.flags = flags
+    assert put(member.start().wait_ready(), b"b") == REVISION + 1001
+    with pytest.raises(grpc.RpcError, match="compacted"):
+        member.kv.Range(rpc_pb2.RangeRequest(key=b"a", revision=REVISION), timeout=30)
+    member.kill()
+    assert [kv.key for kv in keys(member.start().wait_ready())] == [b"a", b"b", b"leased"]
+
+
+def test_an_older_etcdctl_with_its_default_member_will_do(make_cluster: MakeCluster, saved: tuple) -> None:
+    member = make_cluster(1, flags=QUICK).members[0]
+    snapshot(in_venv("etcdctl"), "restore", saved[0], "--data-dir", member.data)
+    assert member.start().wait_ready().hash_kv() == saved[1]
+
+
+def test_a_directory_on_which_etcd_has_run_is_left_as_it_is(make_cluster: MakeCluster, saved: tuple) -> None:
+    member = restore(saved[0], make_cluster(1).members[0])
+    with open(member.data / "member/snap/db") as database:
+        fcntl.flock(database, fcntl.LOCK_EX)
+        assert_refused(member, "is in use by etcd")
+    gulpd, member.server = member.server, current_etcd()
+    put(member.start().wait_ready(), b"only in the log")
+    member.kill()
+    member.server = gulpd
+    assert_refused(member, "etcdctl snapshot save")
+
+
+def test_the_next_start_goes_on_after_an_interrupted_conversion(make_cluster: MakeCluster, saved: tuple) -> None:
+    member = restore(saved[0], make_cluster(1).members[0])
+    (member.data / "conversion-unfinished/member").mkdir(parents=True)
+    member.start().wait_ready().stop()
+    (member.data / "conversion-finished").mkdir()
+    (member.data / "member").rename(member.data / "conversion-finished/member")
+    assert member.start().wait_ready().hash_kv() == saved[1]
+    assert sorted(os.listdir(member.data)) == ["member", "set-aside"]
+
+
+def test_a_damaged_database_is_left_as_it_is(make_cluster: MakeCluster, saved: tuple) -> None:
+    member = restore(saved[0], make_cluster(1).members[0])
+    os.truncate(member.data / "member/snap/db", 8192)
+    assert_refused(member, "is cut short")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_own_log", [False, True])
+def test_a_power_cut_at_any_step_loses_nothing(make_cluster: MakeCluster, processes: Processes, saved: tuple, has_own_log: bool) -> None:
+    member = make_cluster(1).members[0]
+    root, shim, journal = member.data.parent, processes.directory / "shim.so", processes.directory / "journal"
+    member.flags += [f"--wal-dir={root}/log"] * has_own_log
+    restore(saved[0], member)
+    # The rest of etcd's log is zeros, which the model would have to hold.
+    os.truncate(next(root.rglob("*.wal")), 4096)
+    original = set(files(root).values())
+    compiler = os.environ.get("CC", "cc")
+    subprocess.run([compiler, "-shared", "-fPIC", "-O1", ROOT / "Tests/CrashPoints/shim.c", "-o", shim, "-ldl", "-lpthread"], check=True)
+    disk = model.Disk.holding(root)
+    member.environment = {"LD_PRELOAD": str(shim), "CRASH_ROOT": str(root), "CRASH_JOURNAL": str(journal)}
+    member.start().wait_ready().kill()
+    member.environment = {}
+
+    calls = model.read_journal(journal, root)
+    last = next(place for place, call in enumerate(calls) if call.kind == "x" and call.path.endswith("conversion-finished"))
+    first_rename = next(place for place, call in enumerate(calls) if call.to.endswith("conversion-finished"))
+    for place, call in enumerate(calls[: last + 1]):
+        disk.perform(call)
+        # Before the first rename only the stage changes, which the next start discards.
+        if place < first_rename - 1 and place % 25 != 0:
+            continue
+        for keep in (model.strictest, model.laziest):
+            shutil.rmtree(root)
+            disk.write(root, keep)
+            assert member.start().wait_ready().hash_kv(timeout=30) == saved[1], f"after {call}"
+            member.kill()
+            member.close()
+            assert original <= set(files(root).values()) and not list(root.rglob("conversion-*")), f"after {call}"
