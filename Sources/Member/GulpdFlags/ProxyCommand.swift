@@ -60,6 +60,7 @@ public struct ProxyCommand: Hashable, Sendable {
         try refuseUnserved(given)
         if srvDomain == nil || given["endpoints"] != nil { try readEndpoints(settings.text("endpoints")) }
         if settings.nonEmpty("metrics-addr") != nil { metricsURL = try settings.listenURL("metrics-addr") }
+        server.logLevel = try settings.choice("log-level")
         switch kind {
         case .gateway: retryDelay = .nanoseconds(max(0, settings.duration("retry-delay")))
         case .grpcProxy:
@@ -100,7 +101,7 @@ public struct ProxyCommand: Hashable, Sendable {
 
     private mutating func readServer(_ settings: Settings) throws(ConfigurationError) {
         server.listenClientURLs = [listenURL]
-        server.logLevel = settings.isOn("debug") ? .debug : .info
+        if settings.isOn("debug") { server.logLevel = .debug }
         server.maxRequestBytes = try settings.limit("max-send-bytes") ?? server.maxRequestBytes
         maxAnswerBytes = try settings.limit("max-recv-bytes") ?? Int(Int32.max)
         if let streams = try settings.limit("max-concurrent-streams") { server.maxConcurrentStreams = UInt32(streams) }

@@ -26,6 +26,7 @@ extension ProxyCommand.Kind {
             help: "The members' client addresses, separated by commas.", accumulates: true),
         Flag("discovery-srv", .text, "", "A domain whose _etcd-client._tcp SRV records name the members."),
         Flag("discovery-srv-name", .text, "", "A suffix for that service: _etcd-client-NAME._tcp."),
+        Flag("log-level", .text, "info", "What is logged: debug, info, warn, error, panic or fatal."),
         Flag("insecure-discovery", .boolean, "false", idle: "SRV records without TLS are always accepted"),
         Flag("trusted-ca-file", .path, ""),
     ]

@@ -27,7 +27,8 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
         case .alreadyBootstrapped(let member, let name):
             "member \(member) has already been bootstrapped: \(name) has voted before and its data directory is gone; "
                 + "start it with that very directory, never with an older copy. If that is lost, "
-                + "remove this member and add it again (gulpctl member remove, member add; see members.md)"
+                + "remove this member and add it again (gulpctl member remove, member add; see members.md). "
+                + "To found the cluster again, give all members a new --initial-cluster-token"
         case .notAMember(let name, let urls):
             "member \(name) is not part of the running cluster: no member has its peer URLs; add it first "
                 + "(gulpctl member add \(name) --peer-urls \(urls.joined(separator: ","))), or fix --initial-cluster"
@@ -59,7 +60,7 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
                 + "stored in it yet: start it with those, or name another --data-dir"
         case .foreignPeers(let cluster, let configured):
             "the peers that --initial-cluster names belong to cluster \(cluster), not to \(configured), which it founds; "
-                + "fix --initial-cluster and --initial-cluster-token"
+                + "fix --initial-cluster and --initial-cluster-token. To replace that cluster, begin with one of its members"
         case .clusterUnreachable(let urls):
             "--initial-cluster-state is existing, but no member of the cluster answers at \(urls.joined(separator: ", ")); "
                 + "check that it runs and that --initial-cluster names its peer URLs"

@@ -67,8 +67,10 @@ package enum EtcdConversion {
             + "(`etcdutl snapshot restore` or `gulpctl snapshot import`), and start gulpd there; see snapshots.md"
         let reason =
             switch refusal {
-            case .etcdHasRun: "etcd has run on it, and its log may hold writes that its database lacks. To move, \(moving)"
-            case .unfinished: "its restore did not finish, or etcd never had a leader there. Restore into an empty directory"
+            case .etcdHasRun:
+                "etcd has run on it, and its log may hold writes that its database lacks. To move, \(moving)"
+            case .unfinished:
+                "its restore did not finish, or etcd never had a leader there. Restore into an empty directory"
             case .damaged: "etcd's log is damaged. Restore the snapshot again into an empty directory"
             }
         return SnapshotError("the data directory \(path) is etcd's and was left as it is: \(reason)")

@@ -15,7 +15,10 @@ struct RestoredLog: Equatable {
         case damaged
     }
 
-    private enum RecordType: UInt64 { case metadata = 1, entry, state, checksum, snapshot }
+    private enum RecordType: UInt64 {
+        case metadata = 1
+        case entry, state, checksum, snapshot
+    }
 
     private struct Founder: Decodable {
         var id: UInt64
@@ -75,7 +78,8 @@ struct RestoredLog: Equatable {
     private mutating func addFounder(from bytes: UnsafeRawBufferPointer) throws(Refusal) {
         guard let change = Fields(bytes), change.number(2) == 0,
             let founder = try? JSONDecoder().decode(Founder.self, from: Data(change.bytes(4))),
-            founder.id == change.number(3), founder.id != 0, !founders.contains(where: { $0.id.rawValue == founder.id }),
+            founder.id == change.number(3), founder.id != 0,
+            !founders.contains(where: { $0.id.rawValue == founder.id }),
             // The state's format counts in 16 bits.
             change.bytes(4).count <= UInt16.max, !founder.peerURLs.isEmpty
         else { throw .damaged }

@@ -1,6 +1,7 @@
 /// The parts of a data directory that outlast a member, because a gulpd can be a member and a proxy in turn.
 ///
 ///     <data-dir>/cluster.json      the role of this gulpd, and the last known addresses of its cluster
+///     <data-dir>/earlier-cluster   the peers of a cluster in which this founder has voted before its data was lost
 ///     <data-dir>/set-aside/ID/     the data directory of a member that was removed, or replaced by a restore
 package struct DataDirectory: Sendable {
     package let path: String
@@ -27,6 +28,25 @@ package struct DataDirectory: Sendable {
         try Files.makeDirectory(path)
         try Files.replace(notePath, with: bytes)
     }
+
+    package var earlierClusterPath: String { path + "/earlier-cluster" }
+
+    /// Returns the peer URLs that were noted for this cluster; nil if there is no such note.
+    package func earlierPeers(of cluster: UInt64) throws -> [String]? {
+        guard Files.exists(earlierClusterPath) else { return nil }
+        let lines = String(decoding: try Files.read(earlierClusterPath, upTo: 1 << 20), as: UTF8.self)
+            .split(separator: "\n").map(String.init)
+        return lines.first == String(cluster, radix: 16) ? Array(lines.dropFirst()) : nil
+    }
+
+    /// Notes that the cluster has known this founder, and where its members were.
+    package func noteEarlierPeers(_ urls: [String], of cluster: UInt64) throws {
+        try Files.makeDirectory(path)
+        let lines = [String(cluster, radix: 16)] + urls
+        try Files.replace(earlierClusterPath, with: Array(lines.map { $0 + "\n" }.joined().utf8))
+    }
+
+    package func forgetEarlierPeers() throws { try Files.remove(earlierClusterPath) }
 
     /// Moves a stopped member's files out of the way, and returns their new directory. A separate log stays on its own
     /// disk, under the same name. Calling it again finishes an interrupted move.

@@ -40,6 +40,8 @@ final class OutboundPeer: Sendable {
     /// The state of the connection, touched only on the event loop.
     private struct Link {
         var addresses: [PeerAddress]
+        /// The address of the connection, or of the last attempt.
+        var dialled: PeerAddress?
         var attempts = 0
         var isDialling = false
         var isStopped = false
@@ -148,13 +150,16 @@ final class OutboundPeer: Sendable {
 
     func start() { loop.execute { self.dial() } }
 
-    /// Where the peer is from now on. A connection to where it was is given up.
+    /// Where the peer is dialled from now on. As in etcd, a connection that works stays, so that a mistyped address
+    /// can still be corrected.
     func setAddresses(_ addresses: [PeerAddress]) {
         loop.execute {
             guard self.link.value.addresses != addresses else { return }
             self.link.value.addresses = addresses
             self.link.value.attempts = 0
-            if let handler = self.link.value.handler {
+            if self.link.value.establishedAt != nil {
+                self.reviewAddress()
+            } else if let handler = self.link.value.handler {
                 handler.close()
             } else {
                 self.dialNow()
@@ -162,9 +167,27 @@ final class OutboundPeer: Sendable {
         }
     }
 
-    /// The peer has just dialled this member, so it lives: a wait for the next attempt is over.
+    private func reviewAddress() {
+        guard let dialled = link.value.dialled else { return }
+        let isFormer = !link.value.addresses.contains(dialled)
+        let wasFormer = sendQueue.withLockedValue { sendQueue in
+            defer { sendQueue.statistics.isAtFormerAddress = isFormer }
+            return sendQueue.statistics.isAtFormerAddress
+        }
+        guard isFormer, !wasFormer else { return }
+        var metadata = metadata
+        metadata["connected"] = "\(dialled)"
+        metadata["listed"] = "\(link.value.addresses)"
+        logger.warning(
+            "a peer has new URLs, but is still connected at the former one; if they are wrong, correct them by member update",
+            metadata: metadata)
+    }
+
+    /// A process with the peer's id has just shown itself. A wait for the next attempt is over. A connection to a
+    /// former address ends, because that process may be the peer at its new one.
     func dialNow() {
         loop.execute {
+            if self.statistics.isAtFormerAddress { self.link.value.handler?.close() }
             guard let retry = self.link.value.retry else { return }
             retry.cancel()
             self.link.value.attempts = 0
@@ -172,7 +195,15 @@ final class OutboundPeer: Sendable {
         }
     }
 
-    var addresses: EventLoopFuture<[PeerAddress]> { loop.submit { self.link.value.addresses } }
+    /// The addresses for a further connection, which must reach the same process as this one.
+    var addresses: EventLoopFuture<[PeerAddress]> {
+        loop.submit {
+            guard self.statistics.isAtFormerAddress, let dialled = self.link.value.dialled else {
+                return self.link.value.addresses
+            }
+            return [dialled]
+        }
+    }
 
     func stop() {
         sendQueue.withLockedValue { sendQueue in
@@ -197,6 +228,7 @@ final class OutboundPeer: Sendable {
         link.value.isDialling = true
         let addresses = link.value.addresses
         let address = addresses[link.value.attempts % addresses.count]
+        link.value.dialled = address
         let hello = transport.hello(to: member, .stream)
         PeerSocket.connect(address, on: loop, options: transport.options).whenComplete { result in
             self.link.value.isDialling = false
@@ -236,6 +268,7 @@ final class OutboundPeer: Sendable {
             sendQueue.statistics.isConnected = true
         }
         logger.info("connected to peer", metadata: metadata)
+        reviewAddress()
         transport.delegate.peerConnected(member)
         link.value.measuring = loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: Self.measuringPause) { _ in
             self.measureRoundTrip()
@@ -261,6 +294,7 @@ final class OutboundPeer: Sendable {
         sendQueue.withLockedValue { sendQueue in
             sendQueue.isOpen = false
             sendQueue.statistics.isConnected = false
+            sendQueue.statistics.isAtFormerAddress = false
             sendQueue.clear()
         }
         guard !link.value.isStopped else { return }

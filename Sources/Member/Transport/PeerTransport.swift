@@ -195,6 +195,9 @@ public final class PeerTransport: Sendable {
         for peer in removed { peer.stop() }
     }
 
+    /// Gives up a connection to a former address of the member, and dials its present ones.
+    public func leaveFormerAddress(of member: MemberID) { peer(member)?.dialNow() }
+
     /// Sends messages, in order, without waiting. Messages to a member that is unknown, unreachable or too slow are
     /// dropped.
     public func send(_ messages: [(MemberID, PeerMessage)], _ departure: Departure = .soon) {
@@ -269,6 +272,8 @@ public final class PeerTransport: Sendable {
 /// The counters for one peer, since it became known.
 public struct PeerStatistics: Sendable, Equatable {
     public var isConnected = false
+    /// Whether the connection leads to an address that the peer no longer has.
+    public var isAtFormerAddress = false
     public var sentMessages: UInt64 = 0
     public var sentBytes: UInt64 = 0
     public var receivedBytes: UInt64 = 0

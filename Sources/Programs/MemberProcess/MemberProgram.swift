@@ -49,7 +49,8 @@ public enum MemberProgram {
             {
             case .show(let text):
                 return ServiceProcess.show(text)
-            case .run(let configuration, let warnings):
+            case .run(let given, let warnings):
+                let configuration = given.advertisingListedPeerURLs()
                 guard configuration.agent == nil || companion != nil else {
                     printError("--agent: this program has no agent")
                     return 1
@@ -152,7 +153,7 @@ public enum MemberProgram {
 }
 
 extension MemberConfiguration.LogLevel {
-    fileprivate var loggerLevel: Logger.Level {
+    package var loggerLevel: Logger.Level {
         switch self {
         case .debug: .debug
         case .info: .info

@@ -10,10 +10,9 @@ import StandardLog
 enum ProxyProgram {
     /// Returns the process's exit code, or nil if the arguments name neither command.
     static func main() async -> Int32? {
-        let arguments = SystemText.arguments
-        guard let kind = arguments.first.flatMap(ProxyCommand.Kind.init) else { return nil }
+        guard let (kind, arguments) = ProxyCommand.find(in: SystemText.arguments) else { return nil }
         do {
-            guard let command = try ProxyCommand(kind, arguments: Array(arguments.dropFirst())) else {
+            guard let command = try ProxyCommand(kind, arguments: arguments) else {
                 return ServiceProcess.show(kind.usage)
             }
             try await run(command)
@@ -25,7 +24,7 @@ enum ProxyProgram {
     }
 
     private static func run(_ command: ProxyCommand) async throws {
-        let logger = StandardLog.logger(label: "gulpd", level: command.server.logLevel == .debug ? .debug : .info)
+        let logger = StandardLog.logger(label: "gulpd", level: command.server.logLevel.loggerLevel)
         for warning in command.warnings { logger.warning("\(warning)") }
         let endpoints = try await endpoints(of: command)
         switch command.kind {

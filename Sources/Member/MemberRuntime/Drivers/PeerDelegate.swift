@@ -19,7 +19,7 @@ final class PeerDelegate: PeerTransportDelegate {
     /// Set while the member runs. The roster holds the transport, which holds this delegate.
     let roster = NIOLockedValueBox<PeerRoster?>(nil)
     private let roundTrips: RoundTrips
-    private let logger: Logger
+    let logger: Logger
 
     init(
         pipeline: Pipeline, calm: Calm, stateDirectory: StateDirectory, clusterID: ClusterID,

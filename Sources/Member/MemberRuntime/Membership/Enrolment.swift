@@ -5,7 +5,7 @@ import Replica
 import Storage
 import Transport
 
-/// The identity and the first list of members for a member without data. Finding them writes nothing.
+/// The identity and the first list of members for a member without data. Finding them creates no member.
 ///
 /// A member that has started before is refused. Without its data it could vote twice in one term, which could elect
 /// two leaders.
@@ -25,9 +25,8 @@ struct Enrolment {
         let peers = try configuration.listedPeerURLs.map { try PeerAddress($0) }
         guard configuration.initialClusterState == .existing else {
             let founder = founding(configuration)
-            let report = try await PeerTransport.queryCluster(
-                peers, from: founder.identity.memberID, timeout: .seconds(2), group: group, logger: logger)
-            if let report { try founder.checkFounder(named: configuration.name, against: report) }
+            try await FoundingCheck(founder: founder, configuration: configuration, group: group, logger: logger)
+                .waitUntilSafe(asking: peers)
             return founder
         }
         var attempts = 0
@@ -58,17 +57,6 @@ struct Enrolment {
             clusterID: configuration.initialCluster.clusterID(token: token).rawValue,
             memberID: founders.first { $0.name == configuration.name }?.id ?? .none)
         return Enrolment(identity: identity, members: founders.map { MemberAttributes($0) }, isFounder: true)
-    }
-
-    private func checkFounder(named name: String, against report: ClusterReport) throws(MemberError) {
-        guard report.clusterID == identity.clusterID else {
-            throw .foreignPeers(
-                cluster: ClusterID(report.clusterID).description, configured: ClusterID(identity.clusterID).description)
-        }
-        guard let own = report.members.first(where: { $0.id == identity.memberID }) else {
-            throw .founderRemoved(name: name)
-        }
-        if own.hasStarted { throw .alreadyBootstrapped(member: own.id.hexText, name: name) }
     }
 
     /// Finds the unstarted member that has this one's peer URLs. A peer that is behind may still report a predecessor

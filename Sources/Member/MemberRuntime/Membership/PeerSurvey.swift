@@ -40,7 +40,10 @@ package final class PeerSurvey: Sendable {
         delegate.roster.withLockedValue { $0 = roster }
         defer { delegate.roster.withLockedValue { $0 = nil } }
         var misplacedRounds = 0
+        var own = OwnURLs(reached: listedURLs(of: port.memberID))
         while (try? await Task.sleep(for: .seconds(1))) != nil {
+            await followUpdatedPeers()
+            if reachesLeader, !isMoving { try await checkUpdate(of: &own) }
             guard !reachesLeader, let urls = try await findWrongAddress(), !isMoving else {
                 misplacedRounds = 0
                 continue
@@ -81,6 +84,39 @@ package final class PeerSurvey: Sendable {
     /// Returns the answers of this cluster's members.
     package func ask(_ urls: [String], move: MoveNotice? = nil) async -> [ClusterAnswer] {
         await ask(urls, from: port.memberID, move: move)
+    }
+
+    private func listedURLs(of id: MemberID) -> [String] { port.overview.members.first { $0.id == id }?.peerURLs ?? [] }
+
+    /// Ends each connection to a former address as soon as its member answers at a listed one.
+    private func followUpdatedPeers() async {
+        for (id, link) in transport.statistics() where link.isAtFormerAddress {
+            let answers = await ask(listedURLs(of: id))
+            if answers.contains(where: { $0.respondent == id }) { transport.leaveFormerAddress(of: id) }
+        }
+    }
+
+    private struct OwnURLs {
+        /// The listed URLs that need no check.
+        var reached: [String]
+        var warnedOf: [String] = []
+    }
+
+    /// After a `member update` the peers stay connected here. So this process must notice by itself that the new URLs
+    /// lead nowhere, or to another process with its id.
+    private func checkUpdate(of own: inout OwnURLs) async throws(MemberError) {
+        let listed = listedURLs(of: port.memberID)
+        guard !listed.isEmpty, listed != own.reached else { return }
+        if await leadsHere(listed) {
+            own = OwnURLs(reached: listed)
+            return
+        }
+        _ = try await findWrongAddress()
+        guard listed != own.warnedOf, !Task.isCancelled else { return }
+        own.warnedOf = listed
+        delegate.logger.warning(
+            "this member does not reach itself at its new peer URLs, and will be cut off when a connection breaks; move it there, or correct them by member update",
+            metadata: ["member": "\(port.memberID.hexText)", "listed": "\(listed)"])
     }
 
     /// Asks the peers, and then the URLs at which they expect this member.

@@ -44,6 +44,7 @@ package struct Bootstrap {
                 enrolment = try await Enrolment.find(configuration, group: group, logger: logger)
             }
             try start.enrol(enrolment ?? .founding(configuration), configuration)
+            try DataDirectory(configuration.dataDirectory, walDirectory: nil).forgetEarlierPeers()
         } else if configuration.membership.forcesNewCluster {
             try start.forceNewCluster(configuration, logger: logger)
         } else {

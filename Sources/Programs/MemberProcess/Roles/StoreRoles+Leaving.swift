@@ -2,6 +2,7 @@ import Autopilot
 import Storage
 
 import struct MemberIdentity.ClusterID
+import struct MemberIdentity.MemberURL
 
 extension StoreRoles {
     /// Sets the data of a removed member aside, and returns a proxy's note.
@@ -34,7 +35,9 @@ extension StoreRoles {
         do {
             return try await wasDismissed(id, note)
         } catch  where !Task.isCancelled {
-            guard configuration.autopilot.isOn else { throw MemberError.removed }
+            // Sockets in the file system are no way to serve as a proxy, and may be on other machines.
+            let isOutOfReach = note.endpoints.allSatisfy { (try? MemberURL($0))?.scheme.isLocalSocket == true }
+            guard configuration.autopilot.isOn, !isOutOfReach else { throw MemberError.removed }
             throw ConfigurationError(
                 "this member was removed, and the cluster does not say whether a person or self-repair did it: \(error); "
                     + "start it again when the cluster answers")
