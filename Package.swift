@@ -242,7 +242,7 @@ addWing(
 addWing(
     "Client",
     [
-        .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI"] + nio),
+        .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI", "TLS"] + nio),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
@@ -475,7 +475,7 @@ addWing(
         .target(
             name: "MemberProcess",
             dependencies: [
-                "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage",
+                "Snapshots", "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage",
                 "CSystemd", logging,
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
@@ -483,14 +483,15 @@ addWing(
             name: "megamd",
             dependencies: ["Engine", "MegamdFlags", "PolicyManager", "StandardLog", "StatusPages", argumentParser],
             linkerSettings: staticSwift),
-        .target(name: "MegamdFlags", dependencies: ["Engine", "GoValues", argumentParser]),
+        .target(name: "MegamdFlags", dependencies: ["Engine", "GoValues", "StoreFlags", argumentParser]),
+        .target(name: "StoreFlags", dependencies: ["EtcdClient", argumentParser]),
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
                 "CAMP", "HostPort", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
-                "AnalyticsClient", "SearchRoutes",
+                "AnalyticsClient", "SearchRoutes", "StoreFlags",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "megam", dependencies: ["MegamCommands"], linkerSettings: staticSwift),
@@ -501,14 +502,14 @@ addWing(
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC",
                 "GatewayClient", "LaunchModel", "MessageQueues", "Operations", "Policy", "REST", "Release", "Retry",
-                "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
+                "StoreFlags", "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
             ] + nio),
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
                 "HostPort", "TimeText", "HealthExport", "LaunchModel",
                 "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
-                "StandardLog", argumentParser, logging,
+                "StandardLog", "StoreFlags", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
         .target(

@@ -18,9 +18,12 @@ actor ConnectionPool {
         var isConnecting = false
         var backOff = EndpointPause()
         var failure = ""
+        /// Set if the last connection has failed in its handshake.
+        var tlsFailure: EtcdError.TLSFailure?
     }
 
     private let options: EtcdClientOptions
+    private let dialler: Dialler
     private let group: any EventLoopGroup
     private let onLoss: @Sendable () -> Void
     private var rotation: [EtcdEndpoint]
@@ -29,17 +32,19 @@ actor ConnectionPool {
     private var retired: [ObjectIdentifier: RPCClient] = [:]
     private var turn = 0
     private var isClosed = false
+    private var hasEverConnected = false
     private var waiters: [Int: CheckedContinuation<Void, Never>] = [:]
     private var nextWaiter = 0
 
     /// - Parameter onLoss: called when a connection has ended or no longer answers.
     init(
-        endpoints: [EtcdEndpoint], options: EtcdClientOptions, group: any EventLoopGroup,
+        endpoints: [EtcdEndpoint], options: EtcdClientOptions, dialler: Dialler, group: any EventLoopGroup,
         onLoss: @escaping @Sendable () -> Void
     ) {
         self.onLoss = onLoss
         rotation = endpoints
         self.options = options
+        self.dialler = dialler
         self.group = group
         // Not every client begins with the same member.
         turn = Int.random(in: 0..<max(endpoints.count, 1))
@@ -57,10 +62,12 @@ actor ConnectionPool {
             try Task.checkCancellation()
             guard !isClosed else { throw EtcdError.clientClosed }
             let now = ContinuousClock.now
-            let candidates = only.map { [$0] } ?? rotation
+            let candidates = only.map { [$0.resolved(hasTLSSettings: options.tls != nil)] } ?? rotation
             for endpoint in candidates { connectIfDue(endpoint, now) }
             if let pick = nextReady(candidates, now) { return pick }
             if let deadline, now >= deadline { throw unreachable(candidates) }
+            // Settings that have never worked are a mistake. Later such a failure may pass, as when certificates are replaced.
+            if !hasEverConnected, let refusal = refusalByTLS(candidates) { throw refusal }
             let due = candidates.compactMap { endpoint in
                 states[endpoint].flatMap { $0.isConnecting ? nil : $0.backOff.notBefore }
             }
@@ -69,6 +76,13 @@ actor ConnectionPool {
     }
 
     private func nextReady(_ candidates: [EtcdEndpoint], _ now: ContinuousClock.Instant) -> Pick? {
+        // The process's own member goes first, because the others may demand a login that this client does not have.
+        if let own = candidates.first(where: \.isOwnMember), let state = states[own], state.backOff.isDue(now) {
+            if let client = state.client {
+                return Pick(endpoint: own, client: client, isSuspect: state.backOff.failures > 0)
+            }
+            if state.backOff.failures == 0 { return nil }
+        }
         for offset in candidates.indices {
             let index = (turn + offset) % candidates.count
             let endpoint = candidates[index]
@@ -84,7 +98,19 @@ actor ConnectionPool {
             let failure = states[endpoint]?.failure ?? ""
             return failure.isEmpty ? "\(endpoint): no answer yet" : "\(endpoint): \(failure)"
         }
-        return EtcdError(.unavailable, "no endpoint answered in time: " + failures.joined(separator: "; "))
+        var error = EtcdError(.unavailable, "no endpoint answered in time: " + failures.joined(separator: "; "))
+        error.tlsFailure = candidates.lazy.compactMap { self.states[$0]?.tlsFailure }.first
+        return error
+    }
+
+    /// Returns an error if the handshake with each of the endpoints has just failed.
+    private func refusalByTLS(_ candidates: [EtcdEndpoint]) -> EtcdError? {
+        let failed = candidates.compactMap { states[$0] }.filter { !$0.isConnecting && $0.tlsFailure != nil }
+        guard failed.count == candidates.count else { return nil }
+        // Callers repeat a call that ends as unavailable at once, because that usually comes after its whole timeout.
+        var error = EtcdError(local: .unauthenticated, failed.map(\.failure).joined(separator: "; "))
+        error.tlsFailure = failed.first?.tlsFailure
+        return error
     }
 
     // MARK: Outcomes of calls
@@ -122,16 +148,10 @@ actor ConnectionPool {
         var state = states[endpoint] ?? EndpointState()
         if state.client == nil, !state.isConnecting, state.backOff.isDue(now) {
             state.isConnecting = true
-            let (group, options) = (group, options)
             Task {
-                do {
-                    let client = try await RPCClient.connect(
-                        group: group, host: endpoint.host, port: endpoint.port,
-                        timeout: TimeAmount(options.connectTimeout), options: options.transport)
-                    await connected(endpoint, client)
-                } catch {
-                    connectFailed(endpoint, (error as? RPCError)?.message ?? "\(error)")
-                }
+                do throws(EtcdError) {
+                    await connected(endpoint, try await dialler.connect(to: endpoint, group: group, options: options))
+                } catch { connectFailed(endpoint, error) }
             }
         }
         states[endpoint] = state
@@ -144,15 +164,18 @@ actor ConnectionPool {
         }
         states[endpoint]?.isConnecting = false
         states[endpoint]?.client = client
+        states[endpoint]?.tlsFailure = nil
+        hasEverConnected = true
         client.closed.whenComplete { [weak self] _ in
             Task { await self?.lost(endpoint, client) }
         }
         wakeAll()
     }
 
-    private func connectFailed(_ endpoint: EtcdEndpoint, _ failure: String) {
+    private func connectFailed(_ endpoint: EtcdEndpoint, _ error: EtcdError) {
         states[endpoint]?.isConnecting = false
-        states[endpoint]?.failure = failure
+        states[endpoint]?.failure = error.message
+        states[endpoint]?.tlsFailure = error.tlsFailure
         states[endpoint]?.backOff.failed(.now, limits: options.backOff)
         wakeAll()
     }

@@ -63,16 +63,27 @@ extension EtcdClient {
     }
 
     /// Replaces the endpoints by the client URLs that the members announce. Learners are left out, since
-    /// they serve little, and so are URLs that this client cannot use (TLS, unix sockets).
+    /// they serve little, and so are unix sockets. A client that was given an endpoint with TLS takes no further plain
+    /// one, where its password could be read. A client without TLS takes no endpoint that needs it.
     /// Without one that it can use everything stays as it is.
     public func syncEndpoints(timeout: Duration? = nil) async throws {
         let urls = try await members(timeout: timeout).filter { !$0.isLearner }.flatMap(\.clientURLs)
-        let announced = urls.compactMap { url in try? EtcdEndpoint(url) }
+        let announced = Self.usable(urls, given: givenEndpoints, hasTLSSettings: options.tls != nil)
         guard options.keepsGivenEndpoints else { return await pool.setEndpoints(announced) }
         // A member that announces no address but its own machine's is not found there from another one; somebody else may be.
         let isLocal = givenEndpoints.contains(where: \.isLoopback)
         let others = announced.filter { !givenEndpoints.contains($0) && (isLocal || !$0.isLoopback) }
         await pool.setEndpoints(givenEndpoints + others)
+    }
+
+    /// Returns the announced URLs that a client with these endpoints may follow.
+    package static func usable(_ urls: [String], given: [EtcdEndpoint], hasTLSSettings: Bool) -> [EtcdEndpoint] {
+        let isSecured = given.contains(where: \.usesTLS)
+        return urls.compactMap { try? EtcdEndpoint($0) }.filter { endpoint in
+            if given.contains(endpoint) { return true }
+            guard endpoint.socketPath == nil else { return false }
+            return endpoint.usesTLS ? isSecured || hasTLSSettings : !isSecured
+        }
     }
 
     /// Returns the status of the member at `endpoint`, which answers without a leader too.

@@ -14,16 +14,26 @@ extension EtcdClient {
     ///
     /// - Parameter endpoint: the member to ask; nil for any.
     public func snapshot(at endpoint: EtcdEndpoint? = nil, _ receive: ([UInt8]) async throws -> Void) async throws {
-        let pick = try await pool.pick(before: ContinuousClock.now + options.requestTimeout, only: endpoint)
-        let stream = EtcdStream(.snapshot, pick, pool, metadata: options.metadata(requiresLeader: false))
-        defer { stream.cancel() }
-        try stream.send(Etcdserverpb_SnapshotRequest())
-        stream.finish()
-        do {
-            while let response = try await stream.next() { try await receive([UInt8](response.blob)) }
-        } catch {
-            try Task.checkCancellation()
-            throw error
+        let deadline = ContinuousClock.now + options.requestTimeout
+        var retries = LoginRetries()
+        while true {
+            let stream = try await open(.snapshot, requiresLeader: false, before: deadline, at: endpoint)
+            defer { stream.cancel() }
+            try stream.send(Etcdserverpb_SnapshotRequest())
+            stream.finish()
+            var hasBegun = false
+            do {
+                while let response = try await stream.next() {
+                    hasBegun = true
+                    try await receive([UInt8](response.blob))
+                }
+                return
+            } catch {
+                try Task.checkCancellation()
+                guard !hasBegun, let refusal = error as? EtcdError,
+                    try await login.prepareRetry(of: stream.ticket, after: refusal, &retries, before: deadline)
+                else { throw error }
+            }
         }
     }
 }

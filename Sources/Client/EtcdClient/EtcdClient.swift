@@ -54,6 +54,18 @@ import NIOPosix
 /// **Endpoints.** Calls go round the members that answer. A member that fails is skipped for a time that doubles with
 /// each failure; ``syncEndpoints(timeout:)`` follows the cluster's own list.
 ///
+/// **TLS and logins.** ``EtcdClientOptions/tls`` and ``EtcdClientOptions/credentials`` are all that a secured store needs:
+///
+/// ```swift
+/// var options = EtcdClientOptions()
+/// options.tls = EtcdTLS(authoritiesFile: "ca.pem", certificateFile: "worker.pem", keyFile: "worker-key.pem")
+/// options.credentials = EtcdCredentials(user: "worker", passwordFile: "worker.password")
+/// let client = try EtcdClient(endpoints: ["https://10.0.0.1:2379"], options: options)
+/// ```
+///
+/// Calls, watches and leases go on when the token expires. ``EtcdError/loginReason`` and ``EtcdError/tlsFailure`` say why
+/// the store does not let the client in. A watch whose right is revoked ends with an error.
+///
 /// **Retries.** A read is asked again, of another member, until its time is up. A write is asked again only
 /// if it provably was not executed: it was never sent, or a member refused it before proposing it. Otherwise it
 /// throws an ``EtcdError`` whose `mayHaveBeenExecuted` is true, and only the caller can tell what to do;
@@ -80,6 +92,7 @@ import NIOPosix
 public final class EtcdClient: Sendable {
     let options: EtcdClientOptions
     let pool: ConnectionPool
+    let login: Login
     let multiplexer: WatchMultiplexer
     let identity: StoreIdentity
     private let endpointSync: EndpointSync
@@ -88,23 +101,28 @@ public final class EtcdClient: Sendable {
     /// Connects to nothing yet.
     ///
     /// - Parameter endpoints: at least one.
+    /// - Throws: ``EtcdError`` (invalidArgument), also if the files of ``EtcdClientOptions/tls`` cannot be used.
     public init(
         endpoints: [EtcdEndpoint], options: EtcdClientOptions = EtcdClientOptions(),
         group: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton
     ) throws(EtcdError) {
         guard !endpoints.isEmpty else { throw EtcdError(.invalidArgument, "a client needs at least one endpoint") }
         self.options = options
+        let endpoints = endpoints.map { $0.resolved(hasTLSSettings: options.tls != nil) }
         givenEndpoints = endpoints
+        let dialler = try Dialler(options.tls)
         let endpointSync = EndpointSync()
         self.endpointSync = endpointSync
         identity = StoreIdentity(onReplacement: options.onStoreReplaced)
-        pool = ConnectionPool(endpoints: endpoints, options: options, group: group) { endpointSync.connectionLost() }
-        multiplexer = WatchMultiplexer(
-            pool: pool, identity: identity, metadata: options.metadata(requiresLeader: options.requireLeader))
+        pool = ConnectionPool(endpoints: endpoints, options: options, dialler: dialler, group: group) {
+            endpointSync.connectionLost()
+        }
+        login = Login(options: options, pool: pool)
+        multiplexer = WatchMultiplexer(pool: pool, login: login, identity: identity, options: options)
         if let interval = options.endpointSyncInterval { endpointSync.start(every: interval, for: self) }
     }
 
-    /// - Parameter endpoints: `host:port` or `http://host:port`.
+    /// - Parameter endpoints: `host:port`, or URLs with `http`, `https`, `unix` or `unixs`.
     public convenience init(
         endpoints: [String], options: EtcdClientOptions = EtcdClientOptions()
     ) throws(EtcdError) {
@@ -123,6 +141,33 @@ public final class EtcdClient: Sendable {
         endpointSync.stop()
         await multiplexer.close()
         await pool.close()
+    }
+
+    /// Logs in now, so that a wrong password shows before the first call. Calls log in by themselves.
+    public func logIn(timeout: Duration? = nil) async throws {
+        guard login.isRenewable else { return }
+        let deadline = ContinuousClock.now + (timeout ?? options.requestTimeout)
+        let pick = try await pool.pick(before: deadline)
+        _ = try await login.ticket(for: pick, before: deadline)
+    }
+
+    /// The token that calls carry now, with which another client of the same user can start.
+    package var currentToken: String? {
+        get async { await login.token }
+    }
+
+    /// Returns a client of one announced URL, with this one's TLS settings and user. The caller closes it.
+    ///
+    /// - Returns: nil for a URL that ``syncEndpoints(timeout:)`` would not follow.
+    package func sibling(at url: String) async -> (client: EtcdClient, endpoint: EtcdEndpoint)? {
+        guard let endpoint = Self.usable([url], given: givenEndpoints, hasTLSSettings: options.tls != nil).first else {
+            return nil
+        }
+        var own = EtcdClientOptions()
+        own.tls = options.tls
+        own.credentials = options.credentials
+        own.authenticationToken = await currentToken
+        return (try? EtcdClient(endpoints: [endpoint], options: own)).map { ($0, endpoint) }
     }
 
     // MARK: Calls
@@ -160,8 +205,7 @@ public final class EtcdClient: Sendable {
     ) async throws -> (response: Response, sentAt: ContinuousClock.Instant) {
         let deadline = ContinuousClock.now + timeout
         let repeats = method.isRepeatable || mayRepeat
-        let metadata = options.metadata(
-            requiresLeader: options.requireLeader && needsLeader && method.isRepeatable && endpoint == nil)
+        let requiresLeader = options.requireLeader && needsLeader && method.isRepeatable && endpoint == nil
         let message: [UInt8]
         do { message = try request.serializedBytes() } catch {
             throw EtcdError(.invalidArgument, "the request cannot be encoded: \(error)")
@@ -169,16 +213,22 @@ public final class EtcdClient: Sendable {
         // These describe the earlier attempts.
         var mayHaveBeenExecuted = false
         var lastFailure: RPCError?
+        var loginRetries = LoginRetries()
         while true {
             let pick: ConnectionPool.Pick
-            do { pick = try await pool.pick(before: deadline, only: endpoint) } catch var error as EtcdError {
+            let ticket: Login.Ticket
+            do {
+                pick = try await pool.pick(before: deadline, only: endpoint)
+                ticket = try await login.ticket(for: pick, before: deadline)
+            } catch var error as EtcdError {
                 // The last attempt's error is more useful than the timeout.
-                if error.code == .unavailable, let lastFailure {
+                if error.code == .unavailable, error.tlsFailure == nil, let lastFailure {
                     error = EtcdError(lastFailure)
                 }
                 error.mayHaveBeenExecuted = mayHaveBeenExecuted
                 throw error
             }
+            let metadata = options.metadata(requiresLeader: requiresLeader, token: ticket.token)
             let sentAt = ContinuousClock.now
             let left = max(deadline - sentAt, .milliseconds(1))
             let allowed = repeats ? min(left, attemptTimeout) : left
@@ -196,6 +246,9 @@ public final class EtcdClient: Sendable {
                 return (response, sentAt)
             } catch let error as RPCError {
                 if Task.isCancelled { throw CancellationError() }
+                if try await login.prepareRetry(of: ticket, after: EtcdError(error), &loginRetries, before: deadline) {
+                    continue
+                }
                 let isAttemptOver = error.code == .deadlineExceeded && allowed < left
                 let isTransient = RetryRules.isTransient(error) || isAttemptOver
                 if isTransient || error.code == .deadlineExceeded {

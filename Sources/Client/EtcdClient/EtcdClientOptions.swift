@@ -15,8 +15,14 @@ public struct EtcdClientOptions: Sendable {
     /// keep-alive until they have one; the client then goes to another member. Writes never ask it: they
     /// wait for the new leader, since a refusal could not be told from a lost answer.
     public var requireLeader = true
-    /// The token that the cluster gave for a user (`Auth/Authenticate`), if it demands authentication. It goes with every call.
-    /// A token that has run out is not renewed: calls and watches then fail with `etcdserver: invalid auth token`.
+    /// The settings for TLS. With them, endpoints without a scheme use TLS too; `http://` stays plain. Without them,
+    /// `https://` and `unixs://` trust the system's authorities and show no certificate.
+    public var tls: EtcdTLS?
+    /// The user to log in as. The client logs in before its first call, and again whenever the store refuses its token.
+    /// It sends no token while logins are off.
+    public var credentials: EtcdCredentials?
+    /// A token that goes with every call, such as a JWT that was signed elsewhere. Without ``credentials`` it is not renewed
+    /// when it has expired: calls and watches then fail with `etcdserver: invalid auth token`.
     public var authenticationToken: String?
     /// How often the endpoints are replaced by those that the members announce; nil: never. After a lost connection they are replaced sooner.
     /// ``EtcdClient/syncEndpoints(timeout:)`` does it once.
@@ -57,12 +63,15 @@ public struct EtcdClientOptions: Sendable {
     }
 
     /// Returns the metadata for a call.
-    func metadata(requiresLeader: Bool) -> RPCClient.Metadata {
+    func metadata(requiresLeader: Bool, token: String?) -> RPCClient.Metadata {
         var metadata: RPCClient.Metadata = requiresLeader ? [("hasleader", "true")] : []
         if isOfPlatform { metadata.append(("gulp-platform", "1")) }
-        if let authenticationToken { metadata.append(("token", authenticationToken)) }
+        if let token { metadata.append(("token", token)) }
         return metadata
     }
+
+    /// Whether a header can carry the text as a token.
+    static func isToken(_ text: String) -> Bool { !text.isEmpty && text.utf8.allSatisfy { (0x20..<0x7f).contains($0) } }
 
     var transport: RPCClientOptions {
         var options = RPCClientOptions()

@@ -36,10 +36,30 @@ extension EtcdError {
         case notSupportedForLearner = "etcdserver: rpc not supported for learner"
     }
 
-    /// etcd's errors about logins. They are not cases of ``Reason``, because a new case would break its users' switches.
-    package enum LoginReason: String, Sendable {
+    /// etcd's errors about logins, users and roles. They are not cases of ``Reason``, because a new case would break its
+    /// users' switches.
+    public enum LoginReason: String, Sendable {
         case authenticationNotEnabled = "etcdserver: authentication is not enabled"
+        /// The call has no token, or a request has an empty name.
         case userNameEmpty = "etcdserver: user name is empty"
+        /// The user is unknown, or the password is wrong.
+        case authenticationFailed = "etcdserver: authentication failed, invalid user ID or password"
+        /// The user logs in only by the name in a certificate.
+        case userHasNoPassword = "auth: authentication failed, password was given for no password user"
+        case invalidAuthToken = "etcdserver: invalid auth token"
+        case authRevisionOld = "etcdserver: revision of auth store is old"
+        case permissionDenied = "etcdserver: permission denied"
+        case roleNameEmpty = "etcdserver: role name is empty"
+        case permissionNotGiven = "etcdserver: permission not given"
+        case invalidAuthManagement = "etcdserver: invalid auth management"
+        case rootUserMissing = "etcdserver: root user does not exist"
+        case rootRoleMissing = "etcdserver: root user does not have root role"
+        case userExists = "etcdserver: user name already exists"
+        case userNotFound = "etcdserver: user name not found"
+        case roleExists = "etcdserver: role name already exists"
+        case roleNotFound = "etcdserver: role name not found"
+        case roleNotGranted = "etcdserver: role is not granted to the user"
+        case permissionNotGranted = "etcdserver: permission is not granted to the role"
     }
 
     /// Which of etcd's errors this is, if it is one.
@@ -53,13 +73,35 @@ extension EtcdError {
         return code == .resourceExhausted && isTooLarge ? .requestTooLarge : nil
     }
 
-    package var loginReason: LoginReason? { origin == .server ? LoginReason(rawValue: message) : nil }
+    /// Which of etcd's errors about logins, users and roles this is, if it is one.
+    public var loginReason: LoginReason? {
+        guard origin == .server else { return nil }
+        if reason == .permissionDenied { return .permissionDenied }
+        // etcd 3.5.1 sends this one in the words of its auth store.
+        return message == "auth: revision in header is old" ? .authRevisionOld : LoginReason(rawValue: message)
+    }
+
+    /// Whether the store does not let this client in, so that only other settings or rights help.
+    public var isAccessRefused: Bool {
+        switch loginReason {
+        case .userNameEmpty, .authenticationFailed, .userHasNoPassword, .invalidAuthToken, .permissionDenied: true
+        default: tlsFailure != nil
+        }
+    }
 
     /// Whether the store has answered with an error of its own, and not gRPC, a proxy or this client.
     package var isFromStore: Bool { origin == .server && message.hasPrefix("etcdserver: ") }
 
     /// The error for a watch that the server has cancelled. Such an answer has a text, but no code.
-    init(watchCancelledBecause text: String) {
+    package init(watchCancelledBecause text: String) {
+        let aboutTokens: [(reason: LoginReason, code: Code)] = [
+            (.invalidAuthToken, .unauthenticated), (.authRevisionOld, .invalidArgument),
+            (.userNameEmpty, .invalidArgument),
+        ]
+        if let found = aboutTokens.first(where: { text.hasSuffix($0.reason.rawValue) }) {
+            self.init(found.code, found.reason.rawValue)
+            return
+        }
         self.init(
             Self.isDenial(text) ? .permissionDenied : .cancelled,
             text.isEmpty ? "the server ended the watch without a reason" : text)

@@ -1,4 +1,5 @@
 import GRPC
+import TLS
 
 /// Why a call failed: the code and the text that the server gave, or the client's own.
 ///
@@ -15,6 +16,18 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
     public var mayHaveBeenExecuted: Bool
     /// Where the call has failed. It is not part of the error's equality.
     package var origin = RPCError.Origin.server
+    /// Why TLS has failed, if no endpoint could be reached for that reason. It is not part of the error's equality.
+    public internal(set) var tlsFailure: TLSFailure?
+
+    /// Why a connection with TLS does not stand.
+    public enum TLSFailure: Sendable, Hashable {
+        /// The server's certificate has expired, has another name, or is not from a trusted authority.
+        case serverNotTrusted
+        /// The server has refused the client's certificate, or demands one.
+        case clientRefused
+        /// The handshake has failed for another reason. The port may be a plain one.
+        case handshakeFailed
+    }
 
     public init(_ code: Code, _ message: String, mayHaveBeenExecuted: Bool = false) {
         self.code = code
@@ -25,6 +38,13 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
     package init(_ error: RPCError, mayHaveBeenExecuted: Bool = false) {
         self.init(error.code, error.message, mayHaveBeenExecuted: mayHaveBeenExecuted)
         origin = error.origin
+        tlsFailure = error.tlsFailure.flatMap { TLSFailure($0.reason) }
+    }
+
+    /// An error that the client has found by itself.
+    init(local code: Code, _ message: String) {
+        self.init(code, message)
+        origin = .client
     }
 
     public var description: String {
@@ -41,6 +61,19 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
     }
 
     static let clientClosed = EtcdError(.cancelled, "the client is closed")
+}
+
+extension EtcdError.TLSFailure {
+    /// Returns nil for a connection that was lost or slow, which is an outage like any other.
+    fileprivate init?(_ reason: TLSError.Reason) {
+        switch reason {
+        case .timedOut, .closed, .overloaded: return nil
+        case .expired, .notYetValid, .revoked, .unknownAuthority, .wrongUsage, .wrongName, .badCertificate:
+            self = .serverNotTrusted
+        case .refusedByPeer: self = .clientRefused
+        default: self = .handshakeFailed
+        }
+    }
 }
 
 extension RPCError {

@@ -12,14 +12,18 @@ public struct EtcdStream<Request: SwiftProtobuf.Message & Sendable, Response: Sw
     private let stream: RPCClientStream
     private let pick: ConnectionPool.Pick
     private let pool: ConnectionPool
+    private let login: Login
+    let ticket: Login.Ticket
 
     init(
         _ method: EtcdMethod<Request, Response>, _ pick: ConnectionPool.Pick, _ pool: ConnectionPool,
-        metadata: RPCClient.Metadata
+        _ login: Login, _ ticket: Login.Ticket, metadata: RPCClient.Metadata
     ) {
         stream = pick.client.stream(path: method.path, metadata: metadata)
         self.pick = pick
         self.pool = pool
+        self.login = login
+        self.ticket = ticket
     }
 
     /// The member that serves the call.
@@ -34,9 +38,21 @@ public struct EtcdStream<Request: SwiftProtobuf.Message & Sendable, Response: Sw
     /// Ends the call.
     public func cancel() { stream.cancel() }
 
+    /// Makes the client log in again if that may help against an error of this call.
+    ///
+    /// - Returns: the pause before another call is opened; nil if the error is final.
+    package func renewLogin(after error: EtcdError, _ retries: inout LoginRetries) async -> Duration? {
+        guard login.isRenewable, let pause = retries.pause(after: error, doubtsDenial: ticket.token == nil) else {
+            return nil
+        }
+        await login.discard(ticket)
+        return pause
+    }
+
     /// The server's next message; nil when it ended the call in good order.
     ///
-    /// If it throws what speaks against the member, the client's next calls go to others first.
+    /// If it throws what speaks against the member, the client's next calls go to others first. If the member refuses
+    /// the token, the client logs in again before the next call.
     public func next() async throws(EtcdError) -> Response? {
         do {
             var messages = stream.messages.makeAsyncIterator()
@@ -46,6 +62,8 @@ public struct EtcdStream<Request: SwiftProtobuf.Message & Sendable, Response: Sw
             return response
         } catch let error as RPCError {
             if RetryRules.isTransient(error) { await pool.failed(pick, EtcdError(error)) }
+            var retries = LoginRetries()
+            _ = await renewLogin(after: EtcdError(error), &retries)
             throw EtcdError(error, mayHaveBeenExecuted: true)
         } catch {
             stream.cancel()
@@ -64,8 +82,18 @@ extension EtcdClient {
     public func open<Request, Response>(
         _ method: EtcdMethod<Request, Response>, needsLeader: Bool? = nil, timeout: Duration? = nil
     ) async throws -> EtcdStream<Request, Response> {
-        let pick = try await pool.pick(before: timeout.map { ContinuousClock.now + $0 })
-        let metadata = options.metadata(requiresLeader: needsLeader ?? options.requireLeader)
-        return EtcdStream(method, pick, pool, metadata: metadata)
+        try await open(
+            method, requiresLeader: needsLeader ?? options.requireLeader,
+            before: timeout.map { ContinuousClock.now + $0 }, at: nil)
+    }
+
+    func open<Request, Response>(
+        _ method: EtcdMethod<Request, Response>, requiresLeader: Bool, before deadline: ContinuousClock.Instant?,
+        at endpoint: EtcdEndpoint?
+    ) async throws -> EtcdStream<Request, Response> {
+        let pick = try await pool.pick(before: deadline, only: endpoint)
+        let ticket = try await login.ticket(for: pick, before: deadline)
+        let metadata = options.metadata(requiresLeader: requiresLeader, token: ticket.token)
+        return EtcdStream(method, pick, pool, login, ticket, metadata: metadata)
     }
 }

@@ -17,7 +17,7 @@ enum RetryRules {
         case .reset, .connectionLost: return false
         case .server, .client: break
         }
-        if isRefusedBeforeProposal(error) { return true }
+        if isRefusedBeforeProposal(error) || error.loginReason != nil { return true }
         switch error.code {
         case .invalidArgument, .notFound, .alreadyExists, .permissionDenied, .failedPrecondition, .outOfRange,
             .unimplemented, .unauthenticated:

@@ -6,6 +6,8 @@ import Synchronization
 /// the next one from the revision after the last that it was told. A watch ends if another cluster answers, because
 /// its revisions are those of the cluster that it began in.
 ///
+/// A stream keeps the token that opened it. When the store refuses a watch for that token, all watches move to a new stream.
+///
 /// The ids on the wire are the client's own and never used twice, so that answers to a watch that was parked or
 /// cancelled cannot be taken for those of its successor. (Servers take such ids since etcd 3.4.)
 actor WatchMultiplexer {
@@ -24,11 +26,14 @@ actor WatchMultiplexer {
         var isParked = false
         /// The first events of a revision whose others are to come in the stream's next answer.
         var unfinished: [Mvccpb_Event] = []
+        /// Counts the refusals since the store last accepted the watch.
+        var loginRetries = LoginRetries()
     }
 
     private let pool: ConnectionPool
     private let identity: StoreIdentity
-    private let metadata: RPCClient.Metadata
+    private let login: Login
+    private let options: EtcdClientOptions
     private let numbers = Atomic<UInt64>(0)
     private var entries: [UInt64: Entry] = [:]
     private var isClosed = false
@@ -42,11 +47,14 @@ actor WatchMultiplexer {
     private var unconfirmed: [Int64] = []
     /// For each progress request under way: only watches confirmed with a lesser id are meant by its answer.
     private var progressBounds: [Int64] = []
+    /// Set when the stream's token was refused: the pause before the next stream.
+    private var renewalPause: Duration?
 
-    init(pool: ConnectionPool, identity: StoreIdentity, metadata: RPCClient.Metadata) {
+    init(pool: ConnectionPool, login: Login, identity: StoreIdentity, options: EtcdClientOptions) {
         self.pool = pool
         self.identity = identity
-        self.metadata = metadata
+        self.login = login
+        self.options = options
     }
 
     // MARK: The client's side
@@ -111,13 +119,28 @@ actor WatchMultiplexer {
     private func run() async {
         while !isClosed, !entries.isEmpty {
             let pick: ConnectionPool.Pick
-            do { pick = try await pool.pick(before: nil) } catch { break }
-            let opened = Stream(.watch, pick, pool, metadata: metadata)
+            let ticket: Login.Ticket
+            do {
+                pick = try await pool.pick(before: nil)
+                ticket = try await login.ticket(for: pick, before: nil)
+            } catch {
+                failAll(error as? EtcdError ?? .clientClosed)
+                break
+            }
+            guard !isClosed else { break }
+            let metadata = options.metadata(requiresLeader: options.requireLeader, token: ticket.token)
+            let opened = Stream(.watch, pick, pool, login, ticket, metadata: metadata)
             streamOpened(opened)
             let end = await read(opened)
+            if let end, end.loginReason != nil {
+                for number in entries.keys.sorted() { refused(number, end, isAtCreation: false) }
+            }
             streamLost()
             guard !isClosed else { break }
-            if let end, !RetryRules.isWatchResumable(end.code) {
+            if let pause = renewalPause.take() {
+                await login.discard(ticket)
+                try? await Task.sleep(for: pause)
+            } else if let end, !RetryRules.isWatchResumable(end.code) {
                 failAll(end)
             } else {
                 await pool.failed(pick, end ?? EtcdError(.unavailable, "it ended the watches"))
@@ -129,7 +152,7 @@ actor WatchMultiplexer {
     /// Takes in what comes until the stream ends; nil: the server ended it without an error.
     private func read(_ opened: Stream) async -> EtcdError? {
         do {
-            while let response = try await opened.next() { received(response) }
+            while renewalPause == nil, let response = try await opened.next() { received(response) }
             return nil
         } catch { return error }
     }
@@ -200,7 +223,7 @@ actor WatchMultiplexer {
             if response.compactRevision != 0 {
                 finish(number, .compacted(response.compactRevision), nil)
             } else if response.canceled {
-                finish(number, nil, EtcdError(watchCancelledBecause: response.cancelReason))
+                refused(number, EtcdError(watchCancelledBecause: response.cancelReason), isAtCreation: false)
             } else {
                 deliver(response, to: number, entry)
             }
@@ -219,7 +242,10 @@ actor WatchMultiplexer {
             return
         }
         if response.compactRevision != 0 { return finish(number, .compacted(response.compactRevision), nil) }
-        if isRefused { return finish(number, nil, EtcdError(watchCancelledBecause: response.cancelReason)) }
+        if isRefused {
+            return refused(number, EtcdError(watchCancelledBecause: response.cancelReason), isAtCreation: true)
+        }
+        entries[number]?.loginRetries = LoginRetries()
         if response.header.clusterID != 0 {
             // The client may have noticed the other cluster before this watch was added.
             guard entry.clusterID ?? response.header.clusterID == response.header.clusterID else {
@@ -233,6 +259,16 @@ actor WatchMultiplexer {
         guard !entry.hasStarted, let start = entries[number]?.request.startRevision else { return }
         entries[number]?.hasStarted = true
         hand(.started(from: start), to: number)
+    }
+
+    /// Ends the watch with the error, unless a new token may help. A running watch that is denied has lost its right.
+    private func refused(_ number: UInt64, _ error: EtcdError, isAtCreation: Bool) {
+        let doubtsDenial = isAtCreation || stream?.ticket.token == nil
+        guard login.isRenewable,
+            let pause = entries[number]?.loginRetries.pause(after: error, doubtsDenial: doubtsDenial)
+        else { return finish(number, nil, error) }
+        // A watch that is accepted and then ended each time starts its count again, so it needs a least pause.
+        renewalPause = max(renewalPause ?? .zero, pause, isAtCreation ? .zero : options.backOff.lowerBound)
     }
 
     private func deliver(_ response: Etcdserverpb_WatchResponse, to number: UInt64, _ entry: Entry) {

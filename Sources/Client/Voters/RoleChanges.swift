@@ -133,9 +133,7 @@ package struct RoleChanges: Sendable {
         -> Value?
     {
         for url in member.clientURLs {
-            guard let endpoint = try? EtcdEndpoint(url), let direct = try? EtcdClient(endpoints: [endpoint]) else {
-                continue
-            }
+            guard let (direct, endpoint) = await client.sibling(at: url) else { continue }
             defer { Task { await direct.close() } }
             let status = try? await direct.status(of: endpoint, timeout: Self.probeTimeout)
             if let status, status.header.memberID == member.id { return await body(direct, status) }

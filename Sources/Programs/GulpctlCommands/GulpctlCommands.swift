@@ -25,7 +25,7 @@ import Release
 /// - `Flags/` parses arguments with the syntax and the error texts of Go's pflag. They stay bytes, because keys need not be UTF-8.
 /// - `Invocation/` is the frame in which a command runs: global flags, help, the connection, child processes and signals.
 /// - `Output/` has the formats, each a pure function from a response to the bytes that etcdctl prints, and the exit statuses.
-/// - `Commands/`, `Discovery/`, `Snapshots/` and `Checks/` have the commands. `check data` is why gulpctl links RocksDB.
+/// - `Commands/`, `Logins/`, `Discovery/`, `Snapshots/` and `Checks/` have the commands. `check data` is why gulpctl links RocksDB.
 package enum Gulpctl {
     /// The version that `gulpctl version` prints.
     static let version = Release.version
@@ -69,6 +69,7 @@ package enum Gulpctl {
         WatchCommand.command, LeaseCommands.command, LockCommand.command, ElectCommand.command,
         MemberCommands.command, EndpointCommands.command, CompactionCommand.command, DefragmentCommand.command,
         AlarmCommands.command, MoveLeaderCommand.command, MirrorCommand.command, CheckCommands.command,
+        AuthCommands.command, UserCommands.command, UserRoleCommands.command,
         DiscoveryCommands.command, SnapshotCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 
@@ -132,23 +133,16 @@ package enum Gulpctl {
         throw unknown(name, of: "gulpctl")
     }
 
-    /// Commands of etcdctl that gulpctl does not have.
-    private static let notServed: [String: Set<String>] = [
-        "gulpctl": ["auth", "role", "user"]
-    ]
-
     private static func unknown(_ name: String, of parent: String) -> UsageFailure {
-        let isKnown = notServed[parent]?.contains(name) ?? false
-        return UsageFailure(
-            text: isKnown
-                ? "\(parent) \(name) is not served by this version of gulpctl"
-                : "unknown command \"\(name)\" for \"\(parent)\"", help: "\(parent) --help")
+        UsageFailure(text: "unknown command \"\(name)\" for \"\(parent)\"", help: "\(parent) --help")
     }
 
     /// A command goes by its name or by any beginning of it that no other command shares.
     static func command(named name: String, in commands: [Command]) -> Command? {
         if let exact = commands.first(where: { $0.word == name }) { return exact }
         let candidates = commands.filter { $0.word.hasPrefix(name) }
+        // `a` has meant `alarm` since before there was `auth`.
+        if name == "a", let alarm = candidates.first(where: { $0.word == "alarm" }) { return alarm }
         return candidates.count == 1 && !name.isEmpty ? candidates[0] : nil
     }
 

@@ -105,7 +105,7 @@ import Testing
         #expect(try EtcdEndpoint("http://h:1/path") == EtcdEndpoint(host: "h", port: 1))
         #expect(try EtcdEndpoint("[::1]:2379") == EtcdEndpoint(host: "::1", port: 2379))
         #expect(EtcdEndpoint(host: "::1", port: 2379).description == "[::1]:2379")
-        for bad in ["", "h", "h:", "h:0", "h:65536", "::1:2379", "https://h:1", "unix:///x"] {
+        for bad in ["", "h", "h:", "h:0", "h:65536", "::1:2379", "ftp://h:1", "unix://", "https://a:b@h:1"] {
             #expect(throws: EtcdError.self, "\(bad)") { try EtcdEndpoint(bad) }
         }
     }

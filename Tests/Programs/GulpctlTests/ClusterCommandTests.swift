@@ -131,7 +131,6 @@ struct ClusterCommandTests {
 
     @Test(arguments: [
         (["lease", "foo"], "unknown command \"foo\" for \"gulpctl lease\""),
-        (["role", "list"], "gulpctl role is not served by this version of gulpctl"),
         (["help", "foo"], "unknown command \"foo\" for \"gulpctl\""),
         (["help", "lease", "foo"], "unknown command \"foo\" for \"gulpctl lease\""),
     ])

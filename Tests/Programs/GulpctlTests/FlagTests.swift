@@ -75,10 +75,16 @@ struct FlagTests {
     }
 
     @Test func whatIsNotServedYetIsRefusedByName() throws {
-        #expect(throws: CommandFailure("--cacert is not served by this version of gulpctl", .badFeature)) {
-            try options(words("--cacert", "ca.pem"), [:]).checkServed()
+        #expect(throws: CommandFailure("--discovery-srv is not served by this version of gulpctl", .badFeature)) {
+            try options(words("--discovery-srv", "example.com"), [:]).checkServed()
         }
         try options(words("--insecure-transport=true"), [:]).checkServed()
+    }
+
+    @Test func debugShowsNoSecret() throws {
+        let given = words("--user", "ann:secret", "--password", "secret")
+        let shown = try options(given, ["ETCDCTL_AUTH_JWT_TOKEN": "secret"]).assignments
+        #expect(shown.contains("ETCDCTL_USER=ann:(hidden)\n") && !shown.contains("secret"))
     }
 
     @Test(arguments: [
@@ -89,7 +95,7 @@ struct FlagTests {
         #expect(try Endpoint(text).description == shown)
     }
 
-    @Test(arguments: ["h", "h:", "h:0", "h:65536", "https://h:1", "unix:///tmp/x", "::1:2379"])
+    @Test(arguments: ["h", "h:", "h:0", "h:65536", "ftp://h:1", "unix://", "::1:2379"])
     func anEndpointThatCannotBeReachedIsRefused(text: String) {
         #expect(throws: CommandFailure.self) { try Endpoint(text) }
     }

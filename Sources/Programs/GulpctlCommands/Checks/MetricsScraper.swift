@@ -5,15 +5,20 @@ import WebClient
 
 /// Reads a server's `/metrics`, in Prometheus's text form.
 enum MetricsScraper {
-    /// Returns the page.
-    static func read(_ endpoint: EtcdEndpoint, timeout: Duration) async throws -> String {
+    /// Returns the page, which needs no login.
+    static func read(_ given: EtcdEndpoint, access: EtcdAccess, timeout: Duration) async throws -> String {
+        var options = EtcdClientOptions()
+        access.apply(to: &options, endpoints: [given])
+        let endpoint = given.resolved(hasTLSSettings: options.tls != nil)
+        guard endpoint.socketPath == nil, let url = WebURL("\(endpoint.url)/metrics") else {
+            throw CommandFailure("\(endpoint)/metrics: name an endpoint with a host and a port", .error)
+        }
+        let dialler = try Dialler(options.tls)
         let limit = TimeAmount(min(timeout, .seconds(3600)))
-        let head = HTTPRequestHead(
-            version: .http1_1, method: .GET, uri: "/metrics", headers: ["host": "\(endpoint)", "connection": "close"])
         var page: [UInt8] = []
         do {
-            try await WebClient(connectTimeout: limit).stream(
-                head, to: .tcp(host: endpoint.host, port: endpoint.port), patience: limit
+            try await WebClient(connectTimeout: limit, tls: { try dialler.tlsClient() }).stream(
+                .GET, url, headers: [:], body: [], patience: limit, onConnection: {}
             ) { piece in
                 switch piece {
                 case .head(200, _): break

@@ -19,10 +19,13 @@ enum MirrorCommand {
                 help: "how many writes the destination takes in one transaction"),
             .string("dest-user", "", "name[:password] to log in with there; asked for if left out"),
             .string("dest-password", "", "password of --dest-user"),
-            CommandFlag(name: "dest-insecure-transport", defaultValue: .bool(true), help: "connect without TLS"),
-            .string("dest-cacert", "", "not served yet").path,
-            .string("dest-cert", "", "not served yet").path,
-            .string("dest-key", "", "not served yet").path,
+            .string("dest-password-file", "", "a file whose first line is that password").path,
+            CommandFlag(
+                name: "dest-insecure-transport", defaultValue: .bool(true),
+                help: "false: use TLS there, also without --dest-cacert or --dest-cert"),
+            .string("dest-cacert", "", "the authorities that sign the destination's certificates (PEM)").path,
+            .string("dest-cert", "", "the certificate to show there (PEM)").path,
+            .string("dest-key", "", "the key of that certificate (PEM)").path,
         ],
         run: run)
 
@@ -38,8 +41,8 @@ enum MirrorCommand {
         }
         let (_, connection) = try invocation.open()
         let source = try await connection.makeClient()
-        let destination = try await invocation.connect(try destinationOptions(invocation), invocation.console)
-            .makeClient()
+        let options = invocation.options.forOtherCluster(at: invocation.argument(0), flags, prefix: "dest-")
+        let destination = try await invocation.connect(options, invocation.console).makeClient()
         let mirror = Mirror(
             from: source, Array(prefix.utf8), to: destination,
             Array((newPrefix.isEmpty && !flags.bool("no-dest-prefix") ? prefix : newPrefix).utf8),
@@ -57,20 +60,5 @@ enum MirrorCommand {
             defer { group.cancelAll() }
             try await group.next()
         }
-    }
-
-    private static func destinationOptions(_ invocation: Invocation) throws(CommandFailure) -> GlobalOptions {
-        let flags = invocation.flags
-        for name in ["dest-cacert", "dest-cert", "dest-key"] where !flags.string(name).isEmpty {
-            throw CommandFailure("--\(name) is not served by this version of gulpctl", .badFeature)
-        }
-        guard flags.bool("dest-insecure-transport") else {
-            throw CommandFailure("--dest-insecure-transport is not served by this version of gulpctl", .badFeature)
-        }
-        var options = invocation.options
-        options.endpoints = [invocation.argument(0)]
-        options.user = flags.string("dest-user")
-        options.password = flags.string("dest-password")
-        return options
     }
 }

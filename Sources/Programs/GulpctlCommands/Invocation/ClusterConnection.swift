@@ -3,28 +3,36 @@ import EtcdClient
 import Foundation
 import GRPC
 
-/// The cluster behind `--endpoints`. Calls go through the library's client, which finds a server that answers,
+/// The cluster behind `--endpoints`. Calls go through the library's client, which finds a server that answers, logs in,
 /// repeats reads, and never repeats a write that may have been executed. `watch` takes a plain stream of it,
 /// since what it prints includes each answer's header.
 actor ClusterConnection: EtcdConnection {
     private let options: GlobalOptions
     private let console: any Console
-    private let endpoints: [Endpoint]
-    private var client: EtcdClient
-    private var isLoggedIn: Bool
-    /// The token for `--user`, if the cluster demands authentication.
-    private var token: String?
+    private let endpoints: [EtcdEndpoint]
+    private let settings: EtcdClientOptions
+    private let client: EtcdClient
+    private var isLoggedIn = false
     private var hasWarned = false
+    /// Counts the refusals of watches since the server last accepted one.
+    private var loginRetries = LoginRetries()
 
     init(_ options: GlobalOptions, console: any Console) throws {
         try options.checkServed()
         if options.isDebug { console.writeError(options.assignments) }
-        endpoints = try Endpoint.list(options.endpoints)
+        endpoints = try Endpoint.list(options.endpoints).map(\.address)
         self.options = options
         self.console = console
+        var settings = EtcdClientOptions()
+        try options.access(console).apply(to: &settings, endpoints: endpoints)
+        settings.requestTimeout = options.commandTimeout
+        settings.connectTimeout = options.connectTimeout
+        settings.keepaliveInterval = options.keepaliveTime
+        settings.keepaliveTimeout = options.keepaliveTimeout
+        self.settings = settings
         // A command that reads waits for a leader as long as its time allows, as etcdctl does.
-        client = try Self.client(of: endpoints, options, requireLeader: false, token: nil)
-        isLoggedIn = options.user.isEmpty
+        settings.requireLeader = false
+        client = try EtcdClient(endpoints: endpoints, options: settings)
     }
 
     func call<Request, Response>(
@@ -47,28 +55,33 @@ actor ClusterConnection: EtcdConnection {
                 // Without a leader a watch would wait in silence; asked so, the server says it.
                 let stream = try await client.open(.watch, needsLeader: true, timeout: .seconds(2))
                 hasWarned = false
-                return ClientWatchStream(stream: stream)
-            } catch let error as EtcdError where error.code == .unavailable { warnOnce(error) }
+                return ClientWatchStream(stream: stream, connection: self)
+            } catch let error as EtcdError where [.unavailable, .deadlineExceeded].contains(error.code) {
+                warnOnce(error)
+            }
         }
     }
 
     func makeClient() async throws -> EtcdClient {
         try await logIn()
-        return try Self.client(of: endpoints, options, requireLeader: true, token: token)
+        // `check perf` makes a thousand clients, which need only one login.
+        var settings = settings
+        settings.authenticationToken = await client.currentToken
+        return try EtcdClient(endpoints: endpoints, options: settings)
     }
 
-    private static func client(
-        of endpoints: [Endpoint], _ options: GlobalOptions, requireLeader: Bool, token: String?
-    ) throws -> EtcdClient {
-        var settings = EtcdClientOptions()
-        settings.requestTimeout = options.commandTimeout
-        settings.connectTimeout = options.connectTimeout
-        settings.requireLeader = requireLeader
-        settings.authenticationToken = token
-        settings.keepaliveInterval = options.keepaliveTime
-        settings.keepaliveTimeout = options.keepaliveTimeout
-        return try EtcdClient(endpoints: endpoints.map(\.address), options: settings)
+    /// Logs in again if the server has refused a watch or its stream for the token, and then throws so that the session
+    /// opens another stream.
+    fileprivate func renewLogin(after error: EtcdError, on stream: ClientWatchStream.Stream) async throws {
+        var retries = loginRetries
+        guard let pause = await stream.renewLogin(after: error, &retries) else { return }
+        loginRetries = retries
+        stream.cancel()
+        try await Task.sleep(for: pause)
+        throw RPCError(.unavailable, "the token was refused", origin: .client)
     }
+
+    fileprivate func watchAccepted() { loginRetries = LoginRetries() }
 
     /// The error in the words that etcdctl has for it. After the timeout, etcdctl reports the timeout instead of the
     /// underlying cause.
@@ -86,25 +99,10 @@ actor ClusterConnection: EtcdConnection {
         hasWarned = true
     }
 
-    /// Logs `--user` in, once. A cluster without authentication needs nobody to.
+    /// Logs `--user` in before the first call, because a failed login has an exit status of its own.
     private func logIn() async throws {
         guard !isLoggedIn else { return }
-        let parts = options.user.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        var request = Etcdserverpb_AuthenticateRequest()
-        request.name = String(parts[0])
-        request.password =
-            if !options.password.isEmpty { options.password } else if parts.count == 2 { String(parts[1]) } else {
-                getpass("Password: ").map { String(cString: $0) } ?? ""
-            }
-        do {
-            let token = try await client.call(.authenticate, request, needsLeader: false).token
-            let former = client
-            client = try Self.client(of: endpoints, options, requireLeader: false, token: token)
-            self.token = token
-            await former.close()
-        } catch let error as EtcdError where error.loginReason == .authenticationNotEnabled {
-            // The cluster needs no login.
-        } catch let error as EtcdError {
+        do { try await client.logIn() } catch let error as EtcdError {
             throw CommandFailure(RPCError(error).commandText, .badConnection)
         }
         isLoggedIn = true
@@ -116,11 +114,24 @@ actor ClusterConnection: EtcdConnection {
 }
 
 private struct ClientWatchStream: WatchCall {
-    let stream: EtcdStream<Etcdserverpb_WatchRequest, Etcdserverpb_WatchResponse>
+    typealias Stream = EtcdStream<Etcdserverpb_WatchRequest, Etcdserverpb_WatchResponse>
+
+    let stream: Stream
+    let connection: ClusterConnection
 
     func send(_ request: Etcdserverpb_WatchRequest) throws { try stream.send(request) }
 
     func next() async throws -> Etcdserverpb_WatchResponse? {
-        do { return try await stream.next() } catch { throw RPCError(error) }
+        let response: Etcdserverpb_WatchResponse?
+        do { response = try await stream.next() } catch {
+            try await connection.renewLogin(after: error, on: stream)
+            throw RPCError(error)
+        }
+        if let response, response.canceled {
+            try await connection.renewLogin(after: EtcdError(watchCancelledBecause: response.cancelReason), on: stream)
+        } else if response?.created == true {
+            await connection.watchAccepted()
+        }
+        return response
     }
 }

@@ -7,12 +7,9 @@ struct Endpoint: Sendable, Equatable, CustomStringConvertible {
 
     var description: String { address.description }
 
-    /// Reads `host:port`, `[v6]:port`, `http://host:port`; a path after it means nothing, as for etcdctl.
+    /// Reads `host:port`, `[v6]:port`, or a URL with `http`, `https`, `unix` or `unixs`.
     init(_ text: String) throws(CommandFailure) {
         self.text = text.trimmed
-        guard !self.text.hasPrefix("https://") else {
-            throw CommandFailure("endpoint \(text): TLS is not served yet; use http://", .badArguments)
-        }
         do { address = try EtcdEndpoint(self.text) } catch { throw CommandFailure(error.message, .badArguments) }
     }
 

@@ -1,3 +1,4 @@
+import EtcdClient
 import Foundation
 import GoValues
 
@@ -14,8 +15,11 @@ struct GlobalOptions: Sendable {
     var writeOut: String
     var isHex: Bool
     var isDebug: Bool
-    var user: String
-    var password: String
+    /// The flags of TLS and logins on the command line, and the variables that stand in for them.
+    private var accessFlags: [EtcdAccess.Flag: String] = [:]
+    private var accessVariables: [String: String]
+    /// Stands between `--` and the names of those flags.
+    private var accessPrefix = ""
     /// How long a server may be silent, and how long it may then take to say that it lives.
     var keepaliveTime: Duration
     var keepaliveTimeout: Duration
@@ -36,36 +40,35 @@ struct GlobalOptions: Sendable {
             .oneOf("simple", "json", "table", "fields", "protobuf"),
         .bool("hex", "show keys and values as \\x and two digits a byte"),
         .bool("debug", "say on standard error what the client does"),
-        .string("user", "", "name[:password] to log in with; asked for if left out"),
-        .string("password", "", "password of --user"),
+        .string("user", "", "name[:password] to log in with; a missing password is asked for"),
+        .string("password", "", EtcdAccess.Flag.password.help),
+        .string("password-file", "", EtcdAccess.Flag.passwordFile.help).path,
+        .string("auth-jwt-token", "", EtcdAccess.Flag.token.help),
         CommandFlag(
             name: "keepalive-time", defaultValue: .duration(.seconds(2)),
             help: "how long a server may be silent before it is pinged; 10s at least"),
         CommandFlag(
             name: "keepalive-timeout", defaultValue: .duration(.seconds(6)),
             help: "how long it may take to answer that before its connection counts as lost"),
-        CommandFlag(name: "insecure-transport", defaultValue: .bool(true), help: "connect without TLS"),
-        .bool("insecure-skip-tls-verify", "not served yet"),
+        CommandFlag(name: "insecure-transport", defaultValue: .bool(true), help: EtcdAccess.Flag.insecureTransport.help),
+        .bool("insecure-skip-tls-verify", EtcdAccess.Flag.skipsVerification.help),
         CommandFlag(name: "insecure-discovery", defaultValue: .bool(true), help: "not served yet"),
-        .string("cacert", "", "not served yet").path,
-        .string("cert", "", "not served yet").path,
-        .string("key", "", "not served yet").path,
+        .string("cacert", "", EtcdAccess.Flag.cacert.help).path,
+        .string("cert", "", EtcdAccess.Flag.cert.help).path,
+        .string("key", "", EtcdAccess.Flag.key.help).path,
         .string("discovery-srv", letter: "d", "", "not served yet"),
         .string("discovery-srv-name", "", "not served yet"),
     ]
 
-    /// The flags that need TLS or DNS discovery. A value other than the default is refused rather than ignored.
-    private static let notServed = [
-        "insecure-transport", "insecure-skip-tls-verify", "cacert", "cert", "key", "discovery-srv",
-        "discovery-srv-name",
-    ]
+    /// The flags that need DNS discovery. A value other than the default is refused rather than ignored.
+    private static let notServed = ["discovery-srv", "discovery-srv-name"]
 
     init(_ parsed: ParsedFlags, _ environment: [String: String]) throws(CommandFailure) {
         var values: [String: FlagValue] = [:]
         for flag in Self.flags {
             let value = try Self.value(of: flag, parsed, environment)
             values[flag.name] = value
-            texts.append((flag.name, Self.text(value)))
+            texts.append((flag.name, Self.hidingSecret(Self.text(value), of: flag.name)))
         }
         func bool(_ name: String) -> Bool { if case .bool(let value)? = values[name] { value } else { false } }
         func text(_ name: String) -> String { if case .string(let value)? = values[name] { value } else { "" } }
@@ -78,8 +81,8 @@ struct GlobalOptions: Sendable {
         writeOut = text("write-out")
         isHex = bool("hex")
         isDebug = bool("debug")
-        user = text("user")
-        password = text("password")
+        accessFlags = Self.accessFlags(parsed, prefix: "")
+        accessVariables = environment
         // Servers take more than a question in 5 seconds for abuse; 10 is what gRPC's own clients keep to.
         keepaliveTime = max(duration("keepalive-time"), .seconds(10))
         keepaliveTimeout = duration("keepalive-timeout")
@@ -88,6 +91,49 @@ struct GlobalOptions: Sendable {
                 refused.append(name)
             }
         }
+    }
+
+    /// Reads the flags of TLS and logins, and asks for a missing password.
+    func access(_ console: any Console) throws(CommandFailure) -> EtcdAccess {
+        let prompt = accessPrefix.isEmpty ? "Password: " : "Destination Password: "
+        do {
+            return try EtcdAccess(
+                flags: accessFlags, spelling: { "--\(accessPrefix)\($0.rawValue)" }, environment: accessVariables,
+                prefixes: ["GULPCTL_", "ETCDCTL_"], askPassword: { PasswordPrompt.login(prompt, console) })
+        } catch { throw CommandFailure(error.message, .badArguments) }
+    }
+
+    /// The same options without a user, for pages that need only TLS.
+    var withoutUser: GlobalOptions {
+        var options = self
+        options.accessFlags[.user] = ""
+        options.accessFlags[.passwordFile] = ""
+        return options
+    }
+
+    /// Returns the options for another cluster, which gets none of this one's credentials.
+    ///
+    /// - Parameter prefix: its flags of TLS and logins begin with this, such as `dest-`.
+    func forOtherCluster(at endpoint: String, _ parsed: ParsedFlags, prefix: String) -> GlobalOptions {
+        var options = self
+        options.endpoints = [endpoint]
+        options.accessFlags = Self.accessFlags(parsed, prefix: prefix)
+        options.accessVariables = [:]
+        options.accessPrefix = prefix
+        return options
+    }
+
+    private static func accessFlags(_ parsed: ParsedFlags, prefix: String) -> [EtcdAccess.Flag: String] {
+        var texts: [EtcdAccess.Flag: String] = [:]
+        for flag in EtcdAccess.Flag.allCases where parsed.isGiven(prefix + flag.rawValue) {
+            texts[flag] = parsed[prefix + flag.rawValue].map(text)
+        }
+        return texts
+    }
+
+    private static func hidingSecret(_ text: String, of flag: String) -> String {
+        if flag == "user", let colon = text.firstIndex(of: ":") { return "\(text[...colon])(hidden)" }
+        return ["password", "auth-jwt-token"].contains(flag) && !text.isEmpty ? "(hidden)" : text
     }
 
     /// Refuses what was asked for and is not served.

@@ -59,7 +59,8 @@ struct SilentFailure: Error {
 extension RPCError {
     /// The error as etcdctl prints it: the store's own errors by their text alone, others with their gRPC code.
     var commandText: String {
-        if isFromStore { return message }
+        // The client's own refusals, such as of a server's certificate, have no code that would help.
+        if isFromStore || (origin == .client && [.unauthenticated, .invalidArgument].contains(code)) { return message }
         return code == .deadlineExceeded ? "context deadline exceeded" : description
     }
 }
