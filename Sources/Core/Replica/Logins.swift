@@ -66,7 +66,7 @@ extension Caller {
     /// Whether programs before ``ProtocolVersion/logins`` accept a proposal of this caller.
     var isNameless: Bool { self == .anonymous || self == .member }
 
-    func encode(into out: inout [UInt8]) {
+    package func encode(into out: inout [UInt8]) {
         func append(_ kind: Kind, _ name: some Collection<UInt8>, _ revision: UInt64 = 0) {
             out.appendLittleEndian(UInt64(kind.rawValue) << 56 | min(revision, AuthLimits.revision))
             // No user has a longer name. It becomes the empty one, which has no rights either.
@@ -86,7 +86,7 @@ extension Caller {
         }
     }
 
-    init(decoding reader: inout ByteReader) throws {
+    package init(decoding reader: inout ByteReader) throws {
         let word = try reader.integer(UInt64.self)
         let length = try reader.integer(UInt16.self)
         if word == 0, length == 0 {

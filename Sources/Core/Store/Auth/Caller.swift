@@ -70,7 +70,7 @@ public enum Caller: Hashable, Sendable {
 
     /// The caller of a stream that has been admitted. Changes to other users must not end it, so a JWT counts as a
     /// simple token from then on.
-    var ofRunningStream: Caller {
+    package var ofRunningStream: Caller {
         guard case .signedToken(let name, let revision) = self else { return self }
         return .simpleToken(name, revision: revision)
     }

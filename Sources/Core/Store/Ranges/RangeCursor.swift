@@ -2,7 +2,7 @@
 /// the first. Between them no view is held: a compaction past that revision ends the range with `compacted`.
 public struct RangeCursor: Sendable {
     /// Unsorted and without filters. Its key moves on.
-    private(set) var query: RangeQuery
+    package private(set) var query: RangeQuery
     /// Records that the limit still admits.
     private var left: Int64
     /// The number of keys in the whole range; nil before the first part.
