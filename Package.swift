@@ -225,7 +225,7 @@ addWing(
             name: "Server",
             dependencies: [
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
-                "EtcdAPI",
+                "DiscoveryProtocol", "EtcdAPI", "TLS",
                 "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(

@@ -52,7 +52,7 @@ public final class ProxyServer: Sendable {
         metrics.setSource(calls: server.counters)
         var servers = [server]
         do {
-            clientAddresses = try await Member.listen(server, configuration.listenClientURLs)
+            clientAddresses = try await Member.listen(server, for: configuration, tls: nil)
             if let url = options.metricsURL {
                 let pages = try await RPCServer(group: Self.group, methods: []) { _ in router.value.pages }
                 servers.append(pages)

@@ -63,7 +63,7 @@ public final class Member: Sendable {
         // All peers share one loop, so that passing a message on wakes no second loop.
         let peerLoop = group.next()
         do {
-            clientAddresses = try await Member.listen(server, configuration.listenClientURLs)
+            clientAddresses = try await Member.listen(server, for: configuration, tls: nil)
             local = try await LocalMember(
                 starting: start, port: port, outlet: routers, peerLoop: peerLoop, logger: logger)
         } catch {
@@ -121,37 +121,8 @@ public final class Member: Sendable {
         options.pingTimeout = .nanoseconds(configuration.clientPings.timeout)
         // A request is larger as JSON: bytes grow by a third, and small fields grow many times over.
         options.maxHTTPBodyBytes = 4 * configuration.maxReceiveBytes
+        options.reusesPorts = configuration.reusesPorts
+        options.admitsHTTP = { [gate = HTTPGate(configuration)] in gate.admits($0) }
         return options
     }
-
-    /// Listens on each URL. An address that is listed with and without TLS gets one listener, which serves both.
-    /// - Parameter tls: serves the https and unixs URLs.
-    package static func listen(
-        _ server: RPCServer, _ urls: [MemberURL], tls: TLSServer? = nil
-    ) async throws -> [SocketAddress] {
-        var addresses: [SocketAddress] = []
-        for (index, url) in urls.enumerated() {
-            let twin = urls.firstIndex(where: url.differsOnlyInTLS)
-            if let twin, twin < index {
-                addresses.append(addresses[twin])
-                continue
-            }
-            var security = RPCSecurity.plain
-            if url.scheme.isSecure || twin != nil {
-                guard let tls else { throw MemberError.listen(url: url.text, reason: "no certificate is given") }
-                security = twin == nil ? .tls(tls) : .both(tls)
-            }
-            do {
-                if url.scheme.isLocalSocket {
-                    addresses.append(try await server.listen(socketPath: url.host, security: security))
-                } else {
-                    addresses.append(try await server.listen(host: url.hostToBind, port: url.port, security: security))
-                }
-            } catch {
-                throw MemberError.listen(url: url.text, reason: describeNetworkError(error))
-            }
-        }
-        return addresses
-    }
-
 }

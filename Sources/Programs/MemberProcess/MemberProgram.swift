@@ -57,6 +57,7 @@ public enum MemberProgram {
                 }
                 do {
                     if configuration.agent != nil { try check(configuration) }
+                    try StandardLog.configure(configuration.log)
                 } catch {
                     printError("\(error)")
                     return 1

@@ -144,7 +144,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
             guard isHeldBack, isWritable else { return false }
             isHeldBack = false
             idleTimer?.cancel()
-            loop.service.handleHTTP(exchange)
+            loop.serve(exchange)
             return true
         }
         switch reader.next(from: &input) {

@@ -37,6 +37,8 @@ public final class HTTPExchange: @unchecked Sendable {
     public let clientIdentity: TLSIdentity?
     /// Whether the request came over TLS.
     public let isSecure: Bool
+    /// The role of the listener that took the request.
+    public let listenerRole: ListenerRole
     public let remoteAddress: SocketAddress?
     public let eventLoop: any EventLoop
 
@@ -51,6 +53,7 @@ public final class HTTPExchange: @unchecked Sendable {
     /// Whether the client offers to go on as a WebSocket.
     public let offersWebSocket: Bool
     private var isWebSocket = false
+    private var addedHeaders: [(String, String)] = []
 
     init(
         _ request: HTTPRequest, body: ByteBuffer, peer: Peer, loop: RPCLoop, carrier: any HTTPCarrier,
@@ -65,6 +68,7 @@ public final class HTTPExchange: @unchecked Sendable {
         self.body = body
         clientIdentity = peer.identity
         isSecure = peer.isSecure
+        listenerRole = peer.listenerRole
         remoteAddress = peer.address
         eventLoop = loop.eventLoop
         self.carrier = carrier
@@ -110,6 +114,12 @@ public final class HTTPExchange: @unchecked Sendable {
         closeAction = action
     }
 
+    /// Adds headers to the answer, whoever gives it.
+    public func addToAnswer(_ headers: [(String, String)]) {
+        eventLoop.preconditionInEventLoop()
+        addedHeaders += headers
+    }
+
     /// Answers in one piece; `content-length` is added.
     public func respond(status: Int, headers: [(String, String)] = [], body: ByteBuffer = ByteBuffer()) {
         eventLoop.preconditionInEventLoop()
@@ -120,7 +130,8 @@ public final class HTTPExchange: @unchecked Sendable {
         guard phase == .waiting else { return }
         phase = .done
         closeAction = nil
-        carrier?.respond(status: status, headers: headers + [("content-length", "\(body.readableBytes)")], body: body)
+        let length = ("content-length", "\(body.readableBytes)")
+        carrier?.respond(status: status, headers: headers + addedHeaders + [length], body: body)
     }
 
     /// Goes on as a WebSocket, which the client offered.
@@ -138,7 +149,7 @@ public final class HTTPExchange: @unchecked Sendable {
         eventLoop.preconditionInEventLoop()
         guard phase == .waiting else { return }
         phase = .streaming
-        carrier?.start(status: status, headers: headers)
+        carrier?.start(status: status, headers: headers + addedHeaders)
     }
 
     /// Sends one chunk at once.

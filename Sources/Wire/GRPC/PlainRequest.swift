@@ -35,7 +35,7 @@ final class PlainRequest: HTTPCarrier {
         body = ByteBuffer()
         self.exchange = exchange
         loop.eventLoop.assumeIsolated().execute { [weak self] in
-            if self?.stream != nil { loop.service.handleHTTP(exchange) }
+            if self?.stream != nil { loop.serve(exchange) }
         }
     }
 

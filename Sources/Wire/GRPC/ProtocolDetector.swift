@@ -26,9 +26,9 @@ final class ProtocolDetector: ChannelInboundHandler, RemovableChannelHandler {
     private var isDecided = false
     var held = HeldBytes()
 
-    init(loop: RPCLoop, remoteAddress: SocketAddress?) {
+    init(loop: RPCLoop, remoteAddress: SocketAddress?, role: ListenerRole = .all) {
         self.loop = loop
-        peer = Peer(address: remoteAddress, identity: nil)
+        peer = Peer(address: remoteAddress, identity: nil, listenerRole: role)
     }
 
     func handlerAdded(context: ChannelHandlerContext) {

@@ -222,4 +222,6 @@ struct Peer: Sendable {
     var address: SocketAddress?
     var identity: TLSIdentity?
     var isSecure = false
+    /// The role of the listener that it has connected to.
+    var listenerRole = ListenerRole.all
 }

@@ -202,3 +202,10 @@ final class RPCLoop {
         for connection in Array(connections.values) { connection.abort() }
     }
 }
+
+extension RPCLoop {
+    /// Hands an HTTP request to the service, unless ``RPCServerOptions/admitsHTTP`` answers it.
+    func serve(_ exchange: HTTPExchange) {
+        if options.admitsHTTP?(exchange) ?? true { service.handleHTTP(exchange) }
+    }
+}

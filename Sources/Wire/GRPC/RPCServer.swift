@@ -60,6 +60,10 @@ public struct RPCServerOptions: Sendable {
     /// Called for each accepted connection, on its loop, before anything else is in its pipeline.
     /// A thrown error closes the connection.
     public var prepareTransport: (@Sendable (any Channel) throws -> Void)?
+    /// Whether TCP listeners set SO_REUSEPORT.
+    public var reusesPorts = false
+    /// Called with each HTTP request before the service gets it. It returns false if it has answered the request itself.
+    public var admitsHTTP: (@Sendable (HTTPExchange) -> Bool)?
 
     public init() {}
 
@@ -88,7 +92,7 @@ public final class RPCServer: Sendable {
     private let loops: [ObjectIdentifier: NIOLoopBound<RPCLoop>]
     /// The call counters of each loop.
     public let counters: [CallCounters]
-    private let listeners = NIOLockedValueBox<[(channel: any Channel, security: RPCSecurity)]>([])
+    private let listeners = NIOLockedValueBox<[(channel: any Channel, kind: ListenerKind)]>([])
     private let connections = ConnectionCount()
 
     /// - Parameters:
@@ -118,12 +122,16 @@ public final class RPCServer: Sendable {
 
     /// Listens on one more address; port 0 takes a free one. Answers the address bound.
     @discardableResult
-    public func listen(host: String, port: Int, security: RPCSecurity = .plain) async throws -> SocketAddress {
-        try remember(try await tcpBootstrap(security).bind(host: host, port: port).get(), security)
+    public func listen(
+        host: String, port: Int, security: RPCSecurity = .plain, role: ListenerRole = .all
+    ) async throws -> SocketAddress {
+        let kind = ListenerKind(security: security, role: role)
+        return try remember(try await tcpBootstrap(kind).bind(host: host, port: port).get(), kind)
     }
 
-    private func tcpBootstrap(_ security: RPCSecurity) -> ServerBootstrap {
-        bootstrap(security)
+    private func tcpBootstrap(_ kind: ListenerKind) -> ServerBootstrap {
+        bootstrap(kind)
+            .serverChannelOption(.socketOption(.init(rawValue: SO_REUSEPORT)), value: options.reusesPorts ? 1 : 0)
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.socketOption(.so_keepalive), value: 1)
             .childChannelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: options.tcpKeepaliveSeconds)
@@ -132,33 +140,36 @@ public final class RPCServer: Sendable {
 
     /// Listens on a socket in the file system. A stale socket file is replaced; one that a process still serves is not.
     @discardableResult
-    public func listen(socketPath path: String, security: RPCSecurity = .plain) async throws -> SocketAddress {
+    public func listen(
+        socketPath path: String, security: RPCSecurity = .plain, role: ListenerRole = .all
+    ) async throws -> SocketAddress {
+        let kind = ListenerKind(security: security, role: role)
         let listener: any Channel
         do {
-            listener = try await bootstrap(security).bind(unixDomainSocketPath: path).get()
+            listener = try await bootstrap(kind).bind(unixDomainSocketPath: path).get()
         } catch let error as IOError where error.errnoCode == EADDRINUSE {
             if let other = try? await ClientBootstrap(group: group).connect(unixDomainSocketPath: path).get() {
                 try? await other.close()
                 throw error
             }
-            listener = try await bootstrap(security).bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true)
+            listener = try await bootstrap(kind).bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true)
                 .get()
         }
-        return try remember(listener, security)
+        return try remember(listener, kind)
     }
 
-    private func remember(_ listener: any Channel, _ security: RPCSecurity) throws -> SocketAddress {
-        listeners.withLockedValue { $0.append((listener, security)) }
+    private func remember(_ listener: any Channel, _ kind: ListenerKind) throws -> SocketAddress {
+        listeners.withLockedValue { $0.append((listener, kind)) }
         guard let address = listener.localAddress else { throw ChannelError.ioOnClosedChannel }
         return address
     }
 
-    /// Gives the listening sockets to `successor`, so that no attempt to connect is refused in between. They keep their TLS.
+    /// Gives the listening sockets to `successor`, so that no attempt to connect is refused in between. They keep their TLS and role.
     ///
     /// This server keeps its open connections. An HTTP/1.1 connection ends after its next answer, because its client
     /// could otherwise poll the old server for ever.
     public func handOverListeners(to successor: RPCServer) async throws {
-        while let (listener, security) = listeners.withLockedValue({ $0.last }) {
+        while let (listener, kind) = listeners.withLockedValue({ $0.last }) {
             let descriptor = try await listener.eventLoop.submit {
                 try listener.pipeline.syncOperations.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
                     let copy = fcntl($0, F_DUPFD_CLOEXEC, 0)
@@ -168,15 +179,15 @@ public final class RPCServer: Sendable {
             }.get()
             guard let descriptor else { throw ChannelError.operationUnsupported }
             let isTCP = listener.localAddress?.pathname == nil
-            let bootstrap = isTCP ? successor.tcpBootstrap(security) : successor.bootstrap(security)
-            _ = try successor.remember(try await bootstrap.withBoundSocket(descriptor).get(), security)
+            let bootstrap = isTCP ? successor.tcpBootstrap(kind) : successor.bootstrap(kind)
+            _ = try successor.remember(try await bootstrap.withBoundSocket(descriptor).get(), kind)
             listeners.withLockedValue { $0.removeAll { $0.channel === listener } }
             try await listener.close()
         }
         for loop in loops.values { loop.eventLoop.execute { loop.value.endKeepAlive() } }
     }
 
-    private func bootstrap(_ security: RPCSecurity) -> ServerBootstrap {
+    private func bootstrap(_ kind: ListenerKind) -> ServerBootstrap {
         let loops = loops
         let options = options
         let connections = connections
@@ -195,9 +206,9 @@ public final class RPCServer: Sendable {
                         preconditionFailure("a connection on a loop that is not of the group")
                     }
                     try options.prepareTransport?(channel)
-                    try security.prepare(channel)
+                    try kind.security.prepare(channel)
                     try channel.pipeline.syncOperations.addHandler(
-                        ProtocolDetector(loop: loop.value, remoteAddress: channel.remoteAddress))
+                        ProtocolDetector(loop: loop.value, remoteAddress: channel.remoteAddress, role: kind.role))
                 }
             }
     }
@@ -224,6 +235,11 @@ public final class RPCServer: Sendable {
         }
         for future in emptied { try? await future.get() }
     }
+}
+
+private struct ListenerKind: Sendable {
+    let security: RPCSecurity
+    let role: ListenerRole
 }
 
 private struct TooManyConnections: Error {}

@@ -29,6 +29,8 @@ final class RequestHead {
     /// The fields of a request that is not a gRPC call.
     private var otherMethod: String?
     private var otherPath: String?
+    /// Bytes, whose storage is used again, because every gRPC call has this field too.
+    private var authority: [UInt8] = []
     private var contentType = ContentType.missing
     private var timeout: TimeAmount?
     private var unknownEncoding: GRPCStatus?
@@ -59,6 +61,7 @@ final class RequestHead {
         isPost = false
         otherMethod = nil
         otherPath = nil
+        authority.removeAll(keepingCapacity: true)
         contentType = .missing
         timeout = nil
         unknownEncoding = nil
@@ -78,6 +81,8 @@ final class RequestHead {
     func takePlainRequest() -> HTTPRequest {
         var headers = takeMetadata().fields
         if case .other(let type) = contentType { headers.append(("content-type", type)) }
+        // The authority takes the place of `Host`. (RFC 9113, 8.3.1)
+        if !authority.isEmpty { headers.insert(("host", String(decoding: authority, as: UTF8.self)), at: 0) }
         return HTTPRequest(method: otherMethod ?? "POST", target: otherPath ?? "/", minorVersion: 1, headers: headers)
     }
 
@@ -100,8 +105,11 @@ final class RequestHead {
         case (UInt8(ascii: ":"), 7) where name.equals(":method"):
             isPost = value.equals("POST")
             if !isPost { otherMethod = String(decoding: value, as: UTF8.self) }
+        case (UInt8(ascii: ":"), 10) where name.equals(":authority"):
+            // No host has a longer name, and the storage must stay small.
+            if method == nil { authority.append(contentsOf: value.prefix(512 - authority.count)) }
         case (UInt8(ascii: ":"), _):
-            if !name.equals(":scheme") && !name.equals(":authority") { isMalformed = true }
+            if !name.equals(":scheme") { isMalformed = true }
         case (UInt8(ascii: "c"), 12) where name.equals("content-type"):
             contentType = Self.isGRPC(value) ? .grpc : .other(String(decoding: value, as: UTF8.self))
         case (UInt8(ascii: "t"), 2) where name.equals("te"),

@@ -106,6 +106,9 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         case .plain:
             stream.plain = PlainRequest(
                 head.takePlainRequest(), on: stream, maxBodyBytes: loop.options.maxHTTPBodyBytes)
+        case .call where !peer.listenerRole.servesCalls:
+            refuse(
+                stream, httpStatus: 200, GRPCStatus(.unimplemented, "this port serves only HTTP; call the gRPC port"))
         case .call where unsentBytes > loop.options.maxUnsentBytes:
             let status = GRPCStatus(.resourceExhausted, "too many answers of the connection wait for its client")
             refuse(stream, httpStatus: 200, status)

@@ -82,7 +82,7 @@ struct GatewayRoute: HTTPCallForm {
     // MARK: Answers
 
     var isStream: Bool { method.isServerStream }
-    var headers: [(String, String)] { [("Content-Type", "application/json")] + HTTPExchange.commonHeaders }
+    var headers: [(String, String)] { [("Content-Type", "application/json")] }
 
     func body(of message: ByteBuffer) throws(GRPCStatus) -> ByteBuffer {
         let json: [UInt8]

@@ -7,11 +7,6 @@ extension CallRouter {
     func handleHTTP(_ exchange: HTTPExchange) {
         let parts = exchange.uri.split(separator: "?", maxSplits: 1)
         let path = parts.first ?? "/"
-        if exchange.method == "OPTIONS" {
-            // A browser asks whether pages of other origins may call. They may, because `--cors` is `*`.
-            exchange.respond(status: 200, headers: HTTPExchange.commonHeaders)
-            return
-        }
         if GatewayRoute.isGateway(path) { return handleGateway(exchange, path: path) }
         if DiscoveryService.handle(exchange, path: path, calls.member.configuration) { return }
         let isHealth = ["/health", "/livez", "/readyz"].contains { path == $0 || path.hasPrefix($0 + "/") }
@@ -42,16 +37,9 @@ extension CallRouter {
 }
 
 extension HTTPExchange {
-    /// The headers that etcd sends with every answer. They let pages of any origin call.
-    package static let commonHeaders = [
-        ("Access-Control-Allow-Headers", "accept, content-type, authorization"),
-        ("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"),
-        ("Access-Control-Allow-Origin", "*"),
-    ]
-
     package func respond(_ status: Int, _ contentType: String, _ text: String, _ headers: [(String, String)] = []) {
         respond(
-            status: status, headers: headers + [("Content-Type", contentType)] + HTTPExchange.commonHeaders,
+            status: status, headers: headers + [("Content-Type", contentType)],
             body: ByteBuffer(string: text))
     }
 }

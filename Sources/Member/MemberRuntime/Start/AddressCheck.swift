@@ -20,9 +20,9 @@ package enum AddressCheck {
             guard taken.insert(HostAndPort(host: host, port: port)).inserted else {
                 return "another flag of this start names the same address"
             }
-            return failure(toBind: host, port)
+            return failure(toBind: host, port, reusesPort: configuration.reusesPorts)
         }
-        let clientURLs = configuration.listenClientURLs
+        let clientURLs = configuration.allClientURLs
         // One listener serves an address that is listed with and without TLS.
         for url in clientURLs where !url.scheme.isSecure || !clientURLs.contains(where: url.differsOnlyInTLS) {
             let reason = url.scheme.isLocalSocket ? failure(toMakeSocket: url.host) : reason(url.host, url.port)
@@ -49,7 +49,7 @@ package enum AddressCheck {
     }
 
     /// Why a socket cannot be bound there; nil if one can.
-    private static func failure(toBind host: String, _ port: Int) -> String? {
+    private static func failure(toBind host: String, _ port: Int, reusesPort: Bool) -> String? {
         var hints = addrinfo()
         hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
@@ -62,6 +62,7 @@ package enum AddressCheck {
         defer { close(descriptor) }
         var on: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
+        if reusesPort { setsockopt(descriptor, SOL_SOCKET, SO_REUSEPORT, &on, socklen_t(MemoryLayout<Int32>.size)) }
         guard bind(descriptor, found.pointee.ai_addr, found.pointee.ai_addrlen) != 0 else { return nil }
         return String(cString: strerror(errno))
     }

@@ -8,7 +8,7 @@ struct AddressWatch {
     private let atStart = Self.machineAddresses()
 
     init(_ configuration: MemberConfiguration) {
-        let urls = configuration.runsMember ? configuration.listenPeerURLs + configuration.listenClientURLs : []
+        let urls = configuration.runsMember ? configuration.listenPeerURLs + configuration.allClientURLs : []
         let hosts = urls.map(\.host) + [configuration.agent?.listen?.host].compactMap(\.self)
         listened = atStart.intersection(hosts)
     }

@@ -149,6 +149,8 @@ extension StoreRoles {
         logger.info("this proxy joins the members", metadata: ["member": "\(HexID(own.id))"])
         var joining = configuration
         joining.listenClientURLs = []
+        joining.listenClientHTTPURLs = []
+        joining.listenMetricsURLs = []
         // The agent listens already, so its address must not be tried again.
         joining.agent = nil
         joining.initialClusterState = .existing
