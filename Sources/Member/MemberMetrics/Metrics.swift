@@ -7,6 +7,11 @@ import Transport
 package final class Metrics: Sendable {
     /// `etcd_disk_wal_fsync_duration_seconds`: one observation per synced write of the log.
     package let logSyncs = DurationHistogram()
+    /// `etcd_disk_wal_write_duration_seconds`: the same writes without their syncs.
+    package let logWrites = DurationHistogram()
+    /// `etcd_debugging_snap_save_total_duration_seconds`: one observation per flush of the state, after which the log
+    /// can be cut.
+    package let stateFlushes = DurationHistogram()
     /// `etcd_disk_backend_commit_duration_seconds`: one observation per batch written to the state. Flushes run in the
     /// background, so a batch waits only when the disk falls behind.
     package let stateCommits = DurationHistogram()
@@ -36,6 +41,8 @@ package final class Metrics: Sendable {
     package let healthFailures = Atomic<UInt64>(0)
     package let leasesRenewed = Atomic<UInt64>(0)
     package let leasesExpired = Atomic<UInt64>(0)
+    /// The learners that became voters while this member led.
+    package let promotions = Atomic<Int>(0)
     package let reads = Atomic<UInt64>(0)
     /// The number of batches that took longer than ``slowApplyNanoseconds`` to apply.
     package let slowApplies = Atomic<UInt64>(0)
@@ -47,6 +54,9 @@ package final class Metrics: Sendable {
         ([], nil))
 
     package let roundTrips = RoundTrips()
+    package let store = StoreMetrics()
+    package let corruption = CorruptionMetrics()
+    package let logins = LoginMetrics()
     package let snapshots = SnapshotMetrics()
     /// Adds the figures that are kept outside the member, such as those of self-repair.
     package let addition = Mutex<(@Sendable (inout MetricsPage) -> Void)?>(nil)

@@ -13,6 +13,8 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
     /// The others dial this member at an address where it is not.
     case misplaced(member: String, peerURLs: [String])
     case olderCopy(acknowledged: LogIndex, held: LogIndex)
+    /// A comparison of hashes has shown that this member's data is corrupt.
+    case quarantined(member: String)
     case nothingToForce(String)
     case noMembers(String)
     case notFounded(String)
@@ -50,6 +52,9 @@ public enum MemberError: Error, CustomStringConvertible, Sendable {
         case .olderCopy(let acknowledged, let held):
             "this member has acknowledged entries up to \(acknowledged), but its log ends at \(held), so its data "
                 + "directory is an older copy; \(StorageError.adviceAfterLoss)"
+        case .quarantined(let member):
+            "the data of member \(member) differs from that of a quorum, so it has the CORRUPT alarm and serves nothing; "
+                + "unless self-repair rebuilds it, \(StorageError.adviceAfterLoss)"
         case .nothingToForce(let directory):
             "--force-new-cluster: the member in \(directory) was removed, or has not received the cluster's data; "
                 + "use another member, or restore a snapshot"

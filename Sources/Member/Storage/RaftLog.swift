@@ -109,6 +109,9 @@ public final class RaftLog: Sendable {
 
     /// How many bytes have been written since the opening.
     public var writtenBytes: UInt64 { contents.withLock { $0.writtenBytes } }
+
+    /// How long the last record took to write, without its sync.
+    public var lastWriteDuration: Duration { contents.withLock { $0.lastWriteDuration } }
 }
 
 /// The log's files, of which the newest is written to.
@@ -135,6 +138,7 @@ private struct Contents {
     private var witnessFile: WitnessFile?
     private var buffer: [UInt8] = []
     private(set) var writtenBytes: UInt64 = 0
+    private(set) var lastWriteDuration = Duration.zero
 
     /// After each record: they say that there is no other yet.
     private static let zeros = [UInt8](repeating: 0, count: LogRecord.headerSize)
@@ -235,7 +239,9 @@ private struct Contents {
         let mark = record.encode(into: &buffer, after: outline.mark, salt: salt)
         let size = buffer.count
         buffer.append(contentsOf: Self.zeros.prefix(segments[segments.count - 1].size - end - size))
+        let start = ContinuousClock.now
         try file?.write(buffer, at: end)
+        lastWriteDuration = .now - start
         if isSynced { try file?.sync() }
         writtenBytes += UInt64(size)
         let half = segments[segments.count - 1].size / 2

@@ -48,6 +48,9 @@ public final class StateFiles: Sendable {
     /// About how many records the files hold.
     public var recordCount: Int { property("estimate-num-keys") }
 
+    /// The number of readers and snapshots that are open.
+    public var viewCount: Int { property("num-snapshots") }
+
     private func property(_ name: String) -> Int { Int(database.integerProperty("rocksdb." + name) ?? 0) }
 
     /// Gives back the room that removed records took, while reads and writes go on. Waits for it, and throws if it was not done: the files are

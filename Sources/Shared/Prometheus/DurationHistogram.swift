@@ -7,7 +7,8 @@ package final class DurationHistogram: Sendable {
         package var buckets: [UInt64]
         package var sumNanoseconds: Int64 = 0
     }
-    private let firstBound: Int64
+    /// In nanoseconds.
+    package let firstBound: Int64
     private let boundCount: Int
     private let counts: Mutex<Counts>
 

@@ -43,6 +43,30 @@ package struct MetricsPage: Sendable {
         }
     }
 
+    /// Adds a histogram whose bounds are whole numbers that double, such as milliseconds.
+    /// - Parameter buckets: the count for each bound, and then the count above all bounds.
+    package mutating func addHistogram(_ name: String, _ help: String, firstBound: Int, buckets: [UInt64], sum: Double)
+    {
+        writeHead(name, .histogram, help)
+        var total: UInt64 = 0
+        for (index, count) in buckets.enumerated() {
+            total += count
+            let bound = index == buckets.count - 1 ? "+Inf" : Self.text(ofBound: firstBound << index)
+            text += "\(name)_bucket{le=\"\(bound)\"} \(total)\n"
+        }
+        text += "\(name)_sum \(sum)\n\(name)_count \(total)\n"
+    }
+
+    /// Queries match a bound by its text, and Go's clients write an exponent from a million on.
+    private static func text(ofBound bound: Int) -> String {
+        var digits = Substring(String(bound))
+        let exponent = digits.count - 1
+        guard exponent >= 6 else { return String(digits) }
+        while digits.last == "0" { digits.removeLast() }
+        let fraction = digits.count > 1 ? ".\(digits.dropFirst())" : ""
+        return "\(digits.prefix(1))\(fraction)e+\(exponent < 10 ? "0" : "")\(exponent)"
+    }
+
     private func text(of labels: [(String, String)]) -> String {
         labels.isEmpty ? "" : "{\(labels.map { "\($0.0)=\(quoted($0.1))" }.joined(separator: ","))}"
     }

@@ -86,7 +86,7 @@ import Testing
     @Test func aQuarantineRefusesNothingSurvivesARestartAndIsClearedAsCorrupt() throws {
         var store = try MemoryStore(history: MemoryHistory())
         let raise = StoreCommand.alarm(AlarmCommand(.activate, .quarantine(of: 7)))
-        #expect(try StoreCommand(decoding: raise.encoded()) == raise)
+        #expect(try StoreCommand(decoding: raise.encoded()[...]) == raise)
         try store.run(raise, put("a", "1"), .leaseGrant(LeaseGrantCommand(id: 1, ttl: 5)))
         store.history.commit()
         store = try MemoryStore(history: store.history)

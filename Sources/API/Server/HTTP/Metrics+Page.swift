@@ -7,6 +7,8 @@ extension Metrics {
         var page = MetricsPage()
         addServer(to: &page, status, memberID: memberID, quota: quota)
         addStore(to: &page, status)
+        addInternals(to: &page)
+        addCorruptionChecks(to: &page)
         addDisk(to: &page)
         addSnapshots(to: &page)
         addNetwork(to: &page)
@@ -81,10 +83,12 @@ extension Metrics {
         page.add(
             "etcd_server_health_failures", .counter, "The total number of failed health checks",
             healthFailures.load(ordering: .relaxed))
-        // etcd has no such metric. It is added because an alarm stops writes.
+        // etcd has no such metric. It is added because an alarm stops writes, or a member.
+        let quarantined = store.figures.withLock { $0.quarantinedMembers }.map { Alarm(.corrupt, member: $0) }
+        let alarms = status.alarms + quarantined.filter { !status.alarms.contains($0) }
         page.add(
             "gulpd_alarm", .gauge, "An active alarm: 1 for each member and kind, which are the labels.",
-            status.alarms.map { ([("member", MemberID($0.member).hexText), ("alarm", $0.kind.etcdName)], 1) })
+            alarms.map { ([("member", MemberID($0.member).hexText), ("alarm", $0.kind.etcdName)], 1) })
     }
 
     private func addSnapshots(to page: inout MetricsPage) {

@@ -46,8 +46,8 @@ extension StoreView {
 extension RangeRead {
     /// etcd's HashKV: CRC-32C over the bytes `key`, then over key and value of each stored row up to `revision`.
     /// A row's key is its main revision, `_`, its sub revision and, for a deletion, `t`. Of the rows that a compaction covers, only
-    /// those count that are their key's state at `revision`; if no key lives at `revision`, all count that the compaction keeps. How far the removal
-    /// of the others has come makes no difference, so that members can be compared at any time.
+    /// those count that are their key's state at `revision`; if no key lives at `revision`, the keys' states at the compaction count.
+    /// How far the removal of the others has come makes no difference, so that members can be compared at any time.
     func hashKV(
         _ revision: Int64,
         _ scan: (Revision, Revision, (Revision, Bool, UnsafeRawBufferPointer) throws -> Bool) throws -> Void
@@ -64,7 +64,7 @@ extension RangeRead {
         }
         var checksum = RowChecksum()
         try scan(Revision(main: 0), Revision(main: target, sub: .max)) { row, tombstone, record in
-            if row.main < compactedRevision || row.main == compactedRevision && anyLives {
+            if row.main <= compactedRevision {
                 if tombstone { return true }
                 let key = Array(record[try KeyValueLayout(record).key])
                 let moment = anyLives ? target : compactedRevision

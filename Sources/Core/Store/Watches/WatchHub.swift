@@ -116,6 +116,7 @@ public struct WatchHub: Sendable {
     private var slots: [WatchID: Int] = [:]
     private var nextID: Int64 = 1
     private var synced = WatchMatcher()
+    private var syncedCount = 0
     /// A watch that is behind and not paused. All of them are looked at for each part that is read, so they stand apart from
     /// what else is known of a watch.
     private struct Waiting {
@@ -138,6 +139,8 @@ public struct WatchHub: Sendable {
     }
 
     public var count: Int { slots.count }
+    /// The number of watches that are behind or paused.
+    public var unsyncedCount: Int { count - syncedCount }
 
     // MARK: Watches
 
@@ -254,6 +257,7 @@ public struct WatchHub: Sendable {
         guard let watch = watches[slot] else { return }
         if watch.isSynced {
             synced.insert(slot, watch.request.range)
+            syncedCount += 1
         } else if !watch.isPaused {
             watches[slot]?.place = waiting.count
             waiting.append(Waiting(slot: slot, next: watch.next))
@@ -262,7 +266,10 @@ public struct WatchHub: Sendable {
 
     private mutating func unfile(_ slot: Int) {
         guard let watch = watches[slot] else { return }
-        if watch.isSynced { synced.remove(slot, watch.request.range) }
+        if watch.isSynced {
+            synced.remove(slot, watch.request.range)
+            syncedCount -= 1
+        }
         guard watch.place >= 0, let last = waiting.popLast() else { return }
         watches[slot]?.place = -1
         guard last.slot != slot else { return }

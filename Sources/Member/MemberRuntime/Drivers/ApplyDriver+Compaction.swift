@@ -9,8 +9,10 @@ extension ApplyDriver {
     /// Removes some compacted records. After the last of them, rewrites the files if a large share was removed.
     func removeCompacted() throws {
         guard machine.store.isCompacting else { return }
+        let start = monotonicNanoseconds()
         machine.compactStep(budget: ApplyDriver.recordsPerTurn)
         try commit()
+        metrics.store.recordRemoval(from: start, to: monotonicNanoseconds(), isLast: !machine.store.isCompacting)
         let state = machine.store.history
         // A client that waits for the removal may ask for the size right afterwards.
         if !machine.store.isCompacting { measureSize() }

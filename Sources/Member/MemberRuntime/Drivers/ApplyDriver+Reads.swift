@@ -57,6 +57,8 @@ extension ApplyDriver {
                 }
             } else if case .defragment = item.operation {
                 defragment(for: item, from: batch.origin)
+            } else if answerFromCompactionHashes(item, to: batch.origin) {
+                continue
             } else if let body = try answer(item.operation, now: now) {
                 answer(item, body, to: batch.origin)
             } else if case .loop(let loop) = batch.origin {

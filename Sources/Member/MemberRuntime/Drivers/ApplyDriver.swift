@@ -20,6 +20,7 @@ enum ApplyEvent: Sendable {
     /// A reader thread has read a part of the history for watches that are far behind.
     case historyRead(WatchCatchUpPart)
     case largeReadDone
+    case hash(HashEvent)
     /// Asks for a view of the whole state. The answer is nil if there is no state yet, or after a failure.
     case snapshotSource(Mailbox<SnapshotSource<StateReader>?>)
     /// An event loop has worked off its backlog of watch events.
@@ -68,6 +69,8 @@ final class ApplyDriver: TurnWorker {
     var waitingCompactions: [ReadBatch] = []
     var largeReads: [(item: ReadItem, loop: Int)] = []
     var largeReadsUnderWay = 0
+
+    var hashes = HashWork()
 
     // Watches.
     var watchPlaces: [WatchID: WatchPlace] = [:]
@@ -221,6 +224,7 @@ final class ApplyDriver: TurnWorker {
             board.overview.withLock { $0.revisionWithRepairKeys = revision }
             if let version = machine.versionToRaise { proposeAsLeader([.protocolVersion(version)]) }
             if machine.publicationIsDue { onPublicationDue() }
+            tendCorruptionChecks(now: now)
         }
         sendOutbound()
         if let leavesAt, now >= leavesAt { throw MemberError.removed }
@@ -258,6 +262,8 @@ final class ApplyDriver: TurnWorker {
             answerProgress()
         case .largeReadDone:
             largeReadsUnderWay -= 1
+        case .hash(let event):
+            handle(event)
         case .snapshotSource(let reply):
             reply.enqueue(machine.applied == .zero ? nil : SnapshotSource(machine.store.history.reader(), of: machine))
         case .trafficEased:
@@ -286,6 +292,7 @@ final class ApplyDriver: TurnWorker {
                 completion.finish(false)
                 throw error
             }
+            try stopIfQuarantined()
         }
     }
 
@@ -327,9 +334,19 @@ final class ApplyDriver: TurnWorker {
         if applied.clusterVersion != nil { refuseOlderPeers() }
         applied.sendReceipts(upTo: machine.applied) { consensus.report($0) }
         if applied.removed.contains(id) { leave(afterElectionTimeouts: 5) }
+        try stopIfQuarantined()
+        updateHashes(after: applied)
+    }
+
+    /// From this error on, the stage answers no read and sends no state. Consensus runs on to hand the lead over.
+    private func stopIfQuarantined() throws {
+        guard machine.isQuarantined else { return }
+        stateSender.cancelAll()
+        throw MemberError.quarantined(member: id.hexText)
     }
 
     private func publishMembers() {
+        if isLeader { countPromotions(since: board.overview.withLock { $0.members }) }
         board.setMembers(machine.members, own: id)
         onMembers(machine.members, machine.removedMembers)
     }
@@ -353,7 +370,9 @@ final class ApplyDriver: TurnWorker {
     }
 
     private func publishProgress() {
-        let (revision, applied, alarms) = (machine.store.revision, machine.applied, machine.store.alarms)
+        let (revision, applied) = (machine.store.revision, machine.applied)
+        // The health pages read these. Another member's quarantine must not take this one out of service.
+        let alarms = machine.store.alarms.filter { !$0.isQuarantine }
         let changesAlarms = board.update { status -> Bool in
             status.revision = revision
             status.applied = applied
@@ -377,6 +396,7 @@ final class ApplyDriver: TurnWorker {
             $0.keys = keys
             $0.compactedRevision = compacted
         }
+        publishFigures()
         quota.update(used: Int64(size))
         // This check also covers writes through other members. A cleared alarm returns only after the next write.
         if let limit = quota.limit, machine.store.revision != measuredRevision,

@@ -150,6 +150,7 @@ final class LogDriver: TurnWorker {
         try log.append(hardState: hardState, entries: entries, witnessed: false)
         let duration = monotonicNanoseconds() - start
         metrics.logSyncs.observe(nanoseconds: duration)
+        metrics.logWrites.observe(log.lastWriteDuration)
         metrics.logBytes.store(log.writtenBytes, ordering: .relaxed)
         calm.recordSync(nanoseconds: duration)
     }

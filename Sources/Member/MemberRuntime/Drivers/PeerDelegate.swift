@@ -19,11 +19,12 @@ final class PeerDelegate: PeerTransportDelegate {
     /// Set while the member runs. The roster holds the transport, which holds this delegate.
     let roster = NIOLockedValueBox<PeerRoster?>(nil)
     private let roundTrips: RoundTrips
+    private let snapshotDurations: DurationHistogram?
     let logger: Logger
 
     init(
         pipeline: Pipeline, calm: Calm, stateDirectory: StateDirectory, clusterID: ClusterID,
-        members: [MemberAttributes], roundTrips: RoundTrips, logger: Logger
+        members: [MemberAttributes], roundTrips: RoundTrips, snapshotDurations: DurationHistogram? = nil, logger: Logger
     ) {
         self.pipeline = pipeline
         self.calm = calm
@@ -31,6 +32,7 @@ final class PeerDelegate: PeerTransportDelegate {
         self.clusterID = clusterID
         self.members = NIOLockedValueBox(members)
         self.roundTrips = roundTrips
+        self.snapshotDurations = snapshotDurations
         self.logger = logger
     }
 
@@ -60,6 +62,9 @@ final class PeerDelegate: PeerTransportDelegate {
                 if step.asksToSettle { pipeline.log.enqueue(.settle) }
                 steps.append(step)
             case .request(let id, let body):
+                if let message = HashMessage(decoding: body) {
+                    pipeline.apply.enqueue(.hash(.message(message, from: member)))
+                }
                 guard let question = LeaderQuestion(decoding: body) else { continue }
                 let item = ReadItem(call: CallID(loop: CallID.internalLoop, count: 0), operation: question.operation)
                 consensus.enqueue(.leaderRead(ReadBatch(origin: .peer(member, request: id), items: [item])))
@@ -104,7 +109,9 @@ final class PeerDelegate: PeerTransportDelegate {
 
     func beginSnapshot(_ message: Message, from member: MemberID) -> (any SnapshotSink)? {
         do {
-            return try IncomingState(message, into: stateDirectory, logger: logger) { [consensus] in
+            let start = monotonicNanoseconds()
+            return try IncomingState(message, into: stateDirectory, logger: logger) { [consensus, snapshotDurations] in
+                snapshotDurations?.observe(nanoseconds: monotonicNanoseconds() - start)
                 consensus.enqueue(.snapshotReceived($0, $1))
             }
         } catch {

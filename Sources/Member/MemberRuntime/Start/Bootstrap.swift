@@ -49,6 +49,7 @@ package struct Bootstrap {
             try start.forceNewCluster(configuration, logger: logger)
         } else {
             if start.machine.removedMembers.contains(identity.memberID) { throw MemberError.removed }
+            if start.machine.isQuarantined { throw MemberError.quarantined(member: identity.memberID.hexText) }
             try await refuseDouble(of: identity, among: start.machine.members, configuration, group: group)
         }
         return start

@@ -34,7 +34,8 @@ package final class LocalMember: Sendable {
         let delegate = PeerDelegate(
             pipeline: pipeline, calm: port.calm, stateDirectory: start.storage.states,
             clusterID: ClusterID(port.clusterID),
-            members: start.machine.members, roundTrips: port.metrics.roundTrips, logger: logger)
+            members: start.machine.members, roundTrips: port.metrics.roundTrips,
+            snapshotDurations: port.metrics.snapshots.received, logger: logger)
         let transport = PeerTransport(
             identity: PeerTransport.Identity(clusterID: port.clusterID, memberID: id),
             group: peerLoop, logger: logger, delegate: delegate)
@@ -46,7 +47,9 @@ package final class LocalMember: Sendable {
                 clientURLs: configuration.advertiseClientURLs.map(\.text), protocolVersion: .current),
             firstCount: port.firstCallCount, consensus: pipeline.consensus)
 
-        let flushThread = FlushThread(consensus: pipeline.consensus, states: start.storage.states, fail: failure.fail)
+        let flushThread = FlushThread(
+            consensus: pipeline.consensus, states: start.storage.states, durations: port.metrics.stateFlushes,
+            fail: failure.fail)
         let consensus = ConsensusDriver(
             machine: try ConsensusMachine(
                 Self.consensusConfiguration(configuration, start.machine, seed: start.run),
@@ -73,6 +76,7 @@ package final class LocalMember: Sendable {
             boundsPlatformHistory: configuration.boundsPlatformHistory,
             catchUpBytesPerSecond: configuration.catchUp.bytesPerSecond, fail: failure.fail)
         apply.progressInterval = Int64(configuration.watchProgressIntervalMilliseconds) * 1_000_000
+        apply.scheduleCorruptionChecks(configuration.corruptionChecks)
         let threads = MemberThreads(pipeline: pipeline, flushThread: flushThread, storage: start.storage)
 
         do {

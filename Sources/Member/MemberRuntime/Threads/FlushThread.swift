@@ -15,17 +15,19 @@ final class FlushThread: Sendable {
     private let mailbox = Mailbox<Job>()
     private let consensus: Workplace<ConsensusDriver>
     private let states: StateDirectory?
+    private let durations: DurationHistogram?
     private let fail: @Sendable (any Error) -> Void
 
     /// Memory is returned only after this long without work, because returning it blocks threads that allocate.
     private static let quietNanoseconds: Int64 = 2_000_000_000
 
     init(
-        consensus: Workplace<ConsensusDriver>, states: StateDirectory? = nil,
+        consensus: Workplace<ConsensusDriver>, states: StateDirectory? = nil, durations: DurationHistogram? = nil,
         fail: @escaping @Sendable (any Error) -> Void
     ) {
         self.consensus = consensus
         self.states = states
+        self.durations = durations
         self.fail = fail
     }
 
@@ -74,7 +76,9 @@ final class FlushThread: Sendable {
 
     private func flush(_ flusher: StateFlusher) {
         do {
+            let start = monotonicNanoseconds()
             let mark = try flusher.flush()
+            durations?.observe(nanoseconds: monotonicNanoseconds() - start)
             consensus.report(.flushed(mark.index, mark.configuration))
             // A part that cannot be removed now does no harm, and the next flush tries again.
             try? states?.removeParts(upTo: mark.index)

@@ -1,5 +1,6 @@
 import NIOPosix
 import Storage
+import Synchronization
 
 /// Threads for reads that would hold the apply thread up: large ranges, hashes, the history for watches far behind.
 /// They read views of the store, and give way to the threads that serve writes.
@@ -9,6 +10,7 @@ final class ReaderThreads: Sendable {
     private let pool = NIOThreadPool(numberOfThreads: largeReads + 1)
     /// The thread for work that may take minutes.
     private let housekeeping = NIOThreadPool(numberOfThreads: 1)
+    private let isStopping = Atomic(false)
 
     func start() {
         pool.start()
@@ -17,9 +19,13 @@ final class ReaderThreads: Sendable {
 
     /// Waits for running work and drops the work that has not begun.
     func stop() {
+        isStopping.store(true, ordering: .relaxed)
         try? pool.syncShutdownGracefully()
         try? housekeeping.syncShutdownGracefully()
     }
+
+    /// Long work calls this often, so that a stop need not wait for it.
+    func checkStop() throws { if isStopping.load(ordering: .relaxed) { throw CancellationError() } }
 
     func run(_ work: @escaping @Sendable () -> Void) { run(on: pool, work) }
 

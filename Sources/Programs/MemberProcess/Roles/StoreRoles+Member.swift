@@ -4,7 +4,7 @@ import Proxy
 import Storage
 
 extension StoreRoles {
-    /// Serves until the member is removed, and returns the note by which it goes on as a proxy.
+    /// Serves until the member is removed or found corrupt, and returns the note by which it goes on as a proxy.
     func serve(as member: Member, beside formerProxy: ProxyServer?) async throws -> ClusterNote {
         onListening(false)
         let duties = Task { await performDuties(of: member) }
@@ -13,7 +13,9 @@ extension StoreRoles {
         let end = await member.whenEnded()
         duties.cancel()
         for task in [watchdog, addresses] { task.cancel() }
-        if case .failed(let error) = end, !(error is CancellationError) {
+        if case .failed(MemberError.quarantined) = end {
+            // No thread is stuck, so this member can stop in order.
+        } else if case .failed(let error) = end, !(error is CancellationError) {
             recordDamage(error, of: member)
             throw error
         }
@@ -23,9 +25,25 @@ extension StoreRoles {
             await member.stop()
         }.value
         let wasReady = await duties.value
+        if case .failed(let error) = end, !(error is CancellationError) {
+            return try await noteForRebuild(of: member, after: error)
+        }
         try Task.checkCancellation()
         if !wasReady, let next = try await rejoining(note(of: member)) { return next }
         return try await leaveMembership(note(of: member))
+    }
+
+    /// Returns the note of the proxy as which a corrupt member waits for its rebuild.
+    /// - Throws: `failure`, if self-repair is off or the others have no quorum.
+    private func noteForRebuild(of member: Member, after failure: any Error) async throws -> ClusterNote {
+        var note = note(of: member)
+        note.role = .damaged
+        try directory.save(note)
+        guard await rebuilding(note, damage: "its hash differs from a quorum's") != nil else {
+            try Task.checkCancellation()
+            throw failure
+        }
+        return note
     }
 
     /// Returns false if the member has ended before it was ready.

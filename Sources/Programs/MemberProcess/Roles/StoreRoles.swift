@@ -86,7 +86,8 @@ struct StoreRoles: Sendable {
         } catch let error as StorageError where error.kind == .locked || error.kind == .system {
             throw error
         } catch {
-            if let note, (error as? StorageError)?.isDamage == true,
+            let isQuarantined = if case MemberError.quarantined = error { true } else { false }
+            if let note, isQuarantined || (error as? StorageError)?.isDamage == true,
                 let role = await rebuilding(note, damage: "\(error)")
             {
                 return role
