@@ -17,6 +17,7 @@ public final class Member: Sendable {
     /// The addresses on which clients are served, with the ports that were bound.
     public let clientAddresses: [SocketAddress]
 
+    package let tls: MemberTLS
     private let group: MultiThreadedEventLoopGroup
     private let server: RPCServer
     private let routers: LoopRouters
@@ -48,6 +49,7 @@ public final class Member: Sendable {
         _ configuration: MemberConfiguration, durability: RaftLog.Durability, group: MultiThreadedEventLoopGroup,
         logger: Logger
     ) async throws {
+        tls = try MemberTLS(configuration, logger: logger)
         let start = try await Bootstrap.open(configuration, durability: durability, group: group, logger: logger)
         let port = MemberPort(start, configuration)
         self.port = port
@@ -63,9 +65,10 @@ public final class Member: Sendable {
         // All peers share one loop, so that passing a message on wakes no second loop.
         let peerLoop = group.next()
         do {
-            clientAddresses = try await Member.listen(server, for: configuration, tls: nil)
+            clientAddresses = try await Member.listen(server, for: configuration, tls: tls.clients)
             local = try await LocalMember(
-                starting: start, port: port, outlet: routers, peerLoop: peerLoop, logger: logger)
+                starting: start, port: port, outlet: routers, peerLoop: peerLoop, peerOptions: tls.peerOptions,
+                logger: logger)
         } catch {
             await server.shutdown(deadline: .milliseconds(0))
             throw error

@@ -50,7 +50,8 @@ struct Rendezvous {
             let urls = peerURLs.sorted().joined(separator: ",")
             let known = PeerAddress.usable(roster.currentPeerURLs.map(\.text))
             let answers = await PeerTransport.survey(
-                Array(known.prefix(32)), timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton)
+                Array(known.prefix(32)), timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton,
+                options: try configuration.peerOptions())
             let answering = answers.map { ClusterID($0.report.clusterID) }
             guard roster.belongs(to: cluster, at: peerURLs, token: registry.token, answering: answering) else {
                 throw DiscoveryError(
@@ -140,7 +141,8 @@ struct Rendezvous {
             try? PeerAddress($0.text)
         }
         let report = try await PeerTransport.queryCluster(
-            Array(peers.prefix(32)), timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger)
+            Array(peers.prefix(32)), timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger,
+            options: configuration.peerOptions())
         guard try roster.isSeatUnused(of: own, report: report) else {
             return try standBy(roster, because: "\(own.member.name) has been a member before and has no data now")
         }

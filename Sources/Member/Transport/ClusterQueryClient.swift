@@ -1,6 +1,8 @@
 import Logging
+import NIOConcurrencyHelpers
 import NIOCore
 import Raft
+import TLS
 
 /// A report and the member that gave it.
 public struct ClusterAnswer: Sendable {
@@ -31,8 +33,8 @@ extension PeerTransport {
             }.flatMapErrorThrowing { error in
                 // There is a cluster, and the caller would found another if nobody answered.
                 if let refusal = error as? HandshakeRefusal, refusal.reason == .noCommonVersion { first.fail(refusal) }
-                logger.debug(
-                    "no answer about the cluster",
+                logger.log(
+                    level: isNewTLSFailure(error, at: address) ? .warning : .debug, "no answer about the cluster",
                     metadata: ["address": "\(address)", "reason": "\(describeNetworkError(error))"])
             }
         }
@@ -45,17 +47,28 @@ extension PeerTransport {
     /// - Parameter member: the value that the other side sees as ``ClusterQuery/from``.
     public static func survey(
         _ addresses: [PeerAddress], from member: MemberID = .none, move: MoveNotice? = nil, timeout: TimeAmount,
-        group: any EventLoopGroup
+        group: any EventLoopGroup, options: Options = Options()
     ) async -> [ClusterAnswer] {
         let loop = group.next()
         let pending = addresses.map {
-            ask($0, from: member, move: move, timeout: timeout, loop: loop, options: Options())
+            ask($0, from: member, move: move, timeout: timeout, loop: loop, options: options)
         }
         var answers: [ClusterAnswer] = []
         for future in pending {
             if let answer = try? await future.get() { answers.append(answer) }
         }
         return answers
+    }
+
+    private static let lastTLSFailures = NIOLockedValueBox<[PeerAddress: TLSError]>([:])
+
+    /// A wrong certificate must not look like a cluster that is down. Callers ask in a loop, so each failure counts once.
+    private static func isNewTLSFailure(_ error: any Error, at address: PeerAddress) -> Bool {
+        guard let error = error as? TLSError else { return false }
+        return lastTLSFailures.withLockedValue { failures in
+            if failures.count >= 256 { failures.removeAll() }
+            return failures.updateValue(error, forKey: address) != error
+        }
     }
 
     private static func ask(

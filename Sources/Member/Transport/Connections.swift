@@ -2,23 +2,13 @@ import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import Raft
+import TLS
 
 #if canImport(Glibc)
     import Glibc
 #elseif canImport(Musl)
     import Musl
 #endif
-
-/// A member's end of a connection.
-public enum ConnectionSide: Sendable { case dialler, listener }
-
-/// The proven identity of a connection's other end.
-public struct PeerIdentity: Sendable, Hashable {
-    /// The names its certificate carries; none when the connection has no proof of identity.
-    public var names: [String]
-    public init(names: [String]) { self.names = names }
-    public static let unproven = PeerIdentity(names: [])
-}
 
 /// The open connections of a transport, so that they can be closed, and what was received on them.
 final class ConnectionRegistry: Sendable {
@@ -117,23 +107,39 @@ enum PeerSocket {
         return options
     }
 
-    /// Dials `address`. The channel has only the handlers of a secure channel, if any.
+    /// For a member that has no TLS settings, and whose peer has an https URL. It trusts the system's authorities.
+    private static let defaultTLS = Result { try TLSClient(TLSClientSettings()) }
+
+    /// Dials `address`. The channel has no handler but that of TLS, whose handshake has begun.
     static func connect(
         _ address: PeerAddress, on loop: any EventLoop, options: PeerTransport.Options
     ) -> EventLoopFuture<Channel> {
-        var bootstrap = ClientBootstrap(group: loop)
-            .connectTimeout(options.connectTimeout)
+        var bootstrap = ClientBootstrap(group: loop).connectTimeout(options.connectTimeout)
             .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try options.secure?(channel, .dialler) }
+                channel.eventLoop.makeCompletedFuture { try options.prepareDialled?(channel) }
             }
+        let connected: EventLoopFuture<Channel>
+        let serverName: String
         switch address {
-        case .network(let host, let port):
+        case .network(let host, let port, _):
             for option in Self.options(unacknowledged: options.unacknowledgedTimeout) {
                 bootstrap = bootstrap.channelOption(option.option, value: option.value)
             }
-            return bootstrap.connect(host: host, port: port)
-        case .socket(let path):
-            return bootstrap.connect(unixDomainSocketPath: path)
+            connected = bootstrap.connect(host: host, port: port)
+            serverName = host
+        case .socket(let path, _):
+            connected = bootstrap.connect(unixDomainSocketPath: path)
+            serverName = TLSClient.host(ofSocket: path)
+        }
+        guard address.isSecure else { return connected }
+        return connected.flatMapThrowing { channel in
+            do {
+                try (options.tlsClient ?? defaultTLS.get()).secure(channel, host: serverName)
+            } catch {
+                channel.close(promise: nil)
+                throw error
+            }
+            return channel
         }
     }
 }

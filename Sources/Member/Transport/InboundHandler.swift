@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import Raft
+import TLS
 
 /// The listener's end of any connection: the handshake, then what the dialler wanted it for.
 final class InboundHandler: ChannelDuplexHandler {
@@ -19,7 +20,8 @@ final class InboundHandler: ChannelDuplexHandler {
 
     private let transport: PeerTransport
     private var phase = Phase.handshake
-    private var identity = PeerIdentity.unproven
+    private let isSecure: Bool
+    private var identity: TLSIdentity?
     private var greeting = ByteBuffer()
     private var frames: FrameReader
     private var batch: [PeerMessage] = []
@@ -29,12 +31,18 @@ final class InboundHandler: ChannelDuplexHandler {
     private var timeout: Scheduled<Void>?
     private var lastReadAt = NIODeadline.now()
 
-    init(_ transport: PeerTransport) {
+    init(_ transport: PeerTransport, isSecure: Bool = false) {
+        self.isSecure = isSecure
         self.transport = transport
         frames = FrameReader(maxPayloadBytes: transport.options.maxFrameBytes)
     }
 
     func handlerAdded(context: ChannelHandlerContext) {
+        // TLS has a deadline of its own, and logs who missed it.
+        if !isSecure { awaitHello(context) }
+    }
+
+    private func awaitHello(_ context: ChannelHandlerContext) {
         let context = NIOLoopBound(context, eventLoop: context.eventLoop)
         timeout = context.value.eventLoop.assumeIsolated().scheduleTask(in: transport.options.connectTimeout) {
             context.value.close(promise: nil)
@@ -44,7 +52,10 @@ final class InboundHandler: ChannelDuplexHandler {
     func handlerRemoved(context: ChannelHandlerContext) { timeout?.cancel() }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if let proven = event as? PeerIdentity { identity = proven }
+        if let established = event as? TLSEstablished {
+            identity = established.identity
+            awaitHello(context)
+        }
         context.fireUserInboundEventTriggered(event)
     }
 
@@ -217,7 +228,7 @@ final class InboundHandler: ChannelDuplexHandler {
         case .snapshot(let receiver): metadata["peer"] = "\(hex(receiver.member))"
         case .handshake, .done: break
         }
-        if !identity.names.isEmpty { metadata["identity"] = "\(identity.names.joined(separator: ", "))" }
+        if let identity { metadata["identity"] = "\(identity.commonName)" }
         transport.logger.warning("closing a peer connection that sent what it must not", metadata: metadata)
         deliver()
         context.close(promise: nil)

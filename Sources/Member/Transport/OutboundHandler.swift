@@ -1,4 +1,5 @@
 import NIOCore
+import TLS
 
 /// The dialler's end of a stream: the handshake, then the peer's queue, as fast as the socket takes it.
 final class OutboundHandler: ChannelInboundHandler {
@@ -71,7 +72,7 @@ final class OutboundHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        end("\(address): \(describeNetworkError(error))")
+        end("\(address): \(describeNetworkError(error))", refusal: error is TLSError)
     }
 
     func close() { context?.close(promise: nil) }

@@ -3,28 +3,39 @@ import NIOCore
 
 /// Where a member listens for its peers, taken from a peer URL.
 public enum PeerAddress: Hashable, Sendable, CustomStringConvertible {
-    case network(host: String, port: Int)
-    case socket(path: String)
+    case network(host: String, port: Int, isSecure: Bool = false)
+    case socket(path: String, isSecure: Bool = false)
 
     /// - Throws: `PeerAddressError` for a URL that no peer connection can be made to.
     public init(_ url: String) throws(PeerAddressError) {
         func malformed(_ reason: String) -> PeerAddressError { PeerAddressError(url: url, reason: reason) }
-        if url.hasPrefix("unix://") {
-            let path = url.dropFirst("unix://".count)
-            guard !path.isEmpty else { throw malformed("it names no socket") }
-            self = .socket(path: String(path))
+        guard let scheme = ["http://", "https://", "unix://", "unixs://"].first(where: url.hasPrefix) else {
+            throw malformed("peers are reached by http://, https://, unix:// or unixs://")
+        }
+        let rest = url.dropFirst(scheme.count)
+        let isSecure = scheme.hasSuffix("s://")
+        if scheme.hasPrefix("unix") {
+            guard !rest.isEmpty else { throw malformed("it names no socket") }
+            self = .socket(path: String(rest), isSecure: isSecure)
             return
         }
-        guard url.hasPrefix("http://") else { throw malformed("peers are reached by http:// or unix://") }
-        let parts = HostAndPort.Parts(url.dropFirst("http://".count))
+        let parts = HostAndPort.Parts(rest)
         guard let port = parts.port else { throw malformed("it has no host:port") }
-        self = .network(host: parts.host, port: port)
+        self = .network(host: parts.host, port: port, isSecure: isSecure)
+    }
+
+    /// Whether connections to it use TLS.
+    public var isSecure: Bool {
+        switch self {
+        case .network(_, _, let isSecure), .socket(_, let isSecure): isSecure
+        }
     }
 
     public var description: String {
-        switch self {
-        case .network(let host, let port): "http://\(HostAndPort(host: host, port: port))"
-        case .socket(let path): "unix://\(path)"
+        let suffix = isSecure ? "s" : ""
+        return switch self {
+        case .network(let host, let port, _): "http\(suffix)://\(HostAndPort(host: host, port: port))"
+        case .socket(let path, _): "unix\(suffix)://\(path)"
         }
     }
 }

@@ -1,8 +1,10 @@
+import Glibc
 import Logging
 import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
 import Raft
+import TLS
 
 /// Receives the events of a member's transport. Calls come from event loops and must return soon, except
 /// `beginSnapshot`, which comes from a thread of its own.
@@ -91,9 +93,14 @@ public final class PeerTransport: Sendable {
         /// The wait before a connection is tried again: from the first, doubled each time, up to the second, with
         /// jitter.
         public var backoff = TimeAmount.milliseconds(20)...TimeAmount.seconds(1)
-        /// Adds the handlers of a secure channel to a new connection, below everything else. They announce the other
-        /// side's identity by an inbound user event that is a `PeerIdentity`.
-        public var secure: (@Sendable (Channel, ConnectionSide) throws -> Void)?
+        /// Whether other sockets may listen on the same ports (SO_REUSEPORT).
+        public var reusesPorts = false
+        /// Accepts the connections on https and unixs addresses.
+        public var tlsServer: TLSServer?
+        /// Dials https and unixs addresses; nil trusts the system's authorities and shows no certificate.
+        public var tlsClient: TLSClient?
+        /// Lets a test add handlers to a dialled connection, below everything else.
+        var prepareDialled: (@Sendable (Channel) throws -> Void)?
         public init() {}
     }
 
@@ -101,7 +108,7 @@ public final class PeerTransport: Sendable {
     let group: any EventLoopGroup
     let logger: Logger
     let delegate: any PeerTransportDelegate
-    let options: Options
+    public let options: Options
     /// Where snapshots are read, written and waited for.
     let snapshotThreads = NIOThreadPool(numberOfThreads: 4)
     let registry = ConnectionRegistry()
@@ -144,6 +151,8 @@ public final class PeerTransport: Sendable {
     }
 
     private func listen(_ address: PeerAddress) async throws -> Channel {
+        let tls = address.isSecure ? options.tlsServer : nil
+        guard tls != nil || !address.isSecure else { throw WireError("no certificate is given") }
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: 256)
             .childChannelOption(
@@ -154,19 +163,20 @@ public final class PeerTransport: Sendable {
                     guard self.registry.insert(channel, atMost: self.options.maxConnections) else {
                         throw ChannelError.ioOnClosedChannel
                     }
-                    try self.options.secure?(channel, .listener)
-                    try channel.pipeline.syncOperations.addHandler(InboundHandler(self))
+                    try tls?.secure(channel)
+                    try channel.pipeline.syncOperations.addHandler(InboundHandler(self, isSecure: tls != nil))
                 }
             }
         switch address {
-        case .network(let host, let port):
+        case .network(let host, let port, _):
             return
                 try await bootstrap
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+                .serverChannelOption(.socketOption(.init(rawValue: SO_REUSEPORT)), value: options.reusesPorts ? 1 : 0)
                 .childChannelOptions(of: PeerSocket.options(unacknowledged: options.unacknowledgedTimeout))
                 // One address, and the same on every host, where a resolver might give ::1 here and 127.0.0.1 there.
                 .bind(host: host == "localhost" ? "127.0.0.1" : host, port: port).get()
-        case .socket(let path):
+        case .socket(let path, _):
             return try await bootstrap.bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
         }
     }

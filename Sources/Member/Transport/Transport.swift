@@ -12,7 +12,7 @@
 /// Every connection is one-way: the member that dialled it sends, the other listens. Two members that talk have two
 /// connections, which costs nothing and leaves no question which one to use. A connection opens with a handshake in
 /// both directions (`Hello`, `Welcome`) that settles who speaks to whom, in which cluster and in which version of the
-/// protocol, and then carries frames (`Frame`).
+/// protocol, and then carries frames (`Frame`). On an https or unixs URL, all of this runs inside TLS.
 ///
 /// Guarantees:
 /// - Messages of one lane arrive in the order they were sent, or not at all. There are two lanes: what moves data

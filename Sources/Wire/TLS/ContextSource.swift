@@ -20,6 +20,11 @@ final class ContextSource: Sendable {
     private let rules: TLSRules
     private let logger: Logger?
     private let state: NIOLockedValueBox<State>
+    /// Apart from `state`, whose lock is held while files are read.
+    private let expiryBox: NIOLockedValueBox<Int64?>
+
+    /// When the key pair that was read last expires, in seconds since 1970. It does not block.
+    var expiry: Int64? { expiryBox.withLockedValue { $0 } }
 
     /// - Throws: if any of the files cannot be used.
     init(_ rules: TLSRules, logger: Logger?) throws(TLSError) {
@@ -35,11 +40,16 @@ final class ContextSource: Sendable {
         }
         _ = try Self.context(of: &state, rules).get()
         self.state = NIOLockedValueBox(state)
+        expiryBox = NIOLockedValueBox(state.keyPair?.expiry)
     }
 
     /// Reads the files, so it may block.
     func current() throws(TLSError) -> TLSContext {
-        let (changes, context) = state.withLockedValue { (Self.reload(&$0, rules), Self.context(of: &$0, rules)) }
+        let (changes, context) = state.withLockedValue { state in
+            let changes = Self.reload(&state, rules)
+            if !changes.isEmpty { expiryBox.withLockedValue { $0 = state.keyPair?.expiry } }
+            return (changes, Self.context(of: &state, rules))
+        }
         for change in changes {
             guard let error = change.error else {
                 logger?.info("reloaded a TLS file", metadata: ["file": "\(change.file)"])

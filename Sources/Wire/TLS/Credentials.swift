@@ -1,4 +1,5 @@
 import COpenSSL
+import Glibc
 
 /// Calls `body` with a BIO that reads `bytes`.
 private func reading<Value>(_ bytes: [UInt8], _ body: (OpaquePointer?) -> Value) -> Value {
@@ -63,6 +64,14 @@ final class LoadedKeyPair: @unchecked Sendable {
     }
 
     deinit { EVP_PKEY_free(key) }
+
+    /// The earliest expiry in the chain, in seconds since 1970.
+    var expiry: Int64 {
+        chain.all.map { certificate in
+            var date = tm()
+            return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date) == 1 ? Int64(timegm(&date)) : 0
+        }.min() ?? 0
+    }
 
     func install(in context: OpaquePointer) -> Bool {
         SSL_CTX_use_certificate(context, chain.all.first) == 1 && SSL_CTX_use_PrivateKey(context, key) == 1

@@ -36,6 +36,9 @@ public final class TLSClient: Sendable {
         source = try ContextSource(rules, logger: logger)
     }
 
+    /// When the certificate of the latest handshake expires, in seconds since 1970; nil without a key pair.
+    public var certificateExpiry: Int64? { source.expiry }
+
     /// Adds TLS at the end of the channel's pipeline. Call it on the channel's event loop.
     /// - Parameters:
     ///   - host: the name or address that the server's certificate must carry, unless the settings name another.

@@ -16,6 +16,7 @@ public final class TLSServer: Sendable {
     private let workers: Workers?
     private let logger: Logger?
     private let rate = NIOLockedValueBox(RejectionRate())
+    private let rejections = NIOLockedValueBox<UInt64>(0)
 
     /// - Parameter logger: gets a line for each rejected connection, at a bounded rate, and for each changed file.
     /// - Throws: if a file or a setting cannot be used.
@@ -48,6 +49,12 @@ public final class TLSServer: Sendable {
             allowedNames: settings.allowedNames, protocols: settings.protocols)
         source = try ContextSource(rules, logger: logger)
     }
+
+    /// When the certificate of the latest handshake expires, in seconds since 1970.
+    public var certificateExpiry: Int64? { source.expiry }
+
+    /// The connections that were rejected so far, also those that were not logged.
+    public var rejectedConnections: UInt64 { rejections.withLockedValue { $0 } }
 
     /// Adds TLS to the channel's pipeline. Call it on the channel's event loop.
     /// - Parameter offersHTTP2: whether `h2` and `http/1.1` are offered by ALPN.
@@ -88,6 +95,7 @@ public final class TLSServer: Sendable {
 
     /// Logs a rejected connection, with etcd's message and fields.
     func report(_ error: TLSError, from address: SocketAddress?) {
+        rejections.withLockedValue { $0 += 1 }
         guard let logger, let skipped = rate.withLockedValue({ $0.admit(error.reason, at: .now()) }) else { return }
         var origin = "a local socket"
         if let host = address?.ipAddress, let port = address?.port {

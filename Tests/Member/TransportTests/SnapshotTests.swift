@@ -81,7 +81,7 @@ private final class KindHider: ChannelOutboundHandler {
 
     @Test(arguments: [true, false]) func aSnapshotIsResumedIfTheReceiverKnowsHow(knowsHow: Bool) async throws {
         var options = TestMember.patient()
-        if !knowsHow { options.secure = { channel, _ in try channel.pipeline.syncOperations.addHandler(KindHider()) } }
+        if !knowsHow { options.prepareDialled = { try $0.pipeline.syncOperations.addHandler(KindHider()) } }
         let (a, b) = (try await TestMember(1, options: options), try await TestMember(2))
         try await withMembers(a, b) {
             a.transport.setPeers([b.id: [b.address]])

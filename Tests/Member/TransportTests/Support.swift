@@ -170,7 +170,7 @@ final class TestMember: Sendable {
         address = .network(host: "127.0.0.1", port: bound[0].port ?? 0)
     }
 
-    var port: Int { if case .network(_, let port) = address { port } else { 0 } }
+    var port: Int { if case .network(_, let port, _) = address { port } else { 0 } }
 
     func send(_ message: PeerMessage, to member: TestMember) { transport.send([(member.id, message)]) }
 }

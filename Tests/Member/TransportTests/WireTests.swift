@@ -250,7 +250,9 @@ import Testing
         #expect(try PeerAddress("http://[::1]:1") == .network(host: "::1", port: 1))
         #expect(try PeerAddress("unix:///run/x") == .socket(path: "/run/x"))
         #expect(try PeerAddress("http://[::1]:1").description == "http://[::1]:1")
-        for url in ["https://h:1", "http://h", "http://h:x", "unix://", "", "http://h:65536"] {
+        #expect(try PeerAddress("https://h:1") == .network(host: "h", port: 1, isSecure: true))
+        #expect(try PeerAddress("unixs:///run/x").description == "unixs:///run/x")
+        for url in ["ftp://h:1", "unixs://", "http://h", "http://h:x", "unix://", "", "http://h:65536"] {
             #expect(throws: PeerAddressError.self) { try PeerAddress(url) }
         }
     }

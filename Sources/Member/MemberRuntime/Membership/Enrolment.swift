@@ -29,9 +29,11 @@ struct Enrolment {
                 .waitUntilSafe(asking: peers)
             return founder
         }
+        let options = try configuration.peerOptions()
         var attempts = 0
         while true {
-            let reports = await PeerTransport.survey(peers, timeout: .seconds(2), group: group).map(\.report)
+            let reports = await PeerTransport.survey(peers, timeout: .seconds(2), group: group, options: options).map(
+                \.report)
             attempts += 1
             do {
                 return try joining(configuration, reports: reports)
@@ -42,7 +44,8 @@ struct Enrolment {
                 }
                 // Peers that speak only newer versions give no report. This query throws their refusal.
                 if reports.isEmpty {
-                    _ = try await PeerTransport.queryCluster(peers, timeout: .seconds(1), group: group, logger: logger)
+                    _ = try await PeerTransport.queryCluster(
+                        peers, timeout: .seconds(1), group: group, logger: logger, options: options)
                 }
                 throw error
             }

@@ -52,8 +52,10 @@ struct FoundingCheck {
     private func ask(_ peers: [PeerAddress]) async throws -> [FoundingRules.Answer] {
         let (id, group, logger) = (founder.identity.memberID, group, logger)
         // Peers that speak only newer versions give no report. This query throws their refusal.
-        async let first = PeerTransport.queryCluster(peers, timeout: .seconds(2), group: group, logger: logger)
-        let answers = await PeerTransport.survey(peers, from: id, timeout: .seconds(2), group: group)
+        let options = try configuration.peerOptions()
+        async let first = PeerTransport.queryCluster(
+            peers, timeout: .seconds(2), group: group, logger: logger, options: options)
+        let answers = await PeerTransport.survey(peers, from: id, timeout: .seconds(2), group: group, options: options)
         _ = try await first
         return answers.map { FoundingRules.Answer(respondent: $0.respondent, report: $0.report) }
     }
@@ -73,7 +75,8 @@ struct FoundingCheck {
         let transport = PeerTransport(
             identity: PeerTransport.Identity(
                 clusterID: ClusterID.unknown.rawValue, memberID: founder.identity.memberID),
-            group: group, logger: logger, delegate: WaitingFounder(cluster: cluster))
+            group: group, logger: logger, delegate: WaitingFounder(cluster: cluster),
+            options: try MemberTLS(configuration, logger: logger).peerOptions)
         do {
             try await transport.start(listen: configuration.listenPeerURLs.map { try PeerAddress($0.text) })
         } catch {

@@ -147,7 +147,9 @@ package final class PeerSurvey: Sendable {
 
     private func ask(_ urls: [String], from asker: MemberID, move: MoveNotice?) async -> [ClusterAnswer] {
         let addresses = Array(Set(PeerAddress.usable(urls)))
-        return await PeerTransport.survey(addresses, from: asker, move: move, timeout: Self.timeout, group: loop)
-            .filter { $0.report.clusterID == port.clusterID }
+        return await PeerTransport.survey(
+            addresses, from: asker, move: move, timeout: Self.timeout, group: loop, options: transport.options
+        )
+        .filter { $0.report.clusterID == port.clusterID }
     }
 }

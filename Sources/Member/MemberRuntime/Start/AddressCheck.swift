@@ -32,8 +32,8 @@ package enum AddressCheck {
             let address = try PeerAddress(url.text)
             let reason =
                 switch address {
-                case .network(let host, let port): reason(host, port)
-                case .socket(let path): failure(toMakeSocket: path)
+                case .network(let host, let port, _): reason(host, port)
+                case .socket(let path, _): failure(toMakeSocket: path)
                 }
             if let reason { throw PeerListenError(address: address, reason: reason) }
         }

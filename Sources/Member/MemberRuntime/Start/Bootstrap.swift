@@ -111,7 +111,8 @@ package struct Bootstrap {
         // Unrelated stores that advertise the default URL have equal ids.
         if own.peerURLs != MemberConfiguration().initialAdvertisePeerURLs.map(\.text) {
             let answers = await PeerTransport.survey(
-                PeerAddress.usable(own.peerURLs), timeout: PeerSurvey.timeout, group: group)
+                PeerAddress.usable(own.peerURLs), timeout: PeerSurvey.timeout, group: group,
+                options: try configuration.peerOptions())
             if answers.contains(where: { $0.respondent == own.id && $0.report.clusterID == identity.clusterID }) {
                 throw MemberError.runsElsewhere(member: own.id.hexText, peerURLs: own.peerURLs)
             }

@@ -26,7 +26,7 @@ package final class LocalMember: Sendable {
     /// - Parameter outlet: gets the answers to all requests that come through `port`.
     package init(
         starting start: sending Bootstrap, port: MemberPort, outlet: any LoopOutlet,
-        peerLoop: any EventLoop, logger: Logger
+        peerLoop: any EventLoop, peerOptions: PeerTransport.Options, logger: Logger
     ) async throws {
         self.port = port
         failure = EndBox(logger: logger)
@@ -38,7 +38,7 @@ package final class LocalMember: Sendable {
             snapshotDurations: port.metrics.snapshots.received, logger: logger)
         let transport = PeerTransport(
             identity: PeerTransport.Identity(clusterID: port.clusterID, memberID: id),
-            group: peerLoop, logger: logger, delegate: delegate)
+            group: peerLoop, logger: logger, delegate: delegate, options: peerOptions)
         port.metrics.setSource(peers: { [weak transport] in transport?.statistics() ?? [:] })
         let roster = PeerRoster(transport: transport)
         publisher = Publisher(
