@@ -3,7 +3,7 @@ import NIOCore
 
 /// gRPC's own health service, `grpc.health.v1.Health`, with which Kubernetes, Envoy and others probe a server.
 ///
-/// As in etcd, only the empty service name is known. It means the whole server, which is SERVING as long as it answers.
+/// As in etcd, the empty service name means the whole server, which is SERVING as long as it answers.
 /// `/health` and `/readyz` say whether the member can read and write.
 final class GRPCHealthService: APIService {
     static var methods: [ServiceMethod<GRPCHealthService>] {
@@ -45,9 +45,16 @@ final class GRPCHealthService: APIService {
         try message.withProtoReader { reader throws(GRPCStatus) in
             var status = HealthStatus.serving
             while let (field, value) = try reader.next() {
-                if field == 1, case .bytes(let name) = value { status = name.isEmpty ? .serving : .serviceUnknown }
+                guard field == 1, case .bytes(let name) = value else { continue }
+                let isKnown = name.isEmpty || name.elementsEqual(APITable.healthServiceName.utf8)
+                status = isKnown ? .serving : .serviceUnknown
             }
             return status
         }
     }
+}
+
+extension APITable {
+    /// A second name for the whole server, which etcd does not know. A proxy tells gulpd from etcd by it.
+    package static let healthServiceName = "gulpd"
 }
