@@ -13,7 +13,6 @@ enum EtcdBucket: String, CaseIterable {
 enum EtcdSchema {
     static let finishedCompaction = Array("finishedCompactRev".utf8)
     static let scheduledCompaction = Array("scheduledCompactRev".utf8)
-    static let authEnabled = Array("authEnabled".utf8)
 
     static func encode(number: some FixedWidthInteger) -> [UInt8] {
         withUnsafeBytes(of: number.bigEndian) { Array($0) }

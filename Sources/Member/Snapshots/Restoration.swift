@@ -15,7 +15,7 @@ package struct Restoration {
     private let member: MemberID
     private let founders: [MemberAttributes]
     package var skipsChecksum = false
-    /// Accepts a store that had authentication on, which opens it to everybody.
+    /// Leaves the users and roles behind and switches logins off, which opens the store to everybody.
     package var dropsAuth = false
     /// If positive, it is added to the revision, and the store is compacted at the sum.
     package var revisionBump: Int64 = 0
@@ -61,10 +61,11 @@ package struct Restoration {
                 "\(file.path) has no SHA-256 at its end; if it is a copy of etcd's member/snap/db, add --skip-hash-check"
             )
         }
-        guard !summary.hasAuthOn || dropsAuth else {
+        if let obstacle = summary.authObstacle, !dropsAuth {
             throw SnapshotError(
-                "\(file.path) is of a store with authentication on, and gulpd has no logins: everybody who reaches it "
-                    + "could read and write every key; add --without-auth to accept that")
+                "the users and roles of \(file.path) cannot be taken: \(obstacle); delete it in etcd and save another "
+                    + "snapshot, or restore with `gulpctl snapshot restore --without-auth`, which opens the store to everybody"
+            )
         }
         let room = Revision.highestRestored.main - max(1, summary.revision)
         guard 0...room ~= revisionBump else { throw SnapshotError("--bump-revision must be between 0 and \(room)") }
@@ -77,6 +78,11 @@ package struct Restoration {
         var bytes: [UInt8] = []
         for founder in founders { bytes.appendBigEndian(founder.id.rawValue) }
         for figure in [Int64(summary.itemsHash), summary.revision, compacted] { bytes.appendBigEndian(figure) }
+        if !dropsAuth, !summary.auth.isPristine {
+            var digest = FNV1a()
+            summary.auth.add(to: &digest)
+            bytes.appendBigEndian(digest.value)
+        }
         return ClusterID(restoredWith: Digest.sha256(bytes).prefix(8).reduce(0) { $0 << 8 | UInt64($1) }).rawValue
     }
 
@@ -100,6 +106,7 @@ package struct Restoration {
             waitingBytes = 0
         }
         if compacted >= 0 { state.restoreCompaction(at: compacted) }
+        if !dropsAuth { state.restoreAuth(summary.auth) }
         try state.commit(applied: index, term: term, configuration: machine.configuration)
         try state.flush()
         try storage.log.reset(toSnapshot: index, term: term)

@@ -11,6 +11,7 @@ package struct SnapshotSource<State: StoredState> {
 
     package let revision: Int64
     private let compactedRevision: Int64
+    private let auth: AuthState
     private let mark: AppliedMark
     private let state: State
 
@@ -19,6 +20,7 @@ package struct SnapshotSource<State: StoredState> {
         self.state = state
         revision = machine.store.revision
         compactedRevision = machine.store.compactedRevision
+        auth = machine.store.auth
         mark = AppliedMark(index: machine.applied, term: machine.appliedTerm, configuration: machine.configuration)
     }
 
@@ -57,7 +59,11 @@ package struct SnapshotSource<State: StoredState> {
             case .meta: addMarks(to: &builder)
             // A restore founds a new cluster, so members, their alarms and their version stay behind.
             case .alarm, .cluster, .members, .removedMembers: break
-            case .auth, .authRoles, .authUsers: break
+            case .auth, .authRoles, .authUsers:
+                for (key, value) in EtcdAuth.pairs(of: auth, in: bucket) {
+                    builder.add(key, value)
+                    if builder.outputBytes >= Self.partBytes { try output(builder.removeOutput()) }
+                }
             }
             builder.endBucket(named: bucket.rawValue)
         }

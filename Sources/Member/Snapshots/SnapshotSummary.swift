@@ -16,10 +16,11 @@ package struct SnapshotSummary: Equatable, Sendable {
     package private(set) var pairs = 0
     /// The size of all pages.
     package let bytes: Int
-    package private(set) var users = 0
-    package private(set) var roles = 0
     package private(set) var alarms = 0
-    package private(set) var hasAuthOn = false
+    /// The users and roles, and whether logins were on.
+    package private(set) var auth = AuthState()
+    /// Why `auth` lacks some of the file's users or roles; nil if it has all.
+    private(set) var authObstacle: String?
     /// -1 if the store was never compacted.
     private(set) var compactedRevision: Int64 = -1
     /// The CRC-32C of the items alone, which does not depend on the member that made the snapshot.
@@ -34,6 +35,7 @@ package struct SnapshotSummary: Equatable, Sendable {
         bytes = reader.usedBytes
         var bucket: EtcdBucket?
         var missing: [EtcdBucket] = [.key, .lease, .meta]
+        var logins = EtcdAuth()
         try reader.walk { name in
             hash = CRC32C.checksum(name, continuing: hash)
             bucket = EtcdBucket(rawValue: String(decoding: name, as: UTF8.self))
@@ -41,6 +43,7 @@ package struct SnapshotSummary: Equatable, Sendable {
         } pair: { key, value in
             hash = CRC32C.checksum(value, continuing: CRC32C.checksum(key, continuing: hash))
             pairs += 1
+            if let bucket { try logins.add(key, value, in: bucket) }
             guard let item = try decode(key, value, in: bucket) else { return }
             itemsHash = CRC32C.checksum(value, continuing: CRC32C.checksum(key, continuing: itemsHash))
             try body(item)
@@ -48,6 +51,8 @@ package struct SnapshotSummary: Equatable, Sendable {
         if let bucket = missing.first {
             throw BoltError.foreign("it is a bbolt file without the bucket \"\(bucket.rawValue)\"")
         }
+        auth = logins.state
+        authObstacle = logins.obstacle
     }
 
     private mutating func decode(
@@ -64,9 +69,6 @@ package struct SnapshotSummary: Equatable, Sendable {
         case .meta where [EtcdSchema.finishedCompaction, EtcdSchema.scheduledCompaction].contains(Array(key)):
             // A compaction that was only begun has removed records too.
             compactedRevision = max(compactedRevision, try EtcdSchema.decodeRevision(value).revision.main)
-        case .auth where key.elementsEqual(EtcdSchema.authEnabled): hasAuthOn = !value.elementsEqual([0])
-        case .authUsers: users += 1
-        case .authRoles: roles += 1
         case .alarm: alarms += 1
         default: break
         }

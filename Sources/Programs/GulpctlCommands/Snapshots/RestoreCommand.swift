@@ -12,7 +12,7 @@ enum RestoreCommand {
         Command(
             name: "snapshot \(word)", summary: summary, arguments: "FILE",
             details: """
-                Takes all revisions and leases, but no users, roles, alarms or members. Run it once for each member, with
+                Takes all revisions, leases, users and roles, but no alarms or members. Run it once for each member, with
                 the same FILE, --initial-cluster, token and --bump-revision. It overwrites nothing, and writes nothing
                 if FILE is damaged.
                 """,
@@ -27,7 +27,7 @@ enum RestoreCommand {
                 .int("bump-revision", "add so much to the revision, so that clients never see it go back"),
                 .bool("mark-compacted", "compact at the bumped revision, so that watchers read again"),
                 .bool("set-aside", "accept a stopped member in the directory, and keep its files in set-aside/ there"),
-                .bool("without-auth", "accept a store that had authentication on, and open it to everybody"),
+                .bool("without-auth", "leave the users and roles behind, and open the store to everybody"),
                 .int("initial-memory-map-size", "accepted for etcdutl's sake; changes nothing"),
             ]
         ) { try run($0, path: $0.fileArgument(or: "snapshot \(word) requires exactly one argument")) }
@@ -39,10 +39,11 @@ enum RestoreCommand {
             from: SnapshotFile(path), dataDirectory: settings.dataDirectory, walDirectory: settings.logDirectory)
         // etcdutl prints nothing on standard output.
         let report = invocation.console.writeError
-        if summary.users + summary.roles > 0 {
+        let (users, roles) = (summary.auth.userNames.count, summary.auth.roleNames.count)
+        if invocation.flags.bool("without-auth"), users + roles > 0 {
             report(
-                "WARNING: the snapshot's users (\(summary.users)) and roles (\(summary.roles)) were not taken: gulpd has "
-                    + "no logins, so everybody who reaches it can read and write every key\n")
+                "WARNING: the snapshot's users (\(users)) and roles (\(roles)) were not taken: everybody who reaches "
+                    + "the store can read and write every key\n")
         }
         if summary.alarms > 0 {
             report("WARNING: the old cluster had active alarms (\(summary.alarms)), which were not taken\n")
