@@ -5,7 +5,7 @@ import EtcdAPI
 
 /// Fuzzes the contents of the log and the state.
 extension FuzzTarget {
-    static let replicated = [records, commands, entries]
+    static let replicated = [records, commands, authCommands, entries]
 
     /// A stored record reads as swift-protobuf reads it.
     private static let records = FuzzTarget(name: "records") { bytes in
@@ -39,6 +39,30 @@ extension FuzzTarget {
         _ = try store.range(RangeQuery(key: [0], rangeEnd: [0])).get()
         _ = try store.hashKV().get()
         store = try Store(history: store.history)
+    }
+
+    /// Every auth command that decodes can be applied, and its notes give the same state. The last piece is also
+    /// read as a note.
+    private static let authCommands = FuzzTarget(name: "auth-commands") { bytes in
+        var pieces = Pieces(bytes)
+        var store = try Store(history: MemoryHistory())
+        var piece: [UInt8] = []
+        while !pieces.isEmpty {
+            piece = pieces.piece()
+            guard let command = try? piece.withUnsafeBytes({ try AuthCommand(decoding: $0) }) else { continue }
+            var encoded: [UInt8] = []
+            command.encode(into: &encoded)
+            let read = try encoded.withUnsafeBytes { try AuthCommand(decoding: $0) }
+            try expect(read == command, "\(command) comes back")
+            _ = store.apply(auth: command)
+        }
+        try expect(try Store(history: store.history).auth == store.auth, "the users and roles come back")
+        if let user = try? AuthNote.user(piece) {
+            try expect(try AuthNote.user(AuthNote.value(user)) == user, "a user comes back")
+        }
+        if let role = try? AuthNote.role(piece) {
+            try expect(try AuthNote.role(AuthNote.value(role)) == role, "a role comes back")
+        }
     }
 
     /// No entry that a leader accepts can stop a member. The first byte of a piece is the entry's kind.
