@@ -73,7 +73,7 @@ test-unit-debug: deps-test release
 # `make test-long` draws the further seeds by chance. A seed that fails says how to replay it.
 test-simulate: release
 	more="--seeds $(FRESH_SEEDS) --seed $(if $(GULP_LONG),$$(od -An -N4 -tu4 /dev/urandom | tr -d ' '),1000)"; \
-	printf '%s\n' "--seeds $(SEEDS)" "$$more --members 3" "$$more --members 5" "$$more --members 3 --faults all" | \
+	printf '%s\n' "--seeds $(SEEDS)" "$$more --members 3 --logins" "$$more --members 5" "$$more --members 3 --faults all" | \
 		xargs --verbose --max-lines=1 --max-procs=$$(nproc) .build/release/simulate
 
 # Deliberate mistakes, each of which the simulator must catch: see Tests/Planted/planted.py.

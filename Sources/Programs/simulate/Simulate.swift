@@ -29,6 +29,7 @@ struct Simulate: ParsableCommand {
             "Of the faults that this comes to, only these happen: conditions by name, the others by number.",
             valueName: "list"))
     var only: String?
+    @Flag(help: "Change users and roles meanwhile, and give requests callers.") var logins = false
     @Flag(help: "For each seed that fails, look for fewer faults with which it still does.") var shrink = false
     @Flag(help: "One JSON object a seed, and one of the sums, instead of the table.") var json = false
     @Flag(help: "Print each seed's trace digest.") var digests = false
@@ -81,6 +82,7 @@ struct Simulate: ParsableCommand {
             "--seed", String(seed), "--virtual-seconds", String(virtualSeconds), "--members", String(members),
         ]
         if let faults { arguments += ["--faults", faults] }
+        if logins { arguments.append("--logins") }
         return arguments
     }
 
@@ -96,7 +98,7 @@ struct Simulate: ParsableCommand {
             runningSeed.store(seed, ordering: .relaxed)
             let options = SimulationOptions(
                 seed: seed, virtualSeconds: self.virtualSeconds, members: members, faults: faultKinds,
-                onlyFaults: onlyFaults)
+                onlyFaults: onlyFaults, logins: logins)
             let report = simulate(options)
             census.add(report.census)
             virtualSeconds += Double(report.virtualMicroseconds) / 1e6
@@ -112,7 +114,7 @@ struct Simulate: ParsableCommand {
             onlyFaults != nil
             ? []
             : Census.Kind.allCases.filter {
-                census[$0] == 0 && $0.isExpected(seeds: seeds, members: members, faults: faultKinds)
+                census[$0] == 0 && $0.isExpected(seeds: seeds, members: members, faults: faultKinds, logins: logins)
             }
         summarise(census, missing, virtualSeconds: virtualSeconds, seconds: seconds)
         print("\(seeds - failed) passed, \(failed) failed")

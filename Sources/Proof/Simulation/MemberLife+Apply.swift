@@ -47,6 +47,7 @@ extension MemberLife {
             if isLeader { tendLeases() }
             raiseAlarmIfDue()
             agreeOnVersion()
+            try tendLogins()
             if let leavesAt, cluster.now >= leavesAt, cluster.canDoWithout(id) { throw MemberStop.removed }
             leaseTurns += 1
             if leaseTurns % 8 == 0 { tellQuietWatches() }
@@ -70,7 +71,12 @@ extension MemberLife {
     private func apply(_ entries: [Entry]) throws {
         try cluster.oracle.checkDurable(entries, by: id, in: cluster.disks[place].log)
         try cluster.observe(entries, by: self)
+        let former = apply.applied
         let batch = try apply.apply(entries)
+        if cluster.options.logins {
+            for answer in batch.answers { try cluster.oracle.access.check(answer, of: id) }
+            try checkEnded(batch.endedWatches, by: cluster.oracle.access.states(after: former, through: apply.applied))
+        }
         try cluster.oracle.checkState(apply, of: id, &cluster.census)
         cluster.census[.repetitionsLeftOut] += batch.repeated
         if batch.clusterVersion != nil { cluster.census.count(.versionsRaised) }
@@ -84,7 +90,11 @@ extension MemberLife {
                 cluster.reply(answer.requestID, outcome, revision: answer.revision, from: self)
             case .membership(.success): cluster.answerOperator(answer.requestID, refusal: nil)
             case .membership(.failure(let error)): cluster.answerOperator(answer.requestID, refusal: error)
-            case .refused, .auth, .loggedIn: break
+            case .refused:
+                guard let address = ClientAddress(answer.requestID) else { break }
+                cluster.census.count(.proposalsForbidden)
+                cluster.reply(ClientReply(content: .dropped), to: address)
+            case .auth, .loggedIn: break
             }
         }
         deliver(batch.deliveries)
@@ -141,6 +151,7 @@ extension MemberLife {
             }
             return
         }
+        try checkVerdict(on: read.question)
         let reply = ClientReply(content: .read(try answer(to: read.question)), revision: apply.store.revision)
         if case .read(.renewed(.success)) = reply.content, case .renewLease(let lease) = read.question,
             let clearing = apply.checkpointToClear(of: lease)
@@ -193,7 +204,7 @@ extension MemberLife {
     private func propose(_ command: StoreCommand) -> RequestID {
         internalRequests += 1
         let request = ClientAddress.internalRequest(place: place, life: number, count: internalRequests)
-        let proposal = Proposal(origin: id, requestID: request, command: .store(command))
+        let proposal = Proposal(origin: id, requestID: request, caller: cluster.trustedCaller, command: .store(command))
         post(
             .proposal(ProposedEntry(requestID: request, payload: proposal.encoded(), leadingTerm: leadingTerm)))
         return request
@@ -211,7 +222,7 @@ extension MemberLife {
         cluster.census.count(.spaceAlarmsRaised)
         cluster.history.circumstances.sent(command)
         let request = ClientAddress.internalRequest(place: place, life: number, count: internalRequests)
-        let proposal = Proposal(origin: id, requestID: request, command: .store(command))
+        let proposal = Proposal(origin: id, requestID: request, caller: cluster.trustedCaller, command: .store(command))
         post(.proposal(ProposedEntry(requestID: request, payload: proposal.encoded())))
     }
 
@@ -231,9 +242,10 @@ extension MemberLife {
         }
         state.isInstalled = true
         let surface = cluster.disks[place].surface
-        try apply.replaceState(
+        let ended = try apply.replaceState(
             SimulatedHistory(state.history, on: surface), applied: metadata.index, term: metadata.term,
             configuration: metadata.configuration)
+        try checkEnded(ended, by: [(metadata.index, cluster.oracle.access.model(at: metadata.index))])
         post(.clusterVersion(apply.clusterVersion))
         post(.stateReplaced(ownSession: apply.session(of: id)))
         cluster.disks[place].install(state)

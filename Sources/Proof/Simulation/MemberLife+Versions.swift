@@ -1,7 +1,9 @@
 /// How members come to agree on what they speak, as `MemberRuntime` has them do it.
 extension MemberLife {
     func agreeOnVersion() {
-        if let version = apply.versionToRaise { propose(.protocolVersion(version), inTerm: leadingTerm) }
+        if let version = apply.versionToRaise {
+            propose(.protocolVersion(version), by: cluster.trustedCaller, inTerm: leadingTerm)
+        }
         guard let own = apply.members.first(where: { $0.id == id }) else { return }
         let isDue = own.clientURLs.isEmpty || apply.publicationIsDue
         guard isDue, cluster.now - (publishedAt ?? .min / 2) > 3_000_000 else { return }
@@ -9,13 +11,13 @@ extension MemberLife {
         var attributes = SimulatedCluster.attributes(of: id)
         attributes.clientURLs = ["http://m\(id):2379"]
         attributes.protocolVersion = version
-        propose(.publish(attributes), inTerm: nil)
+        propose(.publish(attributes), by: .anonymous, inTerm: nil)
     }
 
-    private func propose(_ command: ReplicatedCommand, inTerm term: Term?) {
+    func propose(_ command: ReplicatedCommand, by caller: Caller, inTerm term: Term?) {
         internalRequests += 1
         let request = ClientAddress.internalRequest(place: place, life: number, count: internalRequests)
-        let proposal = Proposal(origin: id, requestID: request, command: command)
+        let proposal = Proposal(origin: id, requestID: request, caller: caller, command: command)
         post(.proposal(ProposedEntry(requestID: request, payload: proposal.encoded(), leadingTerm: term)))
     }
 }

@@ -19,7 +19,8 @@ struct WatchOwner {
 extension MemberLife {
     func handle(_ operation: WatchOperation) {
         switch operation {
-        case .create(let owner, let request):
+        case .create(let owner, var request):
+            request.caller = cluster.trustedCaller
             let outcome = apply.createWatch(request)
             if case .success(let watch) = outcome { watchers[watch] = owner }
             cluster.watchCreated(owner, outcome, revision: apply.store.revision, by: self)
@@ -60,7 +61,10 @@ extension MemberLife {
 
     func deliver(_ deliveries: [WatchDelivery]) {
         for delivery in deliveries {
-            guard let owner = watchers[delivery.watch] else { continue }
+            guard let owner = watchers[delivery.watch] else {
+                checkGuarded(delivery)
+                continue
+            }
             if case .compacted = delivery.content { watchers[delivery.watch] = nil }
             cluster.deliver(delivery, to: owner, from: self)
         }

@@ -109,6 +109,8 @@ final class MemberLife {
     var alarmRaisedAt: Int64?
     /// When it last said what it speaks.
     var publishedAt: Int64?
+    var guardedWatches: [GuardedWatch] = []
+    var nextLoginTurn: Int64 = 0
 
     // For the census.
     let startApplied: LogIndex

@@ -48,6 +48,7 @@ struct KnownEvent {
 /// - Log matching: an entry's index and term determine its payload and the term before it.
 /// - State machine safety: members apply the same entries, and have the same state at the same index.
 /// - A lease does not run out before the time that was promised when it was granted or renewed.
+/// - A proposal changes something only if `AccessModel` admits its caller at its index.
 /// - Every answer is that of the one log, and a request that was refused for good is not in it; reads show the state of their
 ///   revision, and that is not older than anything that was acknowledged before they were asked.
 ///
@@ -74,6 +75,7 @@ struct Oracle {
     private var configurations: [(from: LogIndex, configuration: ConfState)] = []
     private var membershipRequests: Set<RequestID> = []
     private var sessions = ExpectedSessions()
+    private(set) var access = AccessLedger()
     /// Proposals that are left out although none like them was applied.
     private var leftOut: [Proposal] = []
     /// The protocol version that the members have agreed on.
@@ -114,6 +116,8 @@ struct Oracle {
 
     var lastApplied: LogIndex { LogIndex(UInt64(log.count)) }
     var revision: Int64 { reference.revision }
+    /// The store's revision after an entry that some member has applied.
+    func revision(at index: LogIndex) -> Int64 { revisions[Int(index.rawValue) - 1] }
     var compactedRevision: Int64 { reference.compactedRevision }
     var leases: [Int64] { reference.leases.ids }
 
@@ -265,14 +269,17 @@ struct Oracle {
 
     private mutating func apply(_ proposal: Proposal, now: Int64) throws {
         guard sessions.admit(proposal, members: members) else {
-            if outcomes[proposal.requestID.rawValue] == nil { leftOut.append(proposal) }
+            let isAnswered = outcomes[proposal.requestID.rawValue] != nil || access.verdicts[proposal.requestID] != nil
+            if !isAnswered { leftOut.append(proposal) }
             return
         }
         if case .protocolVersion(let version) = proposal.command { clusterVersion = max(clusterVersion, version) }
+        if case .auth(let command) = proposal.command { return try apply(command, of: proposal) }
         guard case .store(let command) = proposal.command else { return }
         if refusedRequests.contains(proposal.requestID.rawValue) {
             throw Violation("request \(proposal.requestID.rawValue) was refused, and is applied nevertheless")
         }
+        guard access.admits(command, of: proposal, reference.leases) else { return }
         if case .leaseRevoke(let revoke) = command, reference.leases.contains(revoke.id),
             let time = protected.removeValue(forKey: revoke.id).map(earliestEnd), now < time,
             ClientAddress(proposal.requestID) == nil
@@ -301,6 +308,14 @@ struct Oracle {
         guard last == reference.revision else { throw Violation("revision \(reference.revision) has no event") }
         guard outcomes.updateValue((outcome, reference.revision), forKey: proposal.requestID.rawValue) == nil else {
             throw Violation("request \(proposal.requestID.rawValue) was applied twice")
+        }
+    }
+
+    private mutating func apply(_ command: AuthCommand, of proposal: Proposal) throws {
+        clusterVersion = max(clusterVersion, .logins)
+        guard access.apply(command, of: proposal, at: lastApplied) else { return }
+        guard reference.apply(auth: command) == nil, access.model.matches(reference.auth) else {
+            throw Violation("the users and roles are not the model's after \(command)")
         }
     }
 

@@ -73,7 +73,9 @@ extension SimulatedCluster {
             let read = WaitingRead(question: question, asker: .client(address))
             if isSerializable { life.post(.serializableRead(read)) } else { life.post(.read(read)) }
         case .write(let command):
-            let proposal = Proposal(origin: ids[place], requestID: address.requestID, command: .store(command))
+            let proposal = Proposal(
+                origin: ids[place], requestID: address.requestID, caller: life.drawCaller(rootPerMille: 400),
+                command: .store(command))
             life.receiveOnLoop(.proposal(ProposedEntry(requestID: address.requestID, payload: proposal.encoded())))
         }
     }

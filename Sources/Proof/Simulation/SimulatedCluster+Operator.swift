@@ -77,7 +77,7 @@ extension SimulatedCluster {
         let request = admin.newRequest()
         admin.asked(request, step)
         admin.awaited = (life.place, request)
-        life.post(.membershipProposal(MembershipProposal(requestID: request, changes: step)))
+        life.post(.membershipProposal(MembershipProposal(requestID: request, caller: trustedCaller, changes: step)))
     }
 
     /// As any client, the operator gives up at some time, and the member with it.
@@ -212,7 +212,7 @@ extension SimulatedCluster {
             : .compact(CompactCommand(revision: min(oracle.revision, compactable)))
         history.circumstances.sent(command)
         let request = admin.newRequest()
-        let proposal = Proposal(origin: life.id, requestID: request, command: .store(command))
+        let proposal = Proposal(origin: life.id, requestID: request, caller: trustedCaller, command: .store(command))
         life.post(.proposal(ProposedEntry(requestID: request, payload: proposal.encoded())))
     }
 

@@ -52,6 +52,7 @@ final class SimulatedCluster {
     var clients: [SimulatedClient] = []
     var admin: SimulatedOperator
     var programs: SimulatedPrograms
+    var draws: AccessDraws
     var workload: Workload
     var history: ClientHistory
     /// The newest revision that each member has shown to anybody, and in which of its lives.
@@ -103,7 +104,9 @@ final class SimulatedCluster {
         let inlinePerMille = faultRandom.pick([0, 0, 300, 1_000])
         inlineTurns = Chance(perMille: inlinePerMille, &faultRandom)
         logRests = Chance(perMille: inlinePerMille / 10, &faultRandom)
-        programs = SimulatedPrograms(founders: founders, seed: options.seed)
+        programs = SimulatedPrograms(
+            founders: founders, oldVersion: options.logins ? .sessions : .first, seed: options.seed)
+        draws = AccessDraws(swarm, seed: options.seed)
         do { oracle = try Oracle() } catch { preconditionFailure("an empty history cannot be damaged: \(error)") }
         oracle.found(founders.map(Self.attributes))
         workload = Workload(swarm, &random)
@@ -121,6 +124,10 @@ final class SimulatedCluster {
         let founders = (1...UInt64(options.members)).map(MemberID.init)
         return founders.contains(member) ? founders.map(Self.attributes) : nil
     }
+
+    /// The caller of the members' own proposals, of the operator and of the clients' watches. Without logins it is
+    /// anonymous, as in older programs.
+    var trustedCaller: Caller { options.logins ? .member : .anonymous }
 
     /// Where a client may ask: some member's place, whether it is up or not.
     func pickPlace() -> Int {

@@ -16,7 +16,8 @@
 /// replaces those whose disks are damaged and makes space. `Swarm` draws from the seed which faults a run knows and how hard they
 /// strike, so that different seeds search different corners; `FaultSchedule` holds them, and can be thinned out. `Oracle` sees every
 /// entry a member applies and every answer a client gets, and says what must never be. `Workload` makes up what the clients ask for;
-/// `ClientHistory` keeps what they were answered, to be judged at the end.
+/// `ClientHistory` keeps what they were answered, to be judged at the end. With logins, `AccessDraws` adds auth commands and
+/// callers, and every verdict of a member is compared with that of `AccessModel`.
 ///
 /// When the faults are over, the cluster must come to rest (`SimulatedCluster+Rest`): with everything healed, or first with no
 /// more than a quorum.

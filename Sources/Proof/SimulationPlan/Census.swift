@@ -25,6 +25,7 @@ public struct Census: Sendable {
         case leaderReadsForwarded, clientTimeouts, clientRetries
         case watchesBegun, watchEvents, watchProgress, watchesPaused, watchReconnects, watchCatchUps, farWatchCatchUps,
             watchesCompacted
+        case authCommands, proposalsForbidden, readsForbidden, watchesForbidden
         case historiesJudged, historiesUndecided
         case digestsCompared
 
@@ -41,7 +42,7 @@ public struct Census: Sendable {
         /// Whether it should happen in so many seeds of so many members: that it does not is less likely than one in a
         /// million, so that seeds nobody has seen can be held to it.
         /// - Parameter faults: what was allowed to go wrong; nil for everything.
-        public func isExpected(seeds: Int, members: Int, faults: [FaultKind]?) -> Bool {
+        public func isExpected(seeds: Int, members: Int, faults: [FaultKind]?, logins: Bool) -> Bool {
             guard seeds >= (isRare ? 500 : 100) else { return false }
             if let causes, let faults, !causes.contains(where: faults.contains) { return false }
             return switch self {
@@ -54,6 +55,7 @@ public struct Census: Sendable {
                 .messagesDuplicated, .messagesReordered, .leaderReadsForwarded, .leadersRemoved, .proposalsMadeAgain,
                 .repetitionsLeftOut, .leadersLostWithRequests:
                 members > 2
+            case .authCommands, .proposalsForbidden, .readsForbidden, .watchesForbidden: logins
             // It should not happen.
             case .historiesUndecided: false
             default: true
@@ -84,6 +86,7 @@ public struct Census: Sendable {
                 .alarmsCleared, .watchesBegun, .watchEvents, .watchProgress, .watchesPaused, .watchReconnects,
                 .watchCatchUps, .farWatchCatchUps, .historiesJudged, .historiesUndecided:
                 nil
+            case .authCommands, .proposalsForbidden, .readsForbidden, .watchesForbidden: nil
             case .leadershipTransfers: [.transfer]
             case .snapshotsSent, .snapshotsInstalled, .crashes, .restarts, .writesLost, .stateRollbacks,
                 .catchUpsFromLog,

@@ -14,10 +14,12 @@ public struct SimulationOptions: Sendable {
     public var faults: [FaultKind]?
     /// If set, only these of all the faults that the other options come to: what is left changes nothing in them.
     public var onlyFaults: Set<FaultReference>?
+    /// Users and roles change meanwhile, and requests have callers. A seed gives another run with this than without.
+    public var logins: Bool
 
     public init(
         seed: UInt64, virtualSeconds: Int = 60, members: Int = 3, faults: [FaultKind]? = nil,
-        onlyFaults: Set<FaultReference>? = nil
+        onlyFaults: Set<FaultReference>? = nil, logins: Bool = false
     ) {
         precondition((1...7).contains(members) && virtualSeconds > 0, "1 to 7 members and at least a second")
         self.seed = seed
@@ -25,5 +27,6 @@ public struct SimulationOptions: Sendable {
         self.members = members
         self.faults = faults
         self.onlyFaults = onlyFaults
+        self.logins = logins
     }
 }

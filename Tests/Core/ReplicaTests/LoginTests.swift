@@ -33,7 +33,8 @@ import Testing
         _ history: MemoryHistory, speaking version: ProtocolVersion = .current
     ) throws -> ApplyMachine<MemoryHistory> {
         try ApplyMachine(
-            id: MemberID(1), history: history, applied: .zero, term: .zero, configuration: ConfState(), speaking: version)
+            id: MemberID(1), history: history, applied: .zero, term: .zero, configuration: ConfState(),
+            speaking: version)
     }
 
     private func put(by caller: Caller = .member) -> Step { (caller, .store(.put(PutCommand(key: key, value: [1])))) }
@@ -94,12 +95,15 @@ import Testing
     @Test(arguments: takings) mutating func aWatchSeesNothingAfterItsRightHasGone(by taking: AuthCommand) throws {
         try apply([change(.enable), put(), put()])
         let caller = Caller.signedToken("ann", revision: machine.store.auth.revision)
-        let (live, behind, far) = (try watch(by: caller), try watch(by: caller, from: 3), try watch(by: caller, from: 1))
+        let (live, behind, far) = (
+            try watch(by: caller), try watch(by: caller, from: 3), try watch(by: caller, from: 1)
+        )
         machine.nearWatchRevisions = 2
         let reading = machine.beginCatchUp()
         // The right comes back within the batch.
         let batch = try apply([
-            change(.addRole("other")), put(), change(taking), put(), change(.grantRole(user: "ann", role: "root")), put(),
+            change(.addRole("other")), put(), change(taking), put(), change(.grantRole(user: "ann", role: "root")),
+            put(),
         ])
         #expect(batch.endedWatches.map(\.watch) == [live, behind, far] && batch.deliveries.map(\.watch) == [live])
         guard case .events(let events) = batch.deliveries.first?.content else { throw CodecError("no events") }

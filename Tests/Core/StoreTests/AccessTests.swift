@@ -67,7 +67,8 @@ import Testing
             (.transaction(TransactionCommand(compares: [Compare(key: bytes("r/1"), rangeEnd: [0], .lease(0))])), false),
         ]
         for (operation, isPermitted) in cases {
-            for var transaction in [TransactionCommand(success: [operation]), TransactionCommand(failure: [operation])] {
+            for var transaction in [TransactionCommand(success: [operation]), TransactionCommand(failure: [operation])]
+            {
                 for level in 0..<depth {
                     let nested = [Operation.transaction(transaction)]
                     transaction = level % 2 == 0 ? .init(failure: nested) : .init(success: nested)
@@ -90,7 +91,10 @@ import Testing
     /// CVE-2023-32082.
     @Test mutating func aLeaseNeedsTheRightsToAllItsKeys() throws {
         func requests(_ id: Int64) -> [AccessRequest] {
-            [.leaseKeepAlive(id), .leaseTimeToLive(id, withKeys: true), .command(.leaseRevoke(LeaseRevokeCommand(id: id)))]
+            [
+                .leaseKeepAlive(id), .leaseTimeToLive(id, withKeys: true),
+                .command(.leaseRevoke(LeaseRevokeCommand(id: id))),
+            ]
         }
         #expect(requests(1).map(may) == [true, true, true] && requests(2).map(may) == [false, false, false])
         #expect(!may(.leaseList))
@@ -130,10 +134,11 @@ import Testing
         for request in Self.rootOnly + Self.loginOnly { #expect(store.refusal(of: request, by: root) == .oldRevision) }
     }
 
-    @Test(arguments: [
-        [.changePassword("ann", passwordHash: [2])], [.deleteUser("ann")], [.disable, .enable],
-        [.deleteUser("ann"), .addUser("ann", passwordHash: [1])],
-    ] as [[AuthCommand]])
+    @Test(
+        arguments: [
+            [.changePassword("ann", passwordHash: [2])], [.deleteUser("ann")], [.disable, .enable],
+            [.deleteUser("ann"), .addUser("ann", passwordHash: [1])],
+        ] as [[AuthCommand]])
     mutating func aSimpleTokenIsVoided(by commands: [AuthCommand]) throws {
         let issued = store.auth.revision
         try change(.addRole("other"), .changePassword("root", passwordHash: [2]))

@@ -54,7 +54,9 @@ import Testing
         widened.kind = .readWrite
         for role: AuthName in ["root", "app"] {
             auth.apply(.addRole(role))
-            for permission in [later, single, Self.permission, widened] { auth.apply(.grantPermission(role: role, permission)) }
+            for permission in [later, single, Self.permission, widened] {
+                auth.apply(.grantPermission(role: role, permission))
+            }
         }
         #expect(auth.roleNames == ["app", "root"])
         #expect(try auth.permissions(ofRole: "app").get() == [single, widened, later])
@@ -62,7 +64,9 @@ import Testing
     }
 
     @Test func aChangeOfARoleLeavesOtherUsersAndEarlierCopiesAlone() {
-        let users = [AuthUser(name: "ann", passwordHash: nil, roles: ["app"]), AuthUser(name: "bob", passwordHash: nil)]
+        let users = [
+            AuthUser(name: "ann", passwordHash: nil, roles: ["app"]), AuthUser(name: "bob", passwordHash: nil),
+        ]
         let shared = AuthState(isEnabled: true, revision: 5, users: users, roles: [AuthRole(name: "app")])
         var auth = shared
         auth.apply(.grantPermission(role: "app", Self.permission))

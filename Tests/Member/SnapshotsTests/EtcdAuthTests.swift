@@ -41,7 +41,8 @@ struct EtcdAuthTests {
         // A user of etcd 3.3 has no options, and the role's only permission has the type 7.
         try add([0x61], [0x0a, 1, 0x61, 0x12, 1, 9], in: .authUsers, to: &auth)
         try add([0x61], [0x0a, 1, 0x61, 0x12, 5, 0x08, 7, 0x12, 1, 1], in: .authRoles, to: &auth)
-        #expect(auth.state.users == [AuthUser(name: "a", passwordHash: [9])] && auth.state.roles == [AuthRole(name: "a")])
+        #expect(
+            auth.state.users == [AuthUser(name: "a", passwordHash: [9])] && auth.state.roles == [AuthRole(name: "a")])
         #expect(auth.obstacle == nil)
         try add([0xff], [0x0a, 1, 0xff], in: .authUsers, to: &auth)
         #expect(auth.obstacle?.contains("is not UTF-8") == true)

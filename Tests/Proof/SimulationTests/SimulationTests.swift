@@ -19,6 +19,16 @@ import Testing
         }
     }
 
+    @Test func seedsWithLoginsPassAndRefuseSomething() {
+        var census = Census()
+        for seed in UInt64(1)...2 {
+            let report = simulate(SimulationOptions(seed: seed, virtualSeconds: 20, logins: true))
+            #expect(report.failure == nil, "seed \(seed)")
+            census.add(report.census)
+        }
+        #expect(census[.proposalsForbidden] > 0 && census[.readsForbidden] > 0 && census[.watchesForbidden] > 0)
+    }
+
     /// Each seed once failed for the reason given. The optimised program runs them, because they need a whole minute.
     @Test(arguments: [
         ("1004143", "a member applies a change of the members after a newer snapshot has arrived"),
