@@ -12,8 +12,10 @@ def b64(text):
 # Ids, terms, places in the log and sizes are each server's own.
 _OWN = {
     "cluster_id", "member_id", "raft_term", "raftTerm", "raftIndex", "raftAppliedIndex", "dbSize", "dbSizeInUse",
-    "dbSizeQuota", "storageVersion", "leader", "version",
+    "leader", "version",
 }  # fmt: skip
+# gulpd has these fields of etcd 3.6, and the etcd that it is compared with does not.
+_SINCE_3_6 = {"dbSizeQuota", "storageVersion", "downgradeInfo", "hash_revision"}
 
 
 def own_values_named(value):
@@ -24,7 +26,7 @@ def own_values_named(value):
             # etcd lists alarms in the order of a hash table.
             else sorted(own_values_named(item), key=str) if key in ("alarms", "errors")
             else own_values_named(item)
-            for key, item in value.items()
+            for key, item in value.items() if key not in _SINCE_3_6
         }  # fmt: skip
     return [own_values_named(item) for item in value] if isinstance(value, list) else value
 

@@ -1,7 +1,7 @@
 """Hides the values in which two runs of one etcdctl script may differ, and nothing else.
 
 Both clusters sit on the same ports with the same names and token, so ids, URLs and revisions are compared as they
-are. Replaced are only: Raft terms and indexes, sizes, the server's patch version, times and durations, lease ids
+are. Replaced are only: Raft terms and indexes, sizes, the server's version, times and durations, lease ids
 (by the order they were granted in), the order of a lease's keys, which member leads, and the client library's log stamps. A replaced value must
 look like what it stands for: a zero term or a negative duration stays, and is seen.
 """
@@ -50,7 +50,7 @@ def _client_log(line):
 
 
 _COLUMNS = {
-    "VERSION": (r"3\.5\.\d+", "<3.5>"),
+    "VERSION": (r"3\.[56]\.\d+", "<version>"),
     "DB SIZE": (r"[1-9]\d*(\.\d+)? ([kM]?B)", "<size>"),
     "RAFT TERM": (r"[1-9]\d*", "<term>"),
     "RAFT INDEX": (r"[1-9]\d*", "<index>"),

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
+from gateway import Gateway
 from harness import clean_environment, free_ports
 
 
@@ -118,17 +119,17 @@ def test_a_log_of_another_member_is_refused_before_anything_is_written(make_clus
     assert picture(processes.directory) == before, "a start that was refused has touched the disk"
 
 
-@pytest.mark.gulpd_only("it serves these flags")
-@pytest.mark.parametrize(
-    "flag, value",
-    [
-        ("pre-vote", "false"),
-        ("client-cert-auth", "true"),
-        ("experimental-enable-lease-checkpoint", "true"),
-    ],
-)
-def test_a_flag_not_yet_served_is_refused_by_name_when_set_away_from_its_default(tried, flag, value):
-    tried(f"--{flag}={value}").assert_refused(flag)
+@pytest.mark.gulpd_only("it serves the v2 proxy")
+def test_a_flag_that_would_be_unsafe_to_ignore_is_refused_with_the_fix(tried):
+    tried("--proxy=on").assert_refused("--proxy", "voting member", "--join")
+
+
+@pytest.mark.gulpd_only("it panics, or creates the data directory first")
+def test_a_log_file_or_metrics_port_that_cannot_be_used_is_refused(tried):
+    client, peer, metrics = free_ports(3)
+    tried(*urls(client, peer), "--log-outputs=nowhere/a.log").assert_refused("nowhere/a.log", "No such file")
+    with socket.create_server(("127.0.0.1", metrics)):
+        tried(*urls(client, peer), f"--listen-metrics-urls=http://127.0.0.1:{metrics}").assert_refused("in use")
 
 
 @pytest.mark.parametrize(
@@ -208,15 +209,6 @@ def test_a_member_starts_with_its_data_at_another_peer_address(make_cluster):
     member.start().wait_ready()
 
 
-@pytest.mark.parametrize(
-    "flag", ["experimental-initial-corrupt-check=true", "experimental-corrupt-check-time=1h"]
-)
-def test_a_flag_that_changes_nothing_here_is_taken(make_cluster, flag):
-    member = make_cluster(1, flags=[f"--{flag}"]).start().members[0]
-    if not member.server.is_etcd:
-        assert f"--{flag.split('=')[0]} changes nothing" in member.log
-
-
 def test_the_log_is_json_whatever_the_environment_holds(make_cluster):
     member = make_cluster(1).members[0]
     member.environment = {"ETCD_VERIFY": "all"}
@@ -264,7 +256,7 @@ def test_a_config_file_takes_the_place_of_flags(make_cluster, processes):
 def test_version(server):
     output = subprocess.run([server.binary, "--version"], capture_output=True, text=True, timeout=20)
     assert output.returncode == 0
-    expected = "etcd Version: 3.5.1" if server.is_etcd else "etcd Version: 3.5.16"
+    expected = "etcd Version: 3.5.1" if server.is_etcd else "etcd Version: 3.6.14"
     assert expected in output.stdout.splitlines()
 
 
@@ -290,7 +282,7 @@ def test_the_default_member_has_etcds_ids(make_cluster, server, processes):
 
 
 def test_http_on_the_client_port(three, server):
-    expected = {"etcdserver": "3.5.1" if server.is_etcd else "3.5.16", "etcdcluster": "3.5.0"}
+    expected = dict(zip(["etcdserver", "etcdcluster"], ["3.5.1", "3.5.0"] if server.is_etcd else ["3.6.14", "3.6.0"]))
     for member in three.members:
         code, body = member.http("/version")
         assert (code, json.loads(body)) == (200, expected)
@@ -301,6 +293,23 @@ def test_http_on_the_client_port(three, server):
         samples = [line for line in body.splitlines() if line and not line.startswith("#")]
         assert any(line.startswith("etcd_server_has_leader 1") for line in samples), body[:2000]
         assert member.http("/nothing-here")[0] == 404
+
+
+@pytest.mark.gulpd_only("it is older")
+def test_the_answers_have_the_fields_of_etcd_3_6(make_cluster):
+    member = make_cluster(1, flags=["--quota-backend-bytes=123456789"]).start().members[0]
+    gateway = Gateway(member)
+    status = gateway.call("/v3/maintenance/status", {})[2]
+    fields = [status.get(name) for name in ["version", "storageVersion", "dbSizeQuota", "downgradeInfo"]]
+    assert fields == ["3.6.14", "3.6.0", "123456789", {}]
+    for _ in range(2):
+        member.kv.Put(rpc_pb2.PutRequest(key=b"a"), timeout=5)
+    hashes = [gateway.call("/v3/maintenance/hashkv", {"revision": revision})[2] for revision in (0, 2)]
+    assert [answer["hash_revision"] for answer in hashes] == ["3", "2"]
+    parts = member.maintenance.Snapshot(rpc_pb2.SnapshotRequest(), timeout=20)
+    # This client's messages are older, so they keep field 4, the version, as bytes.
+    assert all(part.SerializeToString().endswith(b"\x22\x053.5.0") for part in parts)
+    assert 'etcd_cluster_version{cluster_version="3.6"} 1' in member.http("/metrics")[1]
 
 
 def test_health_without_a_quorum_is_false(three):

@@ -22,7 +22,7 @@ WARNING = (
 @pytest.mark.parametrize(
     "text, old, new",
     [
-        (STATUS, "  3.5.1 ", " 3.5.16 "),
+        (STATUS, "  3.5.1 ", " 3.6.14 "),
         (STATUS, "|   20 kB |", "| 1.3 MB |"),
         (STATUS, "         2 |          9 ", "        31 |         77 "),
         (HEADER, '"raft_term":2', '"raft_term":17'),

@@ -156,7 +156,7 @@ def test_watch_of_another_members_write(client, members):
 def test_status_and_members(client, members):
     assert sorted(member.name for member in client.members) == ["m1", "m2", "m3"]
     status = client.status()
-    assert status.version.startswith("3.5.")
+    assert status.version.startswith(("3.5.", "3.6."))
     assert status.leader.name in ("m1", "m2", "m3")
     assert status.raft_term >= 1
     assert status.db_size > 0

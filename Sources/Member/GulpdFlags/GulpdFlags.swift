@@ -20,9 +20,13 @@ public enum VersionText {
     /// This program's own version.
     public static let own = Release.version
     /// The etcd version whose interface is served; clients and tools decide by it.
-    public static let etcd = "3.5.16"
-    /// The version of the cluster's protocol as a whole, as `/version` reports it.
-    public static let cluster = "3.5.0"
+    public static let etcd = "3.6.14"
+    /// The etcd version of the cluster as a whole, as `/version` reports it.
+    public static let cluster = "3.6.0"
+    /// The same while the cluster has a member of release 0.1 or 0.2.
+    public static let olderCluster = "3.5.0"
+    /// The oldest etcd version that has the schema of a snapshot.
+    public static let snapshot = "3.5.0"
 
     /// The output of `--version`.
     public static let report = "gulpd Version: \(own)\netcd Version: \(etcd)\n"

@@ -131,7 +131,7 @@ async def upkeep(client):
     (member,) = [member async for member in client.members()]
     assert member.name == "m1" and list(raw(member.client_urls)) == [f"http://{host}:{port}"]
     status = await client.status()
-    assert status.version.startswith("3.5.") and status.leader.id == member.id and status.db_size > 0
+    assert status.version.startswith(("3.5.", "3.6.")) and status.leader.id == member.id and status.db_size > 0
     assert isinstance(await client.hash(), int)
     await client.defragment()
     await client.snapshot(file := io.BytesIO())

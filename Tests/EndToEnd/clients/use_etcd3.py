@@ -135,7 +135,7 @@ def upkeep():
     (member,) = client.members
     assert member.name == "m1" and list(raw(member.client_urls)) == [f"http://{host}:{port}"]
     status = client.status()
-    assert status.version.startswith("3.5.") and status.leader.id == member.id and status.db_size > 0
+    assert status.version.startswith(("3.5.", "3.6.")) and status.leader.id == member.id and status.db_size > 0
     assert isinstance(client.hash(), int)
     client.defragment()
     client.snapshot(file := io.BytesIO())

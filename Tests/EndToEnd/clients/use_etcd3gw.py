@@ -97,7 +97,7 @@ def upkeep():
     (member,) = raw(client.members())
     assert member["name"] == "m1"
     status = client.status()
-    assert status["version"].startswith("3.5.") and status["leader"] == member["ID"] and int(status["dbSize"]) > 0
+    assert status["version"].startswith(("3.5.", "3.6.")) and status["leader"] == member["ID"] and int(status["dbSize"]) > 0
 
 
 for part in (connection, reads_and_writes, transactions, watches, leases, locks, upkeep):

@@ -157,7 +157,7 @@ private func resolve(
 
     @Test func versionAndHelpAreShownWhateverElseIsGiven() throws {
         let version = try MemberConfiguration.resolve(arguments: ["--version", "x"], environment: [:])
-        #expect(version == .show("gulpd Version: \(VersionText.own)\netcd Version: 3.5.16\n"))
+        #expect(version == .show("gulpd Version: \(VersionText.own)\netcd Version: 3.6.14\n"))
         for argument in ["--help", "-h"] {
             guard case .show(let text) = try MemberConfiguration.resolve(arguments: [argument], environment: [:])
             else {

@@ -19,7 +19,7 @@ extension CallRouter {
         case "/version":
             exchange.respond(
                 200, "application/json",
-                #"{"etcdserver":"\#(VersionText.etcd)","etcdcluster":"\#(VersionText.cluster)"}"#)
+                #"{"etcdserver":"\#(VersionText.etcd)","etcdcluster":"\#(calls.member.status.etcdClusterVersion)"}"#)
         case "/metrics":
             calls.member.measureSize()
             let text = calls.member.metrics.page(

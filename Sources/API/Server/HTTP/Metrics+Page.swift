@@ -22,7 +22,16 @@ extension Metrics {
         page.add(
             "etcd_cluster_version", .gauge,
             "Which version is running. 1 for 'cluster_version' label with current cluster version",
-            [([("cluster_version", VersionText.cluster.split(separator: ".").prefix(2).joined(separator: "."))], 1)])
+            [
+                (
+                    [
+                        (
+                            "cluster_version",
+                            status.etcdClusterVersion.split(separator: ".").prefix(2).joined(separator: ".")
+                        )
+                    ], 1
+                )
+            ])
         page.add(
             "etcd_server_version", .gauge,
             "Which version is running. 1 for 'server_version' label with current version.",

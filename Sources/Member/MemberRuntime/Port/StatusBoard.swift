@@ -14,6 +14,8 @@ package struct MemberStatus: Sendable {
     package var databaseBytesInUse: Int64 = 0
     package var alarms: [Alarm] = []
     package var isLearner = false
+    /// The etcd version that every member serves.
+    package var etcdClusterVersion = VersionText.cluster
 
     mutating func setLeader(_ leadership: LeaderView) {
         if leadership.leader != .none,
@@ -52,7 +54,12 @@ final class StatusBoard: Sendable {
         let learns = members.contains { $0.id == id && $0.isLearner }
         overview.withLock { $0.members = members }
         isLearner.store(learns, ordering: .relaxed)
-        update { $0.isLearner = learns }
+        // A member that has never started has published neither its URLs nor its version.
+        let hasOlder = members.contains { !$0.clientURLs.isEmpty && $0.protocolVersion < .logins }
+        update { status in
+            status.isLearner = learns
+            status.etcdClusterVersion = hasOlder ? VersionText.olderCluster : VersionText.cluster
+        }
     }
 
     @discardableResult

@@ -134,6 +134,7 @@ package final class LocalMember: Sendable {
                 heartbeatTicks: 1, randomSeed: state.id.rawValue ^ seed))
         consensus.clusterVersion = state.clusterVersion
         consensus.snapshotCount = UInt64(configuration.snapshotCount)
+        consensus.catchUpEntries = UInt64(configuration.catchUpEntries)
         consensus.membershipRules = MembershipRules(
             isStrict: configuration.membership.isStrict, maxLearners: configuration.membership.maxLearners)
         return consensus
