@@ -23,6 +23,8 @@ protocol APIService: AnyObject {
     /// Forgets a call and ends it.
     /// - Parameter status: nil if the client has ended the call already.
     func end(_ call: RPCCall, _ status: GRPCStatus?)
+    /// Reports that the access function has refused a message of the call.
+    func refuse(_ call: RPCCall, _ status: GRPCStatus)
     /// Ends all streams, because the member stops.
     func endAll(_ status: GRPCStatus)
 
@@ -42,6 +44,7 @@ extension APIService {
     func hasStream(_ call: RPCCall) -> Bool { false }
     func requestsEnded(_ call: RPCCall) {}
     func end(_ call: RPCCall, _ status: GRPCStatus?) { if let status { call.finish(status) } }
+    func refuse(_ call: RPCCall, _ status: GRPCStatus) { end(call, status) }
     func endAll(_ status: GRPCStatus) {}
     func sweep(now: Int64, isLeaderless: Bool) {}
     func leaderChanged() {}
@@ -60,9 +63,9 @@ struct ServiceMethod<Service> {
 
     init(
         _ path: String, _ handler: @escaping (Service) -> MessageHandler, _ shape: APIMethod.Shape = .unary,
-        json: APIMethod.JSONForm? = nil
+        needs: APIMethod.Need, json: APIMethod.JSONForm? = nil
     ) {
-        method = APIMethod(path: path, shape: shape, json: json)
+        method = APIMethod(path: path, shape: shape, need: needs, json: json)
         self.handler = handler
     }
 }
@@ -79,6 +82,7 @@ extension LoopAnswer.Body {
     var failure: GRPCStatus {
         switch self {
         case .failed(let status): status
+        case .refused(let error): GRPCStatus(error)
         case .command(.failure(let error)), .range(.failure(let error)), .hashKV(.failure(let error)): GRPCStatus(error)
         default: .wrongAnswer
         }

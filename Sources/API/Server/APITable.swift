@@ -1,5 +1,6 @@
 import EtcdAPI
 import GRPC
+import Replica
 
 /// The one table of all methods. The gRPC server, the JSON paths, `/metrics` and ``Admission`` read it.
 ///
@@ -8,7 +9,8 @@ package enum APITable {
     static var services: [any APIService.Type] {
         [
             KVService.self, RangeStreamService.self, WatchService.self, LeaseService.self, ClusterService.self,
-            MaintenanceService.self, AuthService.self, LockService.self, GRPCHealthService.self, SnapshotService.self,
+            MaintenanceService.self, AuthService.self, LoginService.self, LockService.self, GRPCHealthService.self,
+            SnapshotService.self,
         ]
     }
 
@@ -26,6 +28,20 @@ package final class APIMethod: Sendable {
         case bidirectional
     }
 
+    /// The right that a caller needs while logins are on.
+    enum Need {
+        /// Anybody may call.
+        case nothing
+        /// ``Admission`` asks the access function for this right.
+        case right(AccessRequest)
+        /// The keys, leases or names in the request decide. The service may answer only from proposals, reads and
+        /// watches, which all carry their caller to the access function.
+        case rightsOfRequest
+
+        /// All changes of users and roles need the same right.
+        static var authChange: Need { .right(.auth(.enable)) }
+    }
+
     /// The method's JSON paths, after `/v3/`, and the types of its messages.
     typealias JSONForm = (
         paths: [String], request: any SwiftProtobuf.Message.Type, answer: any SwiftProtobuf.Message.Type
@@ -34,11 +50,13 @@ package final class APIMethod: Sendable {
     /// The gRPC path, `/package.Service/Method`.
     let path: String
     let shape: Shape
+    let need: Need
     let json: JSONForm?
 
-    init(path: String, shape: Shape, json: JSONForm?) {
+    init(path: String, shape: Shape, need: Need, json: JSONForm?) {
         self.path = path
         self.shape = shape
+        self.need = need
         self.json = json
     }
 

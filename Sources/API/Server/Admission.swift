@@ -3,15 +3,30 @@ import NIOCore
 import Replica
 
 /// Decides whether a message may reach its service. Every message passes here, whether it came by gRPC, JSON or
-/// WebSocket, so this is the place for a check of who may call which method.
+/// WebSocket.
 enum Admission {
     /// Throws the error with which the call is refused.
-    static func check(_ message: ByteBuffer, of call: RPCCall, to route: Route, _ calls: PendingCalls)
+    /// - Parameter isFinal: false if a refused message will be judged again when the member has caught up.
+    static func check(_ message: ByteBuffer, of call: RPCCall, to route: Route, _ calls: PendingCalls, isFinal: Bool)
         throws(GRPCStatus)
     {
         if calls.member.isLearner, try !learnerServes(message, route.method) { throw .notForLearner }
         // An open stream survives a short election; its service's `sweep` ends it after a long one.
         if calls.leadership.leader == .none, call.requiresLeader, !route.service.hasStream(call) { throw .noLeader }
+        if calls.access.isEnabled { try check(route.method.need, of: call, calls.access, isFinal: isFinal) }
+    }
+
+    private static func check(
+        _ need: APIMethod.Need, of call: RPCCall, _ access: LoopAccess, isFinal: Bool
+    ) throws(GRPCStatus) {
+        switch need {
+        case .nothing: return
+        case .right(let request): try access.check(request, by: access.beginMessage(of: call))
+        case .rightsOfRequest:
+            // This member may not have applied the token's login yet. After that, the service reports the refusal.
+            let caller = access.beginMessage(of: call)
+            if !isFinal, caller == .unverified { try access.check(.status, by: caller) }
+        }
     }
 
     /// As in etcd, a learner serves only these calls, so that clients turn to a voter.

@@ -10,10 +10,12 @@ final class CallRouter: RPCLoopService {
     /// Indexed by `RPCCall.method`.
     private let routes: [Route]
     private var loopCalls: RPCLoopCalls?
+    private var held: HeldMessages
 
     init(_ calls: PendingCalls) {
         self.calls = calls
         healthPages = HealthPages(calls)
+        held = HeldMessages(calls)
         services = APITable.services.map { $0.init(calls) }
         routes = services.flatMap(\.routes)
     }
@@ -26,24 +28,49 @@ final class CallRouter: RPCLoopService {
         var soleCaller: ObjectIdentifier?
         if calls.isEmpty, batch.count == 1, case .message(let call, _) = batch[0] { soleCaller = call.connection }
         calls.member.recordCalls(from: soleCaller)
-        for event in batch {
-            switch event {
-            case .message(let call, let message): handle(message, of: call)
-            case .requestEnd(let call): service(of: call).requestsEnded(call)
-            case .cancelled(let call): service(of: call).end(call, nil)
-            }
-        }
+        calls.access.refresh()
+        for event in batch where held.isEmpty || !queueBehindHeld(event) { handle(event, isFinal: false) }
         calls.submit()
     }
 
-    private func handle(_ message: ByteBuffer, of call: RPCCall) {
+    /// - Parameter isFinal: true if a refusal by the access function counts at once; see ``HeldMessages``.
+    private func handle(_ event: RPCEvent, isFinal: Bool) {
+        switch event {
+        case .message(let call, let message): handle(message, of: call, isFinal: isFinal)
+        case .requestEnd(let call): service(of: call).requestsEnded(call)
+        case .cancelled(let call): service(of: call).end(call, nil)
+        }
+    }
+
+    private func handle(_ message: ByteBuffer, of call: RPCCall, isFinal: Bool) {
         let route = routes[call.method]
         do {
-            try Admission.check(message, of: call, to: route, calls)
+            try Admission.check(message, of: call, to: route, calls, isFinal: isFinal)
             try route.handle(message, call)
+            _ = calls.access.endMessage()
         } catch {
-            route.service.end(call, error)
+            guard calls.access.endMessage() else { return route.service.end(call, error) }
+            if isFinal {
+                route.service.refuse(call, error)
+            } else if !held.hold(.message(call, message), of: call) {
+                handle(message, of: call, isFinal: true)
+            }
         }
+    }
+
+    /// Keeps the order of a stream that has a held message. Returns false if the event is to be handled now.
+    private func queueBehindHeld(_ event: RPCEvent) -> Bool {
+        if case .cancelled(let call) = event {
+            _ = held.releaseAll(of: call)
+            return false
+        }
+        guard held.append(event, of: event.call) else { return false }
+        if held.isFull { handleReleased(held.releaseAll(of: event.call)) }
+        return true
+    }
+
+    private func handleReleased(_ events: ArraySlice<RPCEvent>) {
+        for event in events where event.call.isOpen { handle(event, isFinal: true) }
     }
 
     private func service(of call: RPCCall) -> any APIService { routes[call.method].service }
@@ -52,6 +79,8 @@ final class CallRouter: RPCLoopService {
 
     /// Handles all that one turn of a stage has for this loop.
     func deliver(_ batch: LoopBatch) {
+        calls.access.refresh()
+        var hasReleased = false
         if let leadership = batch.leadership {
             calls.setLeader(leadership)
             for service in services { service.leaderChanged() }
@@ -67,11 +96,15 @@ final class CallRouter: RPCLoopService {
                     service(of: waiting.call).answer(waiting, answer.body, calls.header(revision: answer.revision))
                 }
                 if calls.isWritingInline { waiting.call.flush() }
+            } else if let call = held.call(waitingFor: answer.call) {
+                handleReleased(held.releaseCovered(of: call))
+                hasReleased = true
             } else {
                 healthPages.answer(answer)
             }
         }
         if !batch.watches.isEmpty { for service in services { service.deliver(batch.watches) } }
+        if hasReleased { calls.submit() }
     }
 
     // MARK: Ends
@@ -79,11 +112,15 @@ final class CallRouter: RPCLoopService {
     /// Runs a few times a second. Ends calls that have waited too long, and those that require a leader if there is
     /// none.
     func sweep(now: Int64) {
+        calls.access.refresh()
         let limit = now - Int64(calls.member.configuration.requestTimeoutMilliseconds) * 1_000_000
         for waiting in calls.withdraw(where: { $0.startedAt < limit }) {
             service(of: waiting.call).giveUp(waiting, calls.timeoutStatus(of: waiting))
         }
         healthPages.failProbes(.timedOut, startedBefore: limit)
+        for call in held.calls(heldBefore: calls.leadership.leader == .none ? .max : limit) {
+            handleReleased(held.releaseAll(of: call))
+        }
         // A service may have proposed a clean-up, which can be withdrawn only after the member has it.
         calls.submit()
         let isLeaderless = calls.isLeaderless(now: now)
@@ -102,6 +139,10 @@ final class CallRouter: RPCLoopService {
     func finishAll(_ status: GRPCStatus) {
         for service in services { service.endAll(status) }
         for waiting in calls.removeAll() { waiting.call.finish(status) }
+        for call in held.calls(heldBefore: .max) {
+            _ = held.releaseAll(of: call)
+            call.finish(status)
+        }
         healthPages.failProbes(.serverStopped)
     }
 }

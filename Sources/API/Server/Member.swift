@@ -50,8 +50,9 @@ public final class Member: Sendable {
         logger: Logger
     ) async throws {
         tls = try MemberTLS(configuration, logger: logger)
+        let authenticator = try Authenticator(configuration.logins, logger: logger)
         let start = try await Bootstrap.open(configuration, durability: durability, group: group, logger: logger)
-        let port = MemberPort(start, configuration)
+        let port = MemberPort(start, configuration, authenticator)
         self.port = port
         id = port.memberID
         clusterID = ClusterID(port.clusterID)
@@ -75,6 +76,7 @@ public final class Member: Sendable {
         }
         backups = Backups(of: local, port: port, logger: logger)
         routers.startSweeping()
+        server.serveOwnProcess(at: configuration.ownSocketName)
     }
 
     /// Begins to serve new clients on the sockets of another server, such as a proxy's.

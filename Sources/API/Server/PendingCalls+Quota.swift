@@ -13,17 +13,20 @@ extension PendingCalls {
     func proposeIfRoom(
         _ command: StoreCommand, for call: RPCCall, requestBytes: Int, reserve: SpaceQuota.Reserve
     ) throws(GRPCStatus) {
+        let caller = access.caller(of: call)
+        try access.check(.command(command), by: caller)
         try refuseIfTooMuch(requestBytes)
         guard member.quota.admits(bytes: requestBytes + Self.overhead, using: reserve) else {
             let alarm = Alarm(.noSpace, member: member.memberID.rawValue)
             guard !member.status.alarms.contains(alarm) else { throw GRPCStatus(StoreError.noSpace) }
-            return try propose(.alarm(AlarmCommand(.activate, alarm)), for: call, requestBytes: 1, .spaceAlarm)
+            let raise = StoreCommand.alarm(AlarmCommand(.activate, alarm))
+            return try propose(.store(raise), by: .member, for: call, requestBytes: 1, .spaceAlarm)
         }
         // No member applies a put while an alarm stands, so clear the alarms just for this write. If this member fails
         // in between, the next write that finds no room raises them again.
         let lifted = reserve > .nothing ? member.status.alarms.filter { $0.kind == .noSpace } : []
         for alarm in lifted { proposeWithoutCall(.alarm(AlarmCommand(.deactivate, alarm))) }
-        try propose(command, for: call, requestBytes: requestBytes, .reservedRoom)
+        try propose(.store(command), by: caller, for: call, requestBytes: requestBytes, .reservedRoom)
         for alarm in lifted { proposeWithoutCall(.alarm(AlarmCommand(.activate, alarm))) }
     }
 
@@ -42,7 +45,7 @@ extension LoopAnswer.Body {
     fileprivate var storedNothing: Bool {
         switch self {
         case .command(.success(.transaction(let result))): !result.puts
-        case .command(.failure), .failed: true
+        case .command(.failure), .failed, .refused: true
         default: false
         }
     }

@@ -28,6 +28,7 @@ struct PendingCall {
 final class PendingCalls {
     let loop: Int
     let member: MemberPort
+    let access: LoopAccess
     /// The leader as this loop last heard of it.
     private(set) var leadership: LeaderView
     /// True while this loop runs a write through the stages itself.
@@ -52,6 +53,7 @@ final class PendingCalls {
     init(loop: Int, member: MemberPort) {
         self.loop = loop
         self.member = member
+        access = LoopAccess(member)
         ids = (member.clusterID, member.memberID.rawValue)
         nextCount = member.firstCallCount
         leadership = member.status.leadership
@@ -80,38 +82,53 @@ final class PendingCalls {
         guard proposedBytes + requestBytes <= Self.maximumProposedBytes else { throw .tooManyRequests }
     }
 
-    /// Adds a command to the next batch for the log.
+    /// Adds a command to the next batch for the log, unless the call's author may not give it.
     func propose(
         _ command: StoreCommand, for call: RPCCall, requestBytes: Int, _ detail: PendingCall.Detail = .plain
+    ) throws(GRPCStatus) {
+        let caller = access.caller(of: call)
+        try access.check(.command(command), by: caller)
+        try propose(.store(command), by: caller, for: call, requestBytes: requestBytes, detail)
+    }
+
+    /// Adds a command to the next batch for the log. The caller is judged when the command is applied.
+    func propose(
+        _ command: ReplicatedCommand, by caller: Caller, for call: RPCCall, requestBytes: Int,
+        _ detail: PendingCall.Detail = .plain
     ) throws(GRPCStatus) {
         try refuseIfTooMuch(requestBytes)
         // An empty request is a proposal too, and 0 would mark it as a read.
         let id = register(call, detail, proposedBytes: max(1, requestBytes))
         member.metrics.proposalsPending.add(1, ordering: .relaxed)
-        append(command, as: id, commandBytes: requestBytes)
+        append(command, by: caller, as: id, commandBytes: requestBytes)
     }
 
     /// Proposes a change of the members.
     func propose(_ change: MemberListChange, for call: RPCCall, requestBytes: Int) throws(GRPCStatus) {
         try refuseIfTooMuch(requestBytes)
         member.metrics.proposalsPending.add(1, ordering: .relaxed)
-        member.changeMembers(change, for: register(call, proposedBytes: max(1, requestBytes)))
+        let id = register(call, proposedBytes: max(1, requestBytes))
+        member.changeMembers(change, by: access.caller(of: call), for: id)
     }
 
-    /// Adds a command whose outcome no call waits for.
-    func proposeWithoutCall(_ command: StoreCommand) { append(command, as: nextCallID(), commandBytes: 0) }
+    /// Adds a command of the member itself, whose outcome no call waits for.
+    func proposeWithoutCall(_ command: StoreCommand) {
+        append(.store(command), by: .member, as: nextCallID(), commandBytes: 0)
+    }
 
-    private func append(_ command: StoreCommand, as id: CallID, commandBytes: Int) {
-        let proposal = Proposal(origin: member.memberID, requestID: id.requestID, command: .store(command))
+    private func append(_ command: ReplicatedCommand, by caller: Caller, as id: CallID, commandBytes: Int) {
+        let proposal = Proposal(origin: member.memberID, requestID: id.requestID, caller: caller, command: command)
         proposals.append(ProposedEntry(requestID: id.requestID, payload: proposal.encoded(commandBytes: commandBytes)))
     }
 
-    /// Adds a read to the next batch.
+    /// Adds a read to the next batch. Its caller is judged when it is answered.
+    /// - Parameter caller: nil for the call's author.
     func read(
         _ operation: ReadOperation, for call: RPCCall, _ mode: ReadMode = .linearizable,
-        _ detail: PendingCall.Detail = .plain
+        _ detail: PendingCall.Detail = .plain, as caller: Caller? = nil
     ) {
-        append(ReadItem(call: register(call, detail), operation: operation), mode)
+        let caller = caller ?? access.caller(of: call)
+        append(ReadItem(call: register(call, detail), operation: operation, caller: caller), mode)
     }
 
     /// Adds a read that belongs to no call. Its answer comes under the returned id.

@@ -11,6 +11,7 @@
 ///
 /// - ``Member`` starts the runtime and listens for clients.
 /// - `Services` has one class for each service, with its state and its list of methods. ``APITable`` joins the lists.
+/// - `Access` finds out who calls, and holds a refusal until the member has caught up.
 /// - `Procedures` runs the calls that take several steps: locks and elections.
 /// - `HTTP` serves the JSON paths, the health pages and `/metrics`.
 

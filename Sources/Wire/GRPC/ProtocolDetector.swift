@@ -26,9 +26,9 @@ final class ProtocolDetector: ChannelInboundHandler, RemovableChannelHandler {
     private var isDecided = false
     var held = HeldBytes()
 
-    init(loop: RPCLoop, remoteAddress: SocketAddress?, role: ListenerRole = .all) {
+    init(loop: RPCLoop, remoteAddress: SocketAddress?, role: ListenerRole = .all, isOwnProcess: Bool = false) {
         self.loop = loop
-        peer = Peer(address: remoteAddress, identity: nil, listenerRole: role)
+        peer = Peer(address: remoteAddress, identity: nil, listenerRole: role, isOwnProcess: isOwnProcess)
     }
 
     func handlerAdded(context: ChannelHandlerContext) {

@@ -112,6 +112,24 @@ public struct RPCCall: Hashable, Sendable {
         }
     }
 
+    /// Passes the bytes of ``header(_:)`` to `body`, without a copy for a call of gRPC. Returns nil if there is no such field.
+    public func withHeader<Value>(_ name: StaticString, _ body: (UnsafeRawBufferPointer) -> Value) -> Value? {
+        switch carrier {
+        case .http2(let stream):
+            stream.connection.eventLoop.preconditionInEventLoop()
+            return stream.metadata.withFirst(name, body)
+        case .http1(let call): return call.header(name.description).map { Array($0.utf8).withUnsafeBytes(body) }
+        }
+    }
+
+    /// Whether the call came by gRPC, and not as JSON or over a WebSocket.
+    public var isGRPC: Bool { if case .http2 = carrier { true } else { false } }
+
+    /// Whether the client runs in this process; see ``RPCServer/serveOwnProcess(at:)``.
+    public var isOfOwnProcess: Bool {
+        if case .http2(let stream) = carrier { stream.connection.peer.isOwnProcess } else { false }
+    }
+
     /// Bytes sent by the service that the connection has not taken yet: a slow client's backlog.
     public var bufferedBytes: Int {
         switch carrier {
@@ -224,4 +242,5 @@ struct Peer: Sendable {
     var isSecure = false
     /// The role of the listener that it has connected to.
     var listenerRole = ListenerRole.all
+    var isOwnProcess = false
 }

@@ -62,6 +62,7 @@ public final class RPCClient: Sendable {
     }
 
     /// The same for a socket in the file system. Over TLS, the server's certificate must carry the file's name.
+    /// The path may also name a server of this process: see ``RPCServer/serveOwnProcess(at:)``.
     public static func connect(
         group: any EventLoopGroup, socketPath path: String, timeout: TimeAmount = .seconds(5),
         options: RPCClientOptions = RPCClientOptions()
@@ -69,14 +70,17 @@ public final class RPCClient: Sendable {
         var options = options
         options.authority = options.authority ?? "localhost"
         let host = TLSClient.host(ofSocket: path)
+        let isOwnProcess = path.hasPrefix(OwnProcess.prefix)
+        if isOwnProcess { options.tls = nil }
         return try await connect(group: group, target: path, host: host, timeout: timeout, options: options) {
-            $0.connect(unixDomainSocketPath: path)
+            isOwnProcess
+                ? $0.withConnectedSocket(try OwnProcess.connect(to: path)) : $0.connect(unixDomainSocketPath: path)
         }
     }
 
     private static func connect(
         group: any EventLoopGroup, target: String, host: String, timeout: TimeAmount, options: RPCClientOptions,
-        dial: (ClientBootstrap) -> EventLoopFuture<any Channel>
+        dial: (ClientBootstrap) throws -> EventLoopFuture<any Channel>
     ) async throws -> RPCClient {
         @Sendable func failure(_ reason: String, tls: TLSError? = nil) -> RPCError {
             var error = RPCError(.unavailable, "connecting to \(target): \(reason)", origin: .neverSent)

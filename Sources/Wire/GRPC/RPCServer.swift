@@ -213,9 +213,27 @@ public final class RPCServer: Sendable {
             }
     }
 
+    /// Serves the clients of this process that connect to the socket path `name`, which starts with `@own-`. No file is
+    /// made. Their calls are marked by ``RPCCall/isOfOwnProcess``.
+    public func serveOwnProcess(at name: String) { OwnProcess.add(self, as: name) }
+
+    /// These connections do not count towards the limit, so that strangers cannot crowd them out.
+    func acceptOwnProcess(_ socket: NIOBSDSocket.Handle) {
+        guard let loop = loops[ObjectIdentifier(group.next())] else {
+            preconditionFailure("a loop that is not of the group")
+        }
+        _ = ClientBootstrap(group: loop.eventLoop).channelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try channel.pipeline.syncOperations.addHandler(
+                    ProtocolDetector(loop: loop.value, remoteAddress: nil, isOwnProcess: true))
+            }
+        }.withConnectedSocket(socket)
+    }
+
     /// Stops listening, tells the clients (GOAWAY), lets calls end until `deadline`, closes what is left.
     /// Streams that never end by themselves are the service's to finish.
     public func shutdown(deadline: TimeAmount = .seconds(5)) async {
+        OwnProcess.remove(self)
         let listening = listeners.withLockedValue { listeners in
             defer { listeners = [] }
             return listeners

@@ -227,6 +227,22 @@ struct Metadata {
         return nil
     }
 
+    /// Passes the value of the first field of this name to `body`.
+    func withFirst<Value>(_ name: StaticString, _ body: (UnsafeRawBufferPointer) -> Value) -> Value? {
+        bytes.withUnsafeBytes { all in
+            var index = 0
+            while index + 8 <= all.count {
+                let nameStart = index + 8
+                let valueStart = nameStart + length(at: index)
+                index = valueStart + length(at: index + 4)
+                if UnsafeRawBufferPointer(rebasing: all[nameStart..<valueStart]).equals(name) {
+                    return body(UnsafeRawBufferPointer(rebasing: all[valueStart..<index]))
+                }
+            }
+            return nil
+        }
+    }
+
     /// All fields, in order.
     var fields: [(name: String, value: String)] {
         var fields: [(name: String, value: String)] = []

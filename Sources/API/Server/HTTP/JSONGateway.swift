@@ -7,16 +7,30 @@ import NIOCore
 package protocol JSONGateway: RPCLoopService {
     /// The limit on a request in its protobuf form.
     var maxReceiveBytes: Int { get }
+    /// Whether the request is refused because its client might expect the certificate's name to log it in.
+    func wouldIgnoreName(of exchange: HTTPExchange) -> Bool
 }
 
 extension CallRouter: JSONGateway {
     var maxReceiveBytes: Int { calls.member.configuration.maxReceiveBytes }
+
+    func wouldIgnoreName(of exchange: HTTPExchange) -> Bool {
+        calls.access.refresh()
+        return calls.access.wouldIgnoreName(of: exchange)
+    }
 }
 
 extension JSONGateway {
+    package func wouldIgnoreName(of exchange: HTTPExchange) -> Bool { false }
+
     package func isGateway(_ path: Substring) -> Bool { GatewayRoute.isGateway(path) }
 
     package func handleGateway(_ exchange: HTTPExchange, path: Substring) {
+        if wouldIgnoreName(of: exchange) {
+            let text =
+                "CommonName of client sending a request against gateway will be ignored and not used as expected\n"
+            return exchange.respond(400, "text/plain; charset=utf-8", text)
+        }
         guard let route = GatewayRoute.at(path) else {
             exchange.respond(404, "text/plain; charset=utf-8", "Not Found\n")
             return

@@ -9,6 +9,8 @@ struct ObserveProcedure: Procedure {
 
     init(name: [UInt8]) { queue = WaitingQueue(name: name) }
 
+    var standingRequest: AccessRequest? { .range(queue.first) }
+
     func begin() -> [ProcedureStep] { [look] }
 
     private var look: ProcedureStep { .read(TransactionCommand(success: [.range(queue.first)])) }

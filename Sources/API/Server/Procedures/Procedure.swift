@@ -16,6 +16,8 @@ protocol Procedure: Sendable {
     mutating func observed(_ events: [Mvccpb_Event], revision: Int64) -> [ProcedureStep]
     /// The command that undoes the work of a call that ends early; nil if there is nothing to undo.
     var withdrawal: StoreCommand? { get }
+    /// The request that the caller must be allowed for as long as the call runs.
+    var standingRequest: AccessRequest? { get }
 }
 
 extension Procedure {
@@ -53,6 +55,14 @@ struct SingleRequest: Procedure {
     init(_ request: ProcedureStep, conclude: @escaping @Sendable (CommandResult) -> ProcedureStep) {
         self.request = request
         self.conclude = conclude
+    }
+
+    var standingRequest: AccessRequest? {
+        switch request {
+        case .propose(let command): .command(command)
+        case .read(let transaction): .command(.transaction(transaction))
+        default: nil
+        }
     }
 
     func begin() -> [ProcedureStep] { [request] }

@@ -7,6 +7,8 @@ import Replica
 /// A procedure under way, and what it waits for.
 struct RunningProcedure {
     var procedure: any Procedure
+    /// All steps are made in this caller's name.
+    var caller: Caller
     /// True while a proposal waits for its answer.
     var isProposing = false
     /// True if the client left during a proposal. The proposal's answer decides what must be undone.
@@ -37,11 +39,23 @@ final class ProcedureRunner {
 
     init(_ calls: PendingCalls) { self.calls = calls }
 
-    func start(_ procedure: some Procedure, for call: RPCCall) {
-        var running = RunningProcedure(procedure: procedure)
+    func start(_ procedure: some Procedure, for call: RPCCall) throws(GRPCStatus) {
+        let caller = calls.access.lastingCaller(of: call)
+        if calls.access.isEnabled, let request = procedure.standingRequest {
+            try calls.access.check(request, by: caller)
+        }
+        var running = RunningProcedure(procedure: procedure, caller: caller)
         let steps = running.procedure.begin()
         procedures[call] = running
         perform(steps, of: call)
+    }
+
+    private func caller(of call: RPCCall) -> Caller { calls.access.recordable(procedures[call]?.caller ?? .anonymous) }
+
+    /// Returns the error for a caller who has lost the right to wait.
+    private func revocation(of running: RunningProcedure) -> AuthError? {
+        guard calls.access.isEnabled, let request = running.procedure.standingRequest else { return nil }
+        return calls.access.refusal(of: request, by: running.caller.ofRunningStream)
     }
 
     private func perform(_ steps: [ProcedureStep], of call: RPCCall) {
@@ -49,12 +63,12 @@ final class ProcedureRunner {
             switch step {
             case .propose(let command):
                 do throws(GRPCStatus) {
-                    try calls.propose(command, for: call, requestBytes: 1)
+                    try calls.propose(.store(command), by: caller(of: call), for: call, requestBytes: 1)
                     procedures[call]?.isProposing = true
                 } catch {
                     end(call, error)
                 }
-            case .read(let transaction): calls.read(.transaction(transaction), for: call)
+            case .read(let transaction): calls.read(.transaction(transaction), for: call, as: caller(of: call))
             case .watch(let request): watch(request, for: call)
             case .send(let answer, let revision):
                 send(answer, calls.header(revision: revision), to: call)
@@ -102,11 +116,12 @@ final class ProcedureRunner {
         case _ where waiting.isRenewal: renewed(call, body)
         case .command(.success(let result)):
             running.isProposing = false
+            running.caller = running.caller.ofRunningStream
             let steps = running.procedure.received(result)
             procedures[call] = running
             if running.isAbandoned { withdraw(call) } else { perform(steps, of: call) }
         case .command(.failure(let error)): end(call, GRPCStatus(.unknown, error.message))
-        case .failed(let status): end(call, GRPCStatus(.unknown, status.message))
+        case .failed, .refused: end(call, GRPCStatus(.unknown, body.failure.message))
         default: end(call, .wrongAnswer)
         }
         calls.submit()
@@ -139,7 +154,8 @@ final class ProcedureRunner {
             let command = running.procedure.withdrawal
         else { return }
         // Nobody waits for this answer. If the proposal is lost, the key goes when its lease expires.
-        try? calls.propose(command, for: call, requestBytes: 1)
+        // The member makes it, because a caller who has lost its right must leave the queue too.
+        try? calls.propose(.store(command), by: .member, for: call, requestBytes: 1)
     }
 
     /// Renews the leases of waiting callers, as etcd's sessions do. Ends streams that require a leader if there is
@@ -148,10 +164,12 @@ final class ProcedureRunner {
         for (call, running) in procedures where !running.isAbandoned {
             if isLeaderless, APITable.methods[call.method].isServerStream, call.requiresLeader {
                 end(call, .noLeader)
+            } else if running.watch != nil, let error = revocation(of: running) {
+                end(call, GRPCStatus(.unknown, error.message))
             } else if case .due(let time) = running.renewal, time <= now, running.procedure.lease != 0 {
                 procedures[call]?.renewal = .asked
                 let lease = running.procedure.lease
-                calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
+                calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease), as: caller(of: call))
             }
         }
     }
@@ -173,6 +191,8 @@ final class ProcedureRunner {
 
     private func watch(_ request: WatchRequest, for call: RPCCall) {
         stopWatch(of: call)
+        var request = request
+        request.caller = procedures[call]?.caller ?? .anonymous
         let token = calls.nextWatchNumber()
         procedures[call]?.watchToken = token
         watchCreations[token] = call
@@ -201,6 +221,7 @@ final class ProcedureRunner {
                 procedures[call]?.watch = watch
                 watches[watch] = call
             case .success(let watch): calls.member.watch(.cancel([watch]))
+            case .failure(.auth(let error)): endForbidden(call, error)
             case .failure: observed(call, [], revision)
             }
         case .delivery(let delivery):
@@ -214,15 +235,22 @@ final class ProcedureRunner {
                 procedures[call]?.watch = nil
                 observed(call, [], delivery.revision)
             }
+        case .ended(let ended, _): if let call = watches[ended.watch] { endForbidden(call, ended.reason) }
         case .refused, .quiet, .progress: return
         }
     }
 
     private func observed(_ call: RPCCall, _ events: [Mvccpb_Event], _ revision: Int64) {
         guard var running = procedures[call] else { return }
+        if let error = revocation(of: running) { return endForbidden(call, error) }
         let steps = running.procedure.observed(events, revision: revision)
         procedures[call] = running
         perform(steps, of: call)
+        calls.submit()
+    }
+
+    private func endForbidden(_ call: RPCCall, _ error: AuthError) {
+        end(call, GRPCStatus(.unknown, error.message))
         calls.submit()
     }
 

@@ -40,17 +40,18 @@ struct QueueProcedure: Procedure {
 
     private var key: [UInt8] { queue.key(of: lease) }
 
-    func begin() -> [ProcedureStep] { grant.map { [.propose(.leaseGrant($0))] } ?? [enter] }
+    func begin() -> [ProcedureStep] { grant.map { [.propose(.leaseGrant($0))] } ?? [.propose(entry)] }
 
     /// Enters the queue. A lease has only one place in it, so a repeated request finds the existing key.
-    private var enter: ProcedureStep {
+    private var entry: StoreCommand {
         let put = PutCommand(key: key, value: value, lease: lease)
-        return .propose(
-            .transaction(
-                TransactionCommand(
-                    compares: [Compare(key: key, .createRevision(0))], success: [.put(put), .range(queue.first)],
-                    failure: [.range(RangeQuery(key: key)), .range(queue.first)])))
+        return .transaction(
+            TransactionCommand(
+                compares: [Compare(key: key, .createRevision(0))], success: [.put(put), .range(queue.first)],
+                failure: [.range(RangeQuery(key: key)), .range(queue.first)]))
     }
+
+    var standingRequest: AccessRequest? { .command(entry) }
 
     private mutating func look() -> [ProcedureStep] {
         phase = .looking
@@ -63,7 +64,7 @@ struct QueueProcedure: Procedure {
         case (.granting, .leaseGrant):
             hasOwnLease = true
             phase = .entering
-            return [enter]
+            return [.propose(entry)]
         case (.granting, .transaction(let result)), (.entering, .transaction(let result)):
             return entered(result)
         case (.proclaiming, .transaction(let result)):

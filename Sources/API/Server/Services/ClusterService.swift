@@ -9,27 +9,27 @@ final class ClusterService: APIService {
     static var methods: [ServiceMethod<ClusterService>] {
         [
             .init(
-                "/etcdserverpb.Cluster/MemberList", memberList,
+                "/etcdserverpb.Cluster/MemberList", memberList, needs: .right(.memberList),
                 json: (
                     ["cluster/member/list"], Etcdserverpb_MemberListRequest.self, Etcdserverpb_MemberListResponse.self
                 )),
             .init(
-                "/etcdserverpb.Cluster/MemberAdd", memberAdd,
+                "/etcdserverpb.Cluster/MemberAdd", memberAdd, needs: .right(.changeMembers),
                 json: (["cluster/member/add"], Etcdserverpb_MemberAddRequest.self, Etcdserverpb_MemberAddResponse.self)),
             .init(
-                "/etcdserverpb.Cluster/MemberRemove", memberRemove,
+                "/etcdserverpb.Cluster/MemberRemove", memberRemove, needs: .right(.changeMembers),
                 json: (
                     ["cluster/member/remove"], Etcdserverpb_MemberRemoveRequest.self,
                     Etcdserverpb_MemberRemoveResponse.self
                 )),
             .init(
-                "/etcdserverpb.Cluster/MemberUpdate", memberUpdate,
+                "/etcdserverpb.Cluster/MemberUpdate", memberUpdate, needs: .right(.changeMembers),
                 json: (
                     ["cluster/member/update"], Etcdserverpb_MemberUpdateRequest.self,
                     Etcdserverpb_MemberUpdateResponse.self
                 )),
             .init(
-                "/etcdserverpb.Cluster/MemberPromote", memberPromote,
+                "/etcdserverpb.Cluster/MemberPromote", memberPromote, needs: .right(.changeMembers),
                 json: (
                     ["cluster/member/promote"], Etcdserverpb_MemberPromoteRequest.self,
                     Etcdserverpb_MemberPromoteResponse.self

@@ -8,8 +8,8 @@ import NIOCore
 final class GRPCHealthService: APIService {
     static var methods: [ServiceMethod<GRPCHealthService>] {
         [
-            .init("/grpc.health.v1.Health/Check", healthCheck),
-            .init("/grpc.health.v1.Health/Watch", healthWatch, .serverStream),
+            .init("/grpc.health.v1.Health/Check", healthCheck, needs: .nothing),
+            .init("/grpc.health.v1.Health/Watch", healthWatch, .serverStream, needs: .nothing),
         ]
     }
 

@@ -8,19 +8,19 @@ final class KVService: APIService {
     static var methods: [ServiceMethod<KVService>] {
         [
             .init(
-                "/etcdserverpb.KV/Range", range,
+                "/etcdserverpb.KV/Range", range, needs: .rightsOfRequest,
                 json: (["kv/range"], Etcdserverpb_RangeRequest.self, Etcdserverpb_RangeResponse.self)),
             .init(
-                "/etcdserverpb.KV/Put", put,
+                "/etcdserverpb.KV/Put", put, needs: .rightsOfRequest,
                 json: (["kv/put"], Etcdserverpb_PutRequest.self, Etcdserverpb_PutResponse.self)),
             .init(
-                "/etcdserverpb.KV/DeleteRange", deleteRange,
+                "/etcdserverpb.KV/DeleteRange", deleteRange, needs: .rightsOfRequest,
                 json: (["kv/deleterange"], Etcdserverpb_DeleteRangeRequest.self, Etcdserverpb_DeleteRangeResponse.self)),
             .init(
-                "/etcdserverpb.KV/Txn", transaction,
+                "/etcdserverpb.KV/Txn", transaction, needs: .rightsOfRequest,
                 json: (["kv/txn"], Etcdserverpb_TxnRequest.self, Etcdserverpb_TxnResponse.self)),
             .init(
-                "/etcdserverpb.KV/Compact", compact,
+                "/etcdserverpb.KV/Compact", compact, needs: .rightsOfRequest,
                 json: (["kv/compaction"], Etcdserverpb_CompactionRequest.self, Etcdserverpb_CompactionResponse.self)),
         ]
     }
@@ -32,7 +32,7 @@ final class KVService: APIService {
     private func range(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let query = try RangeQuery(message: message)
         if let error = query.validate() { throw GRPCStatus(error) }
-        switch calls.member.readAtOnce(query) {
+        switch calls.member.readAtOnce(query, by: calls.access.caller(of: call)) {
         case .success(let result): call.respond(result, calls.header(revision: result.revision))
         case .failure(let error): throw GRPCStatus(error)
         case nil: calls.read(.range(query), for: call, query.serializable ? .serializable : .linearizable)

@@ -18,28 +18,28 @@ final class LeaseService: APIService {
     static var methods: [ServiceMethod<LeaseService>] {
         [
             .init(
-                "/etcdserverpb.Lease/LeaseGrant", leaseGrant,
+                "/etcdserverpb.Lease/LeaseGrant", leaseGrant, needs: .rightsOfRequest,
                 json: (["lease/grant"], Etcdserverpb_LeaseGrantRequest.self, Etcdserverpb_LeaseGrantResponse.self)),
             .init(
-                "/etcdserverpb.Lease/LeaseRevoke", leaseRevoke,
+                "/etcdserverpb.Lease/LeaseRevoke", leaseRevoke, needs: .rightsOfRequest,
                 json: (
                     ["lease/revoke", "kv/lease/revoke"], Etcdserverpb_LeaseRevokeRequest.self,
                     Etcdserverpb_LeaseRevokeResponse.self
                 )),
             .init(
-                "/etcdserverpb.Lease/LeaseKeepAlive", leaseKeepAlive, .bidirectional,
+                "/etcdserverpb.Lease/LeaseKeepAlive", leaseKeepAlive, .bidirectional, needs: .rightsOfRequest,
                 json: (
                     ["lease/keepalive"], Etcdserverpb_LeaseKeepAliveRequest.self,
                     Etcdserverpb_LeaseKeepAliveResponse.self
                 )),
             .init(
-                "/etcdserverpb.Lease/LeaseTimeToLive", leaseTimeToLive,
+                "/etcdserverpb.Lease/LeaseTimeToLive", leaseTimeToLive, needs: .rightsOfRequest,
                 json: (
                     ["lease/timetolive", "kv/lease/timetolive"], Etcdserverpb_LeaseTimeToLiveRequest.self,
                     Etcdserverpb_LeaseTimeToLiveResponse.self
                 )),
             .init(
-                "/etcdserverpb.Lease/LeaseLeases", leaseLeases,
+                "/etcdserverpb.Lease/LeaseLeases", leaseLeases, needs: .rightsOfRequest,
                 json: (
                     ["lease/leases", "kv/lease/leases"], Etcdserverpb_LeaseLeasesRequest.self,
                     Etcdserverpb_LeaseLeasesResponse.self

@@ -9,25 +9,25 @@ final class LockService: APIService {
     static var methods: [ServiceMethod<LockService>] {
         [
             .init(
-                "/v3lockpb.Lock/Lock", lock,
+                "/v3lockpb.Lock/Lock", lock, needs: .rightsOfRequest,
                 json: (["lock/lock"], V3lockpb_LockRequest.self, V3lockpb_LockResponse.self)),
             .init(
-                "/v3lockpb.Lock/Unlock", unlock,
+                "/v3lockpb.Lock/Unlock", unlock, needs: .rightsOfRequest,
                 json: (["lock/unlock"], V3lockpb_UnlockRequest.self, V3lockpb_UnlockResponse.self)),
             .init(
-                "/v3electionpb.Election/Campaign", campaign,
+                "/v3electionpb.Election/Campaign", campaign, needs: .rightsOfRequest,
                 json: (["election/campaign"], V3electionpb_CampaignRequest.self, V3electionpb_CampaignResponse.self)),
             .init(
-                "/v3electionpb.Election/Proclaim", proclaim,
+                "/v3electionpb.Election/Proclaim", proclaim, needs: .rightsOfRequest,
                 json: (["election/proclaim"], V3electionpb_ProclaimRequest.self, V3electionpb_ProclaimResponse.self)),
             .init(
-                "/v3electionpb.Election/Leader", leader,
+                "/v3electionpb.Election/Leader", leader, needs: .rightsOfRequest,
                 json: (["election/leader"], V3electionpb_LeaderRequest.self, V3electionpb_LeaderResponse.self)),
             .init(
-                "/v3electionpb.Election/Observe", observe, .serverStream,
+                "/v3electionpb.Election/Observe", observe, .serverStream, needs: .rightsOfRequest,
                 json: (["election/observe"], V3electionpb_LeaderRequest.self, V3electionpb_LeaderResponse.self)),
             .init(
-                "/v3electionpb.Election/Resign", resign,
+                "/v3electionpb.Election/Resign", resign, needs: .rightsOfRequest,
                 json: (["election/resign"], V3electionpb_ResignRequest.self, V3electionpb_ResignResponse.self)),
         ]
     }
@@ -38,42 +38,43 @@ final class LockService: APIService {
 
     private func lock(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(V3lockpb_LockRequest.self, message)
-        runner.start(
+        try runner.start(
             QueueProcedure(.lock, name: Array(request.name), lease: request.lease, newLease: newLease()), for: call)
     }
 
     private func campaign(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(V3electionpb_CampaignRequest.self, message)
-        runner.start(
+        try runner.start(
             QueueProcedure(
                 .campaign, name: Array(request.name), value: Array(request.value), lease: request.lease,
                 newLease: newLease()), for: call)
     }
 
     private func observe(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
-        runner.start(
+        try runner.start(
             ObserveProcedure(name: Array(try decode(V3electionpb_LeaderRequest.self, message).name)), for: call)
     }
 
     private func unlock(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let key = Array(try decode(V3lockpb_UnlockRequest.self, message).key)
         guard !key.isEmpty else { throw GRPCStatus(.unknown, StoreError.emptyKey.message) }
-        runner.start(SingleRequest.delete(key), for: call)
+        try runner.start(SingleRequest.delete(key), for: call)
     }
 
     private func leader(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
-        runner.start(SingleRequest.leader(Array(try decode(V3electionpb_LeaderRequest.self, message).name)), for: call)
+        try runner.start(
+            SingleRequest.leader(Array(try decode(V3electionpb_LeaderRequest.self, message).name)), for: call)
     }
 
     private func proclaim(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(V3electionpb_ProclaimRequest.self, message)
         let leader = try leaderKey(request.hasLeader, request.leader)
-        runner.start(SingleRequest.proclaim(Array(request.value), as: leader), for: call)
+        try runner.start(SingleRequest.proclaim(Array(request.value), as: leader), for: call)
     }
 
     private func resign(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(V3electionpb_ResignRequest.self, message)
-        runner.start(SingleRequest.resign(try leaderKey(request.hasLeader, request.leader)), for: call)
+        try runner.start(SingleRequest.resign(try leaderKey(request.hasLeader, request.leader)), for: call)
     }
 
     private func newLease() -> Int64 { Int64.random(in: 1...Int64.max) }
@@ -94,6 +95,7 @@ final class LockService: APIService {
     func giveUp(_ waiting: PendingCall, _ status: GRPCStatus) { runner.giveUp(waiting, status) }
     func deliver(_ outputs: [WatchOutput]) { runner.deliver(outputs) }
     func end(_ call: RPCCall, _ status: GRPCStatus?) { runner.end(call, status) }
+    func refuse(_ call: RPCCall, _ status: GRPCStatus) { runner.end(call, GRPCStatus(.unknown, status.message)) }
     func endAll(_ status: GRPCStatus) { runner.endAll(status) }
     func sweep(now: Int64, isLeaderless: Bool) { runner.sweep(now: now, isLeaderless: isLeaderless) }
 }

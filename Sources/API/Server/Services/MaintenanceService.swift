@@ -8,25 +8,25 @@ final class MaintenanceService: APIService {
     static var methods: [ServiceMethod<MaintenanceService>] {
         [
             .init(
-                "/etcdserverpb.Maintenance/Status", status,
+                "/etcdserverpb.Maintenance/Status", status, needs: .right(.status),
                 json: (["maintenance/status"], Etcdserverpb_StatusRequest.self, Etcdserverpb_StatusResponse.self)),
             .init(
-                "/etcdserverpb.Maintenance/Hash", hash,
+                "/etcdserverpb.Maintenance/Hash", hash, needs: .right(.hash),
                 json: (["maintenance/hash"], Etcdserverpb_HashRequest.self, Etcdserverpb_HashResponse.self)),
             .init(
-                "/etcdserverpb.Maintenance/HashKV", hashKV,
+                "/etcdserverpb.Maintenance/HashKV", hashKV, needs: .right(.hash),
                 json: (["maintenance/hashkv"], Etcdserverpb_HashKVRequest.self, Etcdserverpb_HashKVResponse.self)),
             .init(
-                "/etcdserverpb.Maintenance/Alarm", alarm,
+                "/etcdserverpb.Maintenance/Alarm", alarm, needs: .right(.alarmList),
                 json: (["maintenance/alarm"], Etcdserverpb_AlarmRequest.self, Etcdserverpb_AlarmResponse.self)),
             .init(
-                "/etcdserverpb.Maintenance/MoveLeader", moveLeader,
+                "/etcdserverpb.Maintenance/MoveLeader", moveLeader, needs: .right(.moveLeader),
                 json: (
                     ["maintenance/transfer-leadership"], Etcdserverpb_MoveLeaderRequest.self,
                     Etcdserverpb_MoveLeaderResponse.self
                 )),
             .init(
-                "/etcdserverpb.Maintenance/Defragment", defragment,
+                "/etcdserverpb.Maintenance/Defragment", defragment, needs: .right(.defragment),
                 json: (
                     ["maintenance/defragment"], Etcdserverpb_DefragmentRequest.self,
                     Etcdserverpb_DefragmentResponse.self
@@ -107,6 +107,8 @@ final class MaintenanceService: APIService {
         // As in etcd, a request without a kind lists all alarms but changes none.
         guard let action else { return calls.read(.alarms(kind), for: call) }
         guard let kind else {
+            let anyChange = AlarmCommand(action, Alarm(.noSpace, member: request.memberID))
+            try calls.access.check(.command(.alarm(anyChange)), by: calls.access.caller(of: call))
             return call.respond([Alarm](), calls.header(revision: calls.member.status.revision))
         }
         let command = AlarmCommand(action, Alarm(kind, member: request.memberID))
@@ -130,6 +132,7 @@ final class MaintenanceService: APIService {
                     $0.header = header.message
                     $0.hash = result.hash
                     $0.compactRevision = result.compactedRevision
+                    $0.hashRevision = result.hashRevision
                 })
         // etcd sends this answer without a header.
         case .defragmented: call.respond(Etcdserverpb_DefragmentResponse())

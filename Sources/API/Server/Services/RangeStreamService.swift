@@ -7,7 +7,7 @@ import Replica
 final class RangeStreamService: APIService {
     static var methods: [ServiceMethod<RangeStreamService>] {
         [
-            .init("/etcdserverpb.KV/RangeStream", rangeStream, .serverStream)
+            .init("/etcdserverpb.KV/RangeStream", rangeStream, .serverStream, needs: .rightsOfRequest)
         ]
     }
 
@@ -52,7 +52,7 @@ final class RangeStreamService: APIService {
 
     private func askRangePart(_ cursor: RangeCursor, _ call: RPCCall) {
         guard call.isOpen else { return }
-        calls.read(.rangePart(cursor), for: call, .serializable)
+        calls.read(.rangePart(cursor), for: call, .serializable, as: calls.access.caller(of: call).ofRunningStream)
         calls.submit()
     }
 }

@@ -2,6 +2,7 @@ import EtcdAPI
 import GRPC
 import MonotonicWait
 import NIOCore
+import Replica
 import Snapshots
 import Storage
 import Synchronization
@@ -12,7 +13,7 @@ final class SnapshotService: APIService {
     static var methods: [ServiceMethod<SnapshotService>] {
         [
             .init(
-                "/etcdserverpb.Maintenance/Snapshot", snapshot, .serverStream,
+                "/etcdserverpb.Maintenance/Snapshot", snapshot, .serverStream, needs: .right(.snapshot),
                 json: (["maintenance/snapshot"], Etcdserverpb_SnapshotRequest.self, Etcdserverpb_SnapshotResponse.self))
         ]
     }
@@ -37,8 +38,9 @@ final class SnapshotService: APIService {
             metrics.streams.subtract(1, ordering: .relaxed)
             throw .tooManyRequests
         }
-        let stream = SnapshotStream(call)
         let service = NIOLoopBound(self, eventLoop: call.eventLoop)
+        let caller = calls.access.lastingCaller(of: call).ofRunningStream
+        let stream = SnapshotStream(call) { service.value.endIfForbidden(call, caller) }
         let (member, header) = (calls.member, calls.header(revision: 0))
         let thread = WorkerThread(name: "snapshot") { @Sendable in
             WorkerThread.lowerOwnPriority()
@@ -46,6 +48,12 @@ final class SnapshotService: APIService {
             service.eventLoop.execute { service.value.finish(call, status) }
         }
         streams[call] = (stream, thread)
+    }
+
+    /// Judges the caller before each part, because the view may be newer than the state that admitted the call.
+    private func endIfForbidden(_ call: RPCCall, _ caller: Caller) {
+        calls.access.refresh()
+        if let error = calls.access.refusal(of: .snapshot, by: caller) { end(call, GRPCStatus(error)) }
     }
 
     private func finish(_ call: RPCCall, _ status: GRPCStatus) {
@@ -77,9 +85,12 @@ private final class SnapshotStream: Sendable {
     private let eventLoop: any EventLoop
     private let drained = MonotonicSemaphore()
     private let isCancelled = Atomic(false)
+    /// Runs on the call's loop, and may end the call.
+    private let beforeEachPart: @Sendable () -> Void
 
-    init(_ call: RPCCall) {
+    init(_ call: RPCCall, beforeEachPart: @escaping @Sendable () -> Void) {
         self.call = call
+        self.beforeEachPart = beforeEachPart
         eventLoop = call.eventLoop
         drained.signal()
     }
@@ -115,7 +126,8 @@ private final class SnapshotStream: Sendable {
         guard drained.wait(atMost: .seconds(Self.longestStallSeconds)) else {
             throw GRPCStatus(.aborted, "the client took no part of the snapshot for \(Self.longestStallSeconds) s")
         }
-        eventLoop.execute { [call, drained] in
+        eventLoop.execute { [call, drained, beforeEachPart] in
+            beforeEachPart()
             call.send(message) { header.write(into: &$0) }
             call.whenDrained { drained.signal() }
         }

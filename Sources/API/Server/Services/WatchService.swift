@@ -59,7 +59,7 @@ final class WatchService: APIService {
     static var methods: [ServiceMethod<WatchService>] {
         [
             .init(
-                "/etcdserverpb.Watch/Watch", watch, .bidirectional,
+                "/etcdserverpb.Watch/Watch", watch, .bidirectional, needs: .rightsOfRequest,
                 json: (["watch"], Etcdserverpb_WatchRequest.self, Etcdserverpb_WatchResponse.self))
         ]
     }
@@ -96,7 +96,7 @@ final class WatchService: APIService {
             metrics.watchStreams.add(1, ordering: .relaxed)
         }
         switch request.requestUnion {
-        case .createRequest(let create): createWatch(create, call)
+        case .createRequest(let create): try createWatch(create, call)
         case .cancelRequest(let cancel): cancelWatch(cancel.watchID, call)
         case .progressRequest:
             guard let stream = watchStreams[call] else { return }
@@ -105,16 +105,18 @@ final class WatchService: APIService {
         }
     }
 
-    private func createWatch(_ request: Etcdserverpb_WatchCreateRequest, _ call: RPCCall) {
+    private func createWatch(_ request: Etcdserverpb_WatchCreateRequest, _ call: RPCCall) throws(GRPCStatus) {
         guard let number = watchStreams[call]?.number else { return }
         let place = WatchPlace(loop: calls.loop, stream: number)
         func refuse(_ reason: String) { calls.member.watch(.refuse(place, reason: reason)) }
         let watch = WatchRequest(
             key: Array(request.key), rangeEnd: Array(request.rangeEnd), startRevision: request.startRevision,
             noPut: request.filters.contains(.noput), noDelete: request.filters.contains(.nodelete),
-            previousKV: request.prevKv, progressNotify: request.progressNotify)
+            previousKV: request.prevKv, progressNotify: request.progressNotify,
+            caller: calls.access.lastingCaller(of: call))
         // Check in etcd's order. A refused request uses up no id.
         if request.startRevision < 0 { return refuse(StoreError.compacted.message) }
+        try calls.access.check(.watch(watch.range), by: watch.caller)
         if watch.range.isEmpty { return refuse("mvcc: \(StoreError.emptyWatchRange.message)") }
         let token = calls.nextWatchNumber()
         // Change the stream in place, because a copy would copy all its watches.
@@ -124,6 +126,12 @@ final class WatchService: APIService {
         weighWatches(of: call)
         watchCreations[token] = WatchOwner(call: call, watchID: id, fragments: request.fragment)
         calls.member.watch(.create(place, token: token, watch))
+    }
+
+    /// As in etcd, a refused watch leaves its stream open.
+    func refuse(_ call: RPCCall, _ status: GRPCStatus) {
+        guard let number = watchStreams[call]?.number else { return end(call, status) }
+        calls.member.watch(.refuse(WatchPlace(loop: calls.loop, stream: number), reason: status.cancelReason))
     }
 
     /// An estimate of the bytes that a watch takes here and in the store, without its key.
@@ -203,6 +211,7 @@ final class WatchService: APIService {
         case .refused(let stream, let reason, let revision):
             if let call = watchCalls[stream] { refuseWatch(call, reason: reason, revision: revision) }
         case .delivery(let delivery): deliver(delivery)
+        case .ended(let ended, let revision): reportRevocation(ended, revision)
         case .quiet(let watch, let revision):
             guard let owner = watchOwners[watch] else { return }
             let header = calls.header(revision: revision)
@@ -220,6 +229,20 @@ final class WatchService: APIService {
         }
     }
 
+    private func reportRevocation(_ ended: EndedWatch, _ revision: Int64) {
+        guard let owner = watchOwners.removeValue(forKey: ended.watch) else { return }
+        watchStreams[owner.call]?.watches[owner.watchID] = nil
+        weighWatches(of: owner.call)
+        metrics.watchers.subtract(1, ordering: .relaxed)
+        let header = calls.header(revision: revision)
+        owner.call.send { buffer in
+            header.write(into: &buffer)
+            buffer.writeVarintField(2, UInt64(bitPattern: owner.watchID))
+            buffer.writeVarintField(4, 1)
+            buffer.writeBytesField(6, Array(GRPCStatus(ended.reason).cancelReason.utf8))
+        }
+    }
+
     private func watchCreated(_ token: UInt64, _ outcome: Result<WatchID, StoreError>, _ revision: Int64) {
         guard let owner = watchCreations.removeValue(forKey: token) else { return }
         guard watchStreams[owner.call] != nil else {
@@ -230,7 +253,8 @@ final class WatchService: APIService {
         switch outcome {
         case .failure(let error):
             if !owner.isCancelled { watchStreams[owner.call]?.watches[owner.watchID] = nil }
-            refuseWatch(owner.call, reason: "mvcc: \(error.message)", revision: revision)
+            let reason = if case .auth = error { GRPCStatus(error).cancelReason } else { "mvcc: \(error.message)" }
+            refuseWatch(owner.call, reason: reason, revision: revision)
         case .success(let watch):
             watchOwners[watch] = owner
             metrics.watchers.add(1, ordering: .relaxed)
@@ -314,4 +338,9 @@ final class WatchService: APIService {
         }
         return events.endIndex
     }
+}
+
+extension GRPCStatus {
+    /// The status as Go prints it. etcd's clients compare a watch's `cancel_reason` with this text, and log in again.
+    fileprivate var cancelReason: String { "rpc error: code = \(code.name) desc = \(message)" }
 }

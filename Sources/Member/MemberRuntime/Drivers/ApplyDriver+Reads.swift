@@ -11,8 +11,8 @@ extension ApplyDriver {
     private static let effortOnLoop = 256
 
     /// Answers a read on an event loop, from memory: nil when it has to go the usual way.
-    func answerAtOnce(_ query: RangeQuery) -> Result<RangeResult, StoreError>? {
-        if hasFailed { return nil }
+    func answerAtOnce(_ query: RangeQuery, by caller: Caller) -> Result<RangeResult, StoreError>? {
+        if hasFailed || loginsAreOn && machine.refusal(of: .range(query), by: caller) != nil { return nil }
         if !query.serializable {
             guard let index = board.soleReadIndex, index <= machine.applied else { return nil }
         }
@@ -49,6 +49,10 @@ extension ApplyDriver {
         for item in batch.items {
             if item.operation.needsLeader, !machine.store.leases.isPrimary {
                 handBack(item, from: batch.origin)
+                continue
+            }
+            if let error = refusal(of: item) {
+                answer(item, .refused(error), to: batch.origin)
                 continue
             }
             if case .leaseKeepAlive(let lease) = item.operation {
@@ -89,6 +93,7 @@ extension ApplyDriver {
         case .leases: .leases(machine.store.leases.idsByExpiry(now: now))
         case .memberList: .members(machine.members)
         case .health: .healthy
+        case .authState: .authState(machine.store.auth, machine.loginsObstacle)
         case .alarms(let kind): .alarms(machine.store.alarms.filter { kind == nil || $0.kind == kind })
         case .compacted(let revision): .command(.success(.compact(revision: revision)))
         case .leaseTimeToLive(let lease, let withKeys):
@@ -109,9 +114,14 @@ extension ApplyDriver {
     func startLargeReads() {
         let count = min(largeReads.count, ReaderThreads.largeReads - largeReadsUnderWay)
         guard count > 0 else { return }
-        largeReadsUnderWay += count
         let view = machine.store.view()
         for (item, loop) in largeReads.prefix(count) {
+            // The view is newer than the state that admitted the read.
+            if let error = refusal(of: item) {
+                answer(item, .refused(error), to: .loop(loop))
+                continue
+            }
+            largeReadsUnderWay += 1
             readers.run { [workplace, outlet, metrics, fail] in
                 do {
                     let answer = try LargeRead.answer(item, view, metrics)
@@ -123,5 +133,7 @@ extension ApplyDriver {
             }
         }
         largeReads.removeFirst(count)
+        // A refusal has left its thread free.
+        startLargeReads()
     }
 }

@@ -60,7 +60,7 @@ extension ApplyDriver {
         }
     }
 
-    private func forget(_ watch: WatchID) {
+    func forget(_ watch: WatchID) {
         guard let place = watchPlaces.removeValue(forKey: watch) else { return }
         watchesByPlace[place]?.remove(watch)
         if watchesByPlace[place]?.isEmpty == true { watchesByPlace[place] = nil }

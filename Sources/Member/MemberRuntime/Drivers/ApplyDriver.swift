@@ -64,6 +64,13 @@ final class ApplyDriver: TurnWorker {
     private var nextProgress: Int64 = 0
     private(set) var hasFailed = false
 
+    // Access.
+    let access: AccessBoard
+    /// A copy of the store's flag, which every read tests.
+    var loginsAreOn: Bool
+    /// True while the state's files may grant more than the applied state does.
+    private var hasUnflushedRights = false
+
     // Reads.
     var readGate = ReadGate<ReadBatch>()
     var waitingCompactions: [ReadBatch] = []
@@ -117,6 +124,7 @@ final class ApplyDriver: TurnWorker {
         fail: @escaping @Sendable (any Error) -> Void
     ) {
         self.machine = machine
+        loginsAreOn = machine.store.auth.isEnabled
         self.flushPolicy = flushPolicy
         self.electionTimeoutNanoseconds = Int64(electionTimeoutMilliseconds) * 1_000_000
         self.onPublished = onPublished
@@ -125,6 +133,7 @@ final class ApplyDriver: TurnWorker {
         self.nextInternalCount = firstInternalCount
         self.onMembers = onMembers
         workplace = pipeline.apply
+        access = pipeline.access
         consensus = pipeline.consensus
         self.transport = transport
         self.outlet = outlet
@@ -223,6 +232,7 @@ final class ApplyDriver: TurnWorker {
             let revision = machine.store.hasRepairKeys ? machine.store.revision : nil
             board.overview.withLock { $0.revisionWithRepairKeys = revision }
             if let version = machine.versionToRaise { proposeAsLeader([.protocolVersion(version)]) }
+            if hasUnflushedRights { flushRights() }
             if machine.publicationIsDue { onPublicationDue() }
             tendCorruptionChecks(now: now)
         }
@@ -309,6 +319,11 @@ final class ApplyDriver: TurnWorker {
         let (revision, keys) = (machine.store.revision, machine.store.keyCount)
         board.update { ($0.revision, $0.keys) = (revision, keys) }
         if !applied.published.isEmpty || !applied.membershipChanges.isEmpty { publishMembers() }
+        if applied.changedAuth {
+            publishAccess()
+            hasUnflushedRights = loginsAreOn
+        }
+        if !applied.logins.isEmpty { access.learn(applied.logins) }
         for answer in applied.answers {
             let call = CallID(answer.requestID)
             guard call.loop < outbound.count else {
@@ -318,14 +333,16 @@ final class ApplyDriver: TurnWorker {
             let body: LoopAnswer.Body =
                 switch answer.outcome {
                 case .command(let outcome): .command(outcome)
-                case .refused(let error): .failed(GRPCStatus(error))
-                case .auth, .loggedIn: .failed(.wrongAnswer)
+                case .refused(let error): .refused(error)
+                case .auth: .authChanged
+                case .loggedIn(let login): .loggedIn(login.index)
                 case .membership(.success(let members)): .members(members)
                 case .membership(.failure(let error)): .membersUnchanged(error)
                 }
             outbound[call.loop].answers.append(LoopAnswer(call: call, body: body, revision: answer.revision))
         }
         deliver(applied.deliveries, isLive: true)
+        report(applied.endedWatches)
         // Answer before the database write: the entries are durable in the log, and any new read waits for this turn.
         sendOutbound()
         try commit()
@@ -367,6 +384,14 @@ final class ApplyDriver: TurnWorker {
             state.flushStarted()
             flushThread.request(state.flusher)
         }
+    }
+
+    /// After a crash the member serves from the state's files until it has replayed its log. They must not be so old
+    /// that they lack logins or a revocation.
+    private func flushRights() {
+        hasUnflushedRights = false
+        machine.store.history.flushStarted()
+        flushThread.request(machine.store.history.flusher)
     }
 
     private func publishProgress() {
@@ -444,8 +469,10 @@ final class ApplyDriver: TurnWorker {
         machine.store.history.files.stopCompacting()
         let state = try StateDatabase(staged.install(), policy: flushPolicy)
         let spoken = machine.clusterVersion
-        try machine.replaceState(
+        let forbidden = try machine.replaceState(
             state, applied: metadata.index, term: metadata.term, configuration: metadata.configuration)
+        publishAccess()
+        report(forbidden)
         publishMembers()
         // The snapshot may hold this run's publication, whose entry will then never be applied here.
         onPublicationDue()

@@ -346,7 +346,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             transport.send([(member, .response(id: request, body: LeaderAnswer.notLeader.encoded()))])
         } else if leader == .none || leader == id {
             parked.append(token)
-        } else if let item = batch.items.first, let question = LeaderQuestion(item.operation) {
+        } else if let item = batch.items.first, let question = LeaderQuestion(item.operation, by: item.caller) {
             askedOfLeader[token] = ticks
             transport.send([(leader, .request(id: token.rawValue, body: question.encoded()))])
         }

@@ -3,7 +3,8 @@ import GRPC
 import Replica
 
 /// A question to the leader, which alone knows the leases' remaining time. It travels over the peer connection. Layout,
-/// little-endian: format byte (1), kind (1), lease id (8).
+/// little-endian: format byte (1), kind (1), lease id (8), and the caller unless it is anonymous. Older members ignore
+/// the caller.
 struct LeaderQuestion: Sendable, Equatable {
     enum Kind: UInt8, Sendable {
         case keepAlive = 1
@@ -12,8 +13,10 @@ struct LeaderQuestion: Sendable, Equatable {
     }
     var kind: Kind
     var lease: Int64
+    var caller = Caller.anonymous
 
-    init?(_ operation: ReadOperation) {
+    init?(_ operation: ReadOperation, by caller: Caller = .anonymous) {
+        self.caller = caller
         switch operation {
         case .leaseKeepAlive(let lease): (kind, self.lease) = (.keepAlive, lease)
         case .leaseTimeToLive(let lease, let withKeys):
@@ -33,6 +36,7 @@ struct LeaderQuestion: Sendable, Equatable {
     func encoded() -> [UInt8] {
         var out: [UInt8] = [1, kind.rawValue]
         out.appendLittleEndian(lease)
+        if caller != .anonymous { caller.encode(into: &out) }
         return out
     }
 
@@ -51,6 +55,9 @@ struct LeaderQuestion: Sendable, Equatable {
         }
         self.kind = kind
         self.lease = lease
+        if reader.isAtEnd { return }
+        guard let named = try? Caller(decoding: &reader) else { return nil }
+        caller = named
     }
 }
 
@@ -59,6 +66,9 @@ struct LeaderQuestion: Sendable, Equatable {
 enum LeaderAnswer: Sendable {
     case notLeader
     case answer(LoopAnswer.Body, revision: Int64)
+
+    /// The refusals that a leader may send, by their codes. It sends none while an older member may ask.
+    private static let refusals: [AuthError] = [.permissionDenied, .userEmpty, .oldRevision, .invalidToken]
 
     func encoded() -> [UInt8] {
         var out: [UInt8] = [1]
@@ -81,6 +91,8 @@ enum LeaderAnswer: Sendable {
                     out.append(contentsOf: key)
                 }
             }
+        case .answer(.refused(let error), _):
+            out += [4, UInt8(Self.refusals.firstIndex(of: error) ?? 0)]
         case .notLeader, .answer:
             out.append(1)
         }
@@ -122,6 +134,9 @@ enum LeaderAnswer: Sendable {
             }
             self = .answer(
                 .timeToLive(LeaseTimeToLive(id: id, ttl: ttl, grantedTTL: granted, keys: keys)), revision: revision)
+        case 4:
+            guard let code = reader.byte(), code < Self.refusals.count else { return nil }
+            self = .answer(.refused(Self.refusals[Int(code)]), revision: 0)
         default: return nil
         }
     }

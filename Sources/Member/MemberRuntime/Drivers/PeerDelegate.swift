@@ -66,7 +66,9 @@ final class PeerDelegate: PeerTransportDelegate {
                     pipeline.apply.enqueue(.hash(.message(message, from: member)))
                 }
                 guard let question = LeaderQuestion(decoding: body) else { continue }
-                let item = ReadItem(call: CallID(loop: CallID.internalLoop, count: 0), operation: question.operation)
+                let item = ReadItem(
+                    call: CallID(loop: CallID.internalLoop, count: 0), operation: question.operation,
+                    caller: question.caller)
                 consensus.enqueue(.leaderRead(ReadBatch(origin: .peer(member, request: id), items: [item])))
             case .response(let id, let body):
                 consensus.enqueue(.peerResponse(request: id, body: body))

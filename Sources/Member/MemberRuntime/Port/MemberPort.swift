@@ -7,15 +7,17 @@ package final class MemberPort: Sendable {
     package let configuration: MemberConfiguration
     package let metrics = Metrics()
     package let quota: SpaceQuota
+    package let authenticator: Authenticator
     /// The count from which each loop numbers its calls.
     package let firstCallCount: UInt64
 
     let board: StatusBoard
-    let pipeline = Pipeline()
+    let pipeline: Pipeline
     let calm = Calm()
 
     /// Requests wait in the port until a ``LocalMember`` starts with it.
-    package init(_ start: Bootstrap, _ configuration: MemberConfiguration) {
+    package init(_ start: Bootstrap, _ configuration: MemberConfiguration, _ authenticator: Authenticator) {
+        self.authenticator = authenticator
         clusterID = start.identity.clusterID
         memberID = start.identity.memberID
         self.configuration = configuration
@@ -26,6 +28,10 @@ package final class MemberPort: Sendable {
                 leadership: LeaderView(term: start.initial.hardState.term, leader: .none, isLeader: false),
                 committed: start.initial.hardState.commit, applied: start.machine.applied,
                 revision: start.machine.store.revision))
+        pipeline = Pipeline(
+            access: AccessBoard(
+                start.machine.store.auth, tokens: authenticator.tokens,
+                logEndAtStart: start.initial.entries.last?.index ?? .zero))
         board.setMembers(start.machine.members, own: memberID)
     }
 
@@ -33,6 +39,7 @@ package final class MemberPort: Sendable {
     package var status: MemberStatus { board.current }
 
     package var overview: MemberOverview { board.overview.withLock { $0 } }
+    package var access: AccessBoard { pipeline.access }
     package var isLearner: Bool { board.isLearner.load(ordering: .relaxed) }
 
     /// Brings the sizes in ``status`` up to date, unless the apply stage is busy. They are otherwise up to half a
@@ -56,8 +63,9 @@ package final class MemberPort: Sendable {
     }
 
     /// Proposes a change of the members. The call gets the members after it, or an error.
-    package func changeMembers(_ change: MemberListChange, for call: CallID) {
-        pipeline.consensus.enqueue(.membershipChange(MembershipProposal(requestID: call.requestID, changes: [change])))
+    package func changeMembers(_ change: MemberListChange, by caller: Caller, for call: CallID) {
+        let proposal = MembershipProposal(requestID: call.requestID, caller: caller, changes: [change])
+        pipeline.consensus.enqueue(.membershipChange(proposal))
     }
 
     /// Drops proposals that nobody waits for any more, unless they are in the log already.
@@ -71,8 +79,8 @@ package final class MemberPort: Sendable {
     // MARK: Reads
 
     /// Answers a small read from memory on the calling thread; nil if the read must go by ``read(_:_:fromLoop:)``.
-    package func readAtOnce(_ query: RangeQuery) -> Result<RangeResult, StoreError>? {
-        pipeline.apply.withIdleWorker { $0.answerAtOnce(query) }
+    package func readAtOnce(_ query: RangeQuery, by caller: Caller) -> Result<RangeResult, StoreError>? {
+        pipeline.apply.withIdleWorker { $0.answerAtOnce(query, by: caller) }
     }
 
     /// Starts reads, which are answered to the given loop.

@@ -46,6 +46,8 @@ package enum ReadOperation: Sendable {
     /// Only the leader answers this, because it alone knows the remaining time.
     case leaseTimeToLive(Int64, withKeys: Bool)
     case leaseKeepAlive(Int64)
+    /// Returns the users and roles if the caller may make the request. A login needs no right, so it names none.
+    case authState(for: AccessRequest?)
 
     /// Only the leader, which keeps the leases' time, may answer.
     var needsLeader: Bool {
@@ -59,8 +61,10 @@ package enum ReadOperation: Sendable {
 package struct ReadItem: Sendable {
     package var call: CallID
     package var operation: ReadOperation
+    package var caller: Caller
 
-    package init(call: CallID, operation: ReadOperation) {
+    package init(call: CallID, operation: ReadOperation, caller: Caller = .anonymous) {
+        self.caller = caller
         self.call = call
         self.operation = operation
     }
@@ -98,6 +102,12 @@ package struct LoopAnswer: Sendable {
         /// A part of a range. `next` reads the following part; the last part has no `next` and carries the extent.
         case rangePart(BulkMessage, next: RangeCursor?)
         case defragmented
+        /// The caller may not do this, or its auth command failed.
+        case refused(AuthError)
+        case authState(AuthState, LoginsObstacle?)
+        case authChanged
+        /// The login was applied at this index.
+        case loggedIn(LogIndex)
         /// The work has begun and may take long, so the call must not time out. The answer follows later.
         case underWay
     }
@@ -166,6 +176,8 @@ package enum WatchOutput: Sendable {
     case created(token: UInt64, outcome: Result<WatchID, StoreError>, revision: Int64)
     case refused(stream: UInt64, reason: String, revision: Int64)
     case delivery(WatchDelivery)
+    /// The watch's caller has lost the right to it.
+    case ended(EndedWatch, revision: Int64)
     /// A periodic progress notice for a watch that had no events.
     case quiet(WatchID, revision: Int64)
     case progress(stream: UInt64, revision: Int64)

@@ -5,6 +5,8 @@ struct Pipeline: StageRunner, Sendable {
     let consensus = Workplace<ConsensusDriver>()
     let log = Workplace<LogDriver>()
     let apply = Workplace<ApplyDriver>()
+    /// The apply stage publishes the users, roles and logins here.
+    var access = AccessBoard()
 
     /// Starts proposals or a peer's messages on their way, from an event loop.
     /// - Parameter isCalm: if true the loop runs all three stages. Otherwise it runs consensus, and the log thread goes
