@@ -26,14 +26,18 @@ public struct MemberURL: Hashable, Sendable, CustomStringConvertible {
     public let host: String
     /// 0 for a socket in the file system.
     public let port: Int
-    /// The URL as it was given, its scheme in lower case. Ids are computed from it, so it is never rewritten further.
+    /// The URL as it was given, its scheme in lower case and followed by `://`. Ids are computed from it, so it is never rewritten further.
     public let text: String
 
     public var description: String { text }
 
     /// - Throws: `MemberURLError`, which quotes `text` and says what is wrong with it.
     public init(_ text: String) throws(MemberURLError) {
-        let trimmed = text.trimmingSpaces()
+        var trimmed = text.trimmingSpaces()
+        // etcd also takes a socket as `unix:/run/etcd.sock`.
+        for prefix in ["unix:/", "unixs:/"] where trimmed.hasPrefix(prefix) && !trimmed.hasPrefix(prefix + "/") {
+            trimmed = prefix + "//" + trimmed.dropFirst(prefix.count)
+        }
         guard let separator = trimmed.firstRange(of: "://"),
             let scheme = Scheme(rawValue: trimmed[..<separator.lowerBound].lowercased())
         else { throw MemberURLError(.scheme, text) }

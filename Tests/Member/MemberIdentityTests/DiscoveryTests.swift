@@ -57,7 +57,8 @@ import Testing
     @Test(arguments: [
         ("http://localhost:2380", "localhost", 2380), ("https://10.0.0.1:1", "10.0.0.1", 1),
         ("http://[::1]:65535", "::1", 65535), ("HTTP://Host:80", "Host", 80), ("http://:0", "", 0),
-        ("unix:///run/x.sock", "/run/x.sock", 0), ("unix://localhost:m0", "localhost:m0", 0), (" http://h:1 ", "h", 1),
+        ("unixs:/run/x.sock", "/run/x.sock", 0), ("unix:///run/x.sock", "/run/x.sock", 0),
+        ("unix://localhost:m0", "localhost:m0", 0), (" http://h:1 ", "h", 1),
     ])
     func aWellFormedURLIsTakenApart(text: String, host: String, port: Int) throws {
         let url = try MemberURL(text)
