@@ -250,7 +250,8 @@ addWing(
         .target(name: "GatewayClient", dependencies: ["HostPort", "Refusals", "Retry", "TLS", "WebClient"] + nio),
         .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
         .testTarget(name: "MessageQueuesTests", dependencies: ["MessageQueues", "TestSupport"]),
-        .testTarget(name: "EtcdClientTests", dependencies: ["EtcdClient", "TestSupport"] + nio),
+        .testTarget(
+            name: "EtcdClientTests", dependencies: ["EtcdClient", "SeededRandom", "TestSupport", "WebClient"] + nio),
     ])
 
 addWing(
@@ -329,7 +330,10 @@ addWing(
         .target(name: "NodeFiles", dependencies: ["BundleTransfer", "NodeKit"]),
         .target(
             name: "NodeMessaging",
-            dependencies: ["Digests", "EventStream", "GoValues", "HostPort", "MessageQueues", "NearestName", "NodeKit"]),
+            dependencies: [
+                "Digests", "EventStream", "GoValues", "HostPort", "Lifecycle", "MessageQueues", "NearestName",
+                "NodeKit",
+            ]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
         .target(name: "Containers", dependencies: ["Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
@@ -342,7 +346,7 @@ addWing(
         .target(name: "CGuard"),
         .target(
             name: "LifecycleRunner",
-            dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "MonotonicWait", "NodeKit"]),
+            dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "MonotonicWait", "NodeKit", "WebClient"] + nio),
         .target(name: "Guard", dependencies: ["AtomicFiles", "CGuard", "Retry", "RunModel"]),
         .target(
             name: "NodeKit",

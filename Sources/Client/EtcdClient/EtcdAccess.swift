@@ -15,7 +15,7 @@ package struct EtcdAccess: Sendable, Hashable, CustomStringConvertible {
 
         package var help: String {
             switch self {
-            case .cacert: "the authorities that sign the store's certificates (PEM); default: the system's"
+            case .cacert: "the authorities that sign the store's certificates (PEM), if not the system's"
             case .cert: "the certificate to show to the store (PEM)"
             case .key: "the key of that certificate (PEM)"
             case .user: "name[:password] to log in with"

@@ -61,6 +61,7 @@ public final class Engine: Sendable {
         var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
         // The client then ends the lease, so the engine campaigns again and keeps nothing of the former store.
         options.onStoreReplaced = { [logger] in logger.warning("\($0); reading everything again") }
+        configuration.access.apply(to: &options, endpoints: configuration.endpoints)
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
         var backOff = BackOff.reachingStore
         while !Task.isCancelled {

@@ -8,6 +8,8 @@ public struct EngineConfiguration: Sendable {
     public var name: String
     /// Members of the store; at least one.
     public var endpoints: [EtcdEndpoint]
+    /// The TLS settings and the user for the store.
+    package var access = EtcdAccess()
     /// Whether the client also uses the other members that the endpoints announce.
     public var followsMembers = true
     /// How long the leader may be silent before another engine takes over.

@@ -45,6 +45,14 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
             isChange && error.mayHaveBeenExecuted
             ? "; it may have been done all the same, look before you repeat it" : ""
         switch error.code {
+        case .unauthenticated where error.tlsFailure != nil:
+            self.init(.unreachable, "the store cannot be reached: \(error.message); check --cacert, --cert and --key")
+        case _ where error.loginReason == .userNameEmpty:
+            self.init(.refused, "the store demands a login; give --user and --password-file")
+        case _ where error.loginReason == .permissionDenied:
+            self.init(
+                .refused,
+                "the store refused: \(error.message); the store's user needs rights to /megam/, /app/ and /gulp/")
         case .unavailable, .deadlineExceeded:
             self.init(.unreachable, "the store cannot be reached: \(error.message)\(doubt)")
         // Far beyond the store's limit, gRPC refuses the message before the store sees it.

@@ -5,7 +5,7 @@ import SizeText
 
 /// The settings of gulpd's agent, which starts, watches and reports the components on its machine.
 public struct AgentSettings: Hashable, Sendable {
-    /// Where the store is, as `http://HOST:PORT` or `HOST:PORT`; nil: at this gulpd's own member.
+    /// Where the store is, as URLs or as `HOST:PORT`; nil: at this gulpd's own member.
     ///
     /// With endpoints this gulpd runs no member.
     public var endpoints: [String]?
@@ -128,14 +128,10 @@ public struct AgentSettings: Hashable, Sendable {
     private mutating func readEndpoints(_ settings: Settings) throws(ConfigurationError) {
         guard let text = settings.given("agent-endpoints") else { return }
         let list = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        for endpoint in list {
-            let url: MemberURL
+        for endpoint in list where !endpoint.hasPrefix("unix:///") && !endpoint.hasPrefix("unixs:///") {
             do throws(MemberURLError) {
-                url = try MemberURL(endpoint.contains("://") ? endpoint : "http://\(endpoint)")
+                _ = try MemberURL(endpoint.contains("://") ? endpoint : "http://\(endpoint)")
             } catch { throw settings.invalid("agent-endpoints", error.description) }
-            guard url.scheme == .http else {
-                throw settings.invalid("agent-endpoints", "\(endpoint): only http is served yet")
-            }
         }
         if let flag = Self.memberFlags.first(where: { settings[$0] != nil }) {
             throw ConfigurationError(

@@ -83,6 +83,7 @@ public final class Agent: Sendable {
         options.backOff = (.zero...configuration.leaseTTL / 10).clamped(to: options.backOff)
         // The client then ends the lease, so the agent registers again.
         options.onStoreReplaced = { [logger] in logger.warning("\($0); reading everything again") }
+        configuration.access.apply(to: &options, endpoints: configuration.endpoints)
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
         let context = NodeContext(configuration, data: data, client: client, logger: logger)
         let result: Result<Void, any Error>

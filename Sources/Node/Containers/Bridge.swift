@@ -19,7 +19,8 @@ final class Bridge: Sendable {
         let node = configuration.advertiseHost
         let address = try await DispatchQueue.global().result { try Self.ownAddress(named: node) }
         publishedAddress.withLock { $0 = address }
-        let all = run.endpoints
+        // A certificate need not name the node's address, so only plain endpoints are tried there.
+        let all = run.endpoints.filter { !$0.usesTLS && $0.socketPath == nil }
         run.endpoints.removeAll(where: \.isLoopback)
         guard run.endpoints.isEmpty else { return }
         // The agent knows a member that listens on all addresses only by loopback.

@@ -44,6 +44,8 @@ struct ContainerPlan: Codable, Sendable {
         needsExitCode = component.restart.when != .always
         settings = ContainerSettings(image: container.build)
         var inside = run
+        // The node's files are not in the container. Mounting one that the operator replaces by a rename would go stale.
+        inside.storeAuthorities = nil
         mountDirectories(of: &inside)
         if container.network == .bridge { notices = bridge.connect(&inside, &settings) }
         settings.entrypoint = component.command.isEmpty ? nil : [component.command]

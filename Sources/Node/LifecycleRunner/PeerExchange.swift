@@ -8,40 +8,36 @@ import NodeKit
 import Synchronization
 
 /// Keeps a runner's record in the store, and follows the records of the others. The runner never waits for the store.
+///
+/// It goes to the store itself, which works while the agent restarts. If the store demands TLS or a login, it goes through
+/// the agent, because a component gets none of the agent's credentials.
 final class PeerExchange: Sendable {
     private struct State {
         var own: HostRecord
         /// The records by key, for each prefix that has been read.
         var seen: [String: [String: [HostRecord]]] = [:]
         var keepsRecord = true
+        /// nil once the records go through the agent.
+        var client: EtcdClient?
     }
 
     /// An eventfd that is readable when the records have changed.
     let news = cguard_event()
-    private let client: EtcdClient
+    private let relay: AgentRelay?
     private let state: Mutex<State>
     private let prefixes: [String]
     private let changes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     private let closed = MonotonicSemaphore()
 
-    /// The record outlasts a restart of its runner, so that peers do not unlink and link for nothing.
-    private static let leaseTime = Duration.seconds(15)
-
-    init(_ own: HostRecord, containers: [String], at endpoints: [String]) throws {
+    init(_ own: HostRecord, containers: [String], in surroundings: Surroundings) throws {
         guard news >= 0 else { throw AgentError(cannot: "create", "an eventfd") }
-        client = try EtcdClient(endpoints: endpoints)
-        state = Mutex(State(own: own))
+        relay = AgentRelay(events: surroundings.variables["MEGAM_EVENTS"])
+        let plain = surroundings.endpoints.filter { $0.hasPrefix("http://") }
+        state = Mutex(State(own: own, client: plain.isEmpty && relay != nil ? nil : try EtcdClient(endpoints: plain)))
         let assembly = own.instance.assembly
         prefixes = [LifecycleLayout.records(assembly)] + (containers.isEmpty ? [] : [Keys.bindings(assembly)])
         Task.detached { await self.keepPublished(at: LifecycleLayout.records(assembly) + own.id) }
-        for prefix in prefixes {
-            Task.detached {
-                while true {
-                    try? await self.follow(prefix) { HostRecord.read($0, launch: own.launch, containers: containers) }
-                    try? await Task.sleep(for: .seconds(1))
-                }
-            }
-        }
+        Task.detached { await self.followAll { HostRecord.read($0, launch: own.launch, containers: containers) } }
         changes.continuation.yield()
     }
 
@@ -66,34 +62,91 @@ final class PeerExchange: Sendable {
         closed.wait(atMost: .seconds(3))
     }
 
+    private var client: EtcdClient? { state.withLock { $0.client } }
+
+    /// Switches to the agent if the store does not let the runner in, and returns whether it has.
+    private func leaveStore(after error: any Error) async -> Bool {
+        guard relay != nil, (error as? EtcdError)?.isAccessRefused == true else { return false }
+        await state.withLock { $0.client.take() }?.close()
+        return true
+    }
+
     private func keepPublished(at key: String) async {
         var keeper: LeaseKeeper?
         var hasComplained = false
         for await _ in changes.stream {
             do {
-                if keeper == nil || keeper?.loss != nil {
-                    let new = try await client.keepLease(timeToLive: Self.leaseTime)
-                    keeper = new
-                    Task.detached {
-                        _ = try? await new.waitUntilLost()
-                        self.changes.continuation.yield()
-                    }
+                let own = state.withLock { $0.own }
+                if let client {
+                    if keeper == nil || keeper?.loss != nil { keeper = try await keepLease(client) }
+                    _ = try await client.put(key, own.json, lease: keeper?.lease)
+                } else {
+                    try await relay?.keep(own)
                 }
-                _ = try await client.put(key, state.withLock { $0.own }.json, lease: keeper?.lease)
                 hasComplained = false
             } catch {
-                if !hasComplained { say("cannot write \(key), and keeps trying: \(error)") }
-                hasComplained = true
-                try? await Task.sleep(for: .seconds(1))
+                if await !leaveStore(after: error) {
+                    if !hasComplained { say("cannot write \(key), and keeps trying: \(error)") }
+                    hasComplained = true
+                    try? await Task.sleep(for: .seconds(1))
+                }
                 changes.continuation.yield()
             }
         }
-        if !state.withLock({ $0.keepsRecord }) { try? await keeper?.revoke() }
+        let (own, keepsRecord) = state.withLock { ($0.own, $0.keepsRecord) }
+        if !keepsRecord {
+            if client == nil { try? await relay?.delete(own) } else { try? await keeper?.revoke() }
+        }
         closed.signal()
     }
 
+    private func keepLease(_ client: EtcdClient) async throws -> LeaseKeeper {
+        let keeper = try await client.keepLease(timeToLive: RelayedRecords.leaseTime)
+        Task.detached {
+            _ = try? await keeper.waitUntilLost()
+            self.changes.continuation.yield()
+        }
+        return keeper
+    }
+
+    /// Follows the records in the store for as long as it lets the runner in, and then through the agent.
+    private func followAll(_ decode: @escaping @Sendable ([UInt8]) -> [HostRecord]) async {
+        await withDiscardingTaskGroup { group in
+            for prefix in prefixes {
+                group.addTask {
+                    while let client = self.client {
+                        do { try await self.follow(prefix, client, decode) } catch {
+                            if await self.leaveStore(after: error) { break }
+                        }
+                        try? await Task.sleep(for: .seconds(1))
+                    }
+                }
+            }
+        }
+        guard let relay else { return }
+        // The agent keeps nothing, so the runner renews its record by writing it again.
+        Task.detached {
+            repeat {
+                self.changes.continuation.yield()
+            } while (try? await Task.sleep(for: RelayedRecords.leaseTime / 5)) != nil
+        }
+        var revision: Int64 = 0
+        while true {
+            guard let read = try? await relay.read(after: revision) else {
+                try? await Task.sleep(for: .seconds(1))
+                continue
+            }
+            revision = read.revision
+            // The answer has the records of all prefixes.
+            var seen = Dictionary(uniqueKeysWithValues: prefixes.map { ($0, [String: [HostRecord]]()) })
+            seen[prefixes[0]] = ["": read.values.flatMap { decode(Array($0.utf8)) }]
+            state.withLock { $0.seen = seen }
+            announce()
+        }
+    }
+
     /// Reads a prefix and watches it until the watch ends.
-    private func follow(_ prefix: String, _ decode: ([UInt8]) -> [HostRecord]) async throws {
+    private func follow(_ prefix: String, _ client: EtcdClient, _ decode: ([UInt8]) -> [HostRecord]) async throws {
         let answer = try await client.get(.prefix(prefix))
         var records = Dictionary(answer.kvs.map { ($0.keyText, decode($0.value)) }) { first, _ in first }
         deliver(records, of: prefix)
@@ -107,6 +160,10 @@ final class PeerExchange: Sendable {
 
     private func deliver(_ records: [String: [HostRecord]], of prefix: String) {
         state.withLock { $0.seen[prefix] = records }
+        announce()
+    }
+
+    private func announce() {
         var one: UInt64 = 1
         _ = write(news, &one, 8)
     }

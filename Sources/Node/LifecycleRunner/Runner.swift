@@ -37,7 +37,7 @@ final class Runner {
         mounts = plan.mounts
         if !deletes { try surroundings.mount(mounts) }
         exchange =
-            deletes ? nil : try PeerExchange(machine.record, containers: plan.containers, at: surroundings.endpoints)
+            deletes ? nil : try PeerExchange(machine.record, containers: plan.containers, in: surroundings)
     }
 
     /// Returns the exit code.

@@ -11,6 +11,12 @@ public struct AgentConfiguration: Sendable {
     public var dataDirectory: String
     /// Members of the store.
     public var endpoints: [EtcdEndpoint]
+    /// The TLS settings and the user for the store. Components get none of them.
+    package var access = EtcdAccess()
+    /// The endpoints that components are told; nil for those of the agent.
+    package var componentEndpoints: [EtcdEndpoint]?
+    /// The absolute path of the authorities that sign the store's certificates, for components; nil if it is not known.
+    package var storeAuthorities: String?
     /// Whether the client also uses the other members that the endpoints announce.
     public var followsMembers = true
     /// The path of the program `gulp-guard`.
@@ -75,7 +81,7 @@ public struct AgentConfiguration: Sendable {
         if !dataDirectory.hasPrefix("/") {
             throw AgentError("the agent's data directory \"\(dataDirectory)\" must be an absolute path")
         }
-        if access(guardExecutable, X_OK) != 0 {
+        if Glibc.access(guardExecutable, X_OK) != 0 {
             throw AgentError(
                 "there is no program at \(guardExecutable): install gulp-guard beside gulpd, or say where it is")
         }

@@ -31,6 +31,8 @@ package struct PreparedRun: Sendable {
     package var bindings: String?
     /// The store, as the node reaches it.
     package var endpoints: [EtcdEndpoint] = []
+    /// The file of the authorities that sign the store's certificates.
+    package var storeAuthorities: String?
 
     package init(_ key: RunKey, _ component: ComponentSpecification, in data: DataDirectory) {
         self.key = key
@@ -43,7 +45,8 @@ package struct PreparedRun: Sendable {
     /// ports or endpoints changes those fields in a copy first.
     package var environment: [String: String] {
         var all = variables
-        all["MEGAM_ENDPOINTS"] = endpoints.map { "http://\($0)" }.joined(separator: ",")
+        all["MEGAM_ENDPOINTS"] = endpoints.map(\.url).joined(separator: ",")
+        all["MEGAM_STORE_CACERT"] = endpoints.contains(where: \.usesTLS) ? storeAuthorities : nil
         all["MEGAM_OUTPUTS"] = outputs
         all["MEGAM_FILES"] = files
         all["MEGAM_BINDINGS"] = bindings

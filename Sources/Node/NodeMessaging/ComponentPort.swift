@@ -8,7 +8,7 @@ import NIOPosix
 import NodeKit
 import Synchronization
 
-/// Serves `/KEY/ASSEMBLY/queues` and `/KEY/ASSEMBLY/events` to the node's components.
+/// Serves `queues`, `events` and `lifecycle` under `/KEY/ASSEMBLY/` to the node's components.
 ///
 /// Runs outlive the agent with these URLs in their environment, so the port and the keys' secret are saved.
 final class ComponentPort: Sendable {
@@ -108,6 +108,8 @@ final class ComponentPort: Sendable {
                 .answer(rest)
         case "events" where rest.isEmpty:
             return try await EventRoutes.answer(request, assembly: assembly, context.client)
+        case "lifecycle":
+            return try await LifecycleRoutes(client: context.client, assembly: assembly).answer(request, rest)
         default: throw WebReply(404, error: "use the URL in MEGAM_QUEUES or MEGAM_EVENTS")
         }
     }

@@ -57,14 +57,21 @@ public actor LiveView {
 
     /// Follows the store until the task is cancelled.
     public func run() async {
+        var lastRefusal: EtcdError?
         while !Task.isCancelled {
             do {
                 try await readAll()
                 try await follow()
             } catch let error as EtcdError where error.reason != .compacted && !Task.isCancelled {
-                if isStoreThere == true { logger.warning("the store is unreachable: \(error.message)") }
+                if error.isAccessRefused, lastRefusal != error {
+                    logger.warning("the store does not let the gateway in: \(error.message)")
+                } else if isStoreThere == true {
+                    logger.warning("the store is unreachable: \(error.message)")
+                }
+                lastRefusal = error.isAccessRefused ? error : nil
                 isStoreThere = false
                 failWaiters(error.message)
+                if error.isAccessRefused { try? await Task.sleep(for: .seconds(1)) }
             } catch {
                 logger.debug("the view of the store starts over: \(error)")
             }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AssemblyFile
+import StoreFlags
 
 /// The command line's root: what all commands share.
 struct Megam: ParsableCommand {
@@ -31,18 +32,24 @@ struct Megam: ParsableCommand {
 
     @OptionGroup var global: GlobalOptions
 
-    /// Throws for a word that stands where a command should and is none, which the parser would call unexpected, or, after
-    /// `help`, pass over.
-    static func checkCommand(_ arguments: [String]) throws {
+    /// Returns the arguments before `--` that are neither flags nor the values of global flags.
+    static func words(in arguments: [String]) -> [String] {
         var words: [String] = []
         var rest = arguments[...]
         while let word = rest.popFirst(), word != "--" {
             if !word.hasPrefix("-") {
                 words.append(word)
-            } else if ["--endpoints", "-o", "--output", "--timeout"].contains(word) {
+            } else if GlobalOptions.withValues.contains(word) {
                 _ = rest.popFirst()
             }
         }
+        return words
+    }
+
+    /// Throws for a word that stands where a command should and is none, which the parser would call unexpected, or, after
+    /// `help`, pass over.
+    static func checkCommand(_ arguments: [String]) throws {
+        var words = words(in: arguments)
         if words.first == "help" { words.removeFirst() }
         var command: any ParsableCommand.Type = Megam.self
         var path = "megam"
@@ -67,7 +74,7 @@ struct Megam: ParsableCommand {
 struct GlobalOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Members of the store, host:port with commas between (default: $MEGAM_ENDPOINTS, else the gateway of megam login, else 127.0.0.1:2379).",
+            "Members of the store, host:port or URLs with commas between (default: $MEGAM_ENDPOINTS, else the gateway of megam login, else 127.0.0.1:2379).",
             valueName: "host:port,…"))
     var endpoints: String?
 
@@ -78,6 +85,19 @@ struct GlobalOptions: ParsableArguments {
 
     @Option(help: "How long to wait for the store or the gateway (default: 10s).", transform: duration)
     var timeout: Duration = .seconds(10)
+
+    @OptionGroup(title: "TLS and logins of the store")
+    var store: StoreFlags<StoreFlagSpelling>
+
+    /// The flags whose value may be the next argument.
+    static let withValues = ["--endpoints", "-o", "--output", "--timeout"] + StoreFlags<StoreFlagSpelling>.withValues
+
+    /// Refuses the store's flags in a command that goes to a gateway, where they would not do what they say.
+    func requireNoStoreFlags() throws {
+        guard let flag = store.firstGiven else { return }
+        throw CommandFailure(
+            .usage, "\(flag) is for the store, but this command goes to a gateway; remove it, or use --endpoints")
+    }
 }
 
 /// How results are written.

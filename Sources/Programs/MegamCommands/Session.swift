@@ -4,6 +4,7 @@ import EtcdClient
 import Foundation
 import GatewayClient
 import Operations
+import StoreFlags
 import Synchronization
 
 /// A command that works on the store, directly or through a gateway.
@@ -27,12 +28,18 @@ struct Session: Sendable {
         destination = try Destination(options, environment)
         switch destination {
         case .gateway(let gateway):
+            try options.requireNoStoreFlags()
             cluster = gateway.cluster { console.complain(printable($0)) }
             isStoreLocal = false
         case .store(let endpoints):
             var clientOptions = EtcdClientOptions.followingMembers
             clientOptions.requestTimeout = options.timeout
             clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
+            let access = try options.store.access(environment: environment, prefix: "MEGAM_STORE_") {
+                // Standard input may carry a secret or a message for the command.
+                isatty(STDIN_FILENO) == 1 ? try? console.ask("Password", isSecret: true) : nil
+            }
+            access.apply(to: &clientOptions, endpoints: endpoints.compactMap { try? EtcdEndpoint($0) })
             do {
                 let client = try EtcdClient(endpoints: endpoints, options: clientOptions)
                 cluster = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }

@@ -3,6 +3,7 @@ import Engine
 import EtcdClient
 import Foundation
 import GoValues
+import StoreFlags
 
 /// The engine as a process, until SIGTERM or SIGINT. Its exit code is 0 after a signal, 1 when it could not go on, and 2
 /// for flags that cannot be used.
@@ -45,6 +46,9 @@ package struct Megamd: ParsableCommand {
     @Option(help: ArgumentHelp("debug, info, warn or error.", valueName: "level"))
     package var logLevel = LogLevel.info
 
+    @OptionGroup(title: "TLS and logins of the store")
+    var store: StoreFlags<EtcdctlNames>
+
     package enum LogLevel: String, ExpressibleByArgument, CaseIterable { case debug, info, warn, error }
 
     package init() {}
@@ -61,6 +65,7 @@ package struct Megamd: ParsableCommand {
         }
         guard !parsed.isEmpty else { throw ValidationError("--endpoints must name at least one member, as host:port") }
         var configuration = EngineConfiguration(name: name, endpoints: parsed)
+        configuration.access = try store.access(environment: ProcessInfo.processInfo.environment, prefix: "MEGAMD_")
         configuration.leaseTTL = try duration("--lease-ttl", leaseTTL, .seconds(1) ... .seconds(3_600))
         configuration.nodeGrace = try duration("--node-grace", nodeGrace, .zero ... .seconds(3_600))
         if let text = stableFor ?? ProcessInfo.processInfo.environment["MEGAMD_STABLE_FOR"] {
@@ -72,7 +77,9 @@ package struct Megamd: ParsableCommand {
 
     package func metricsAddress() throws -> EtcdEndpoint? {
         guard let metricsListen else { return nil }
-        guard !metricsListen.hasPrefix(":"), let address = try? EtcdEndpoint(metricsListen) else {
+        guard !metricsListen.hasPrefix(":"), let address = try? EtcdEndpoint(metricsListen), !address.usesTLS,
+            address.socketPath == nil
+        else {
             throw ValidationError("--metrics-listen \(metricsListen): write a host and a port, as 127.0.0.1:9020")
         }
         return address

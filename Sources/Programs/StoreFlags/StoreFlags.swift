@@ -68,7 +68,9 @@ package struct StoreFlags<Names: StoreFlagNames>: ParsableArguments, Sendable {
     private static func name(_ flag: EtcdAccess.Flag) -> NameSpecification { .customLong(Names.name(of: flag)) }
 
     private static func help(_ flag: EtcdAccess.Flag, _ value: String?) -> ArgumentHelp {
-        ArgumentHelp(flag.help.prefix(1).uppercased() + flag.help.dropFirst() + ".", valueName: value)
+        ArgumentHelp(
+            flag.help.prefix(1).uppercased() + flag.help.dropFirst() + ". (default: $ETCDCTL_\(flag.variable))",
+            valueName: value)
     }
 }
 

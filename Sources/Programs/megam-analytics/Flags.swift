@@ -6,6 +6,7 @@ import Foundation
 import HostPort
 import Logging
 import REST
+import StoreFlags
 import TimeText
 
 /// The command line of megam-analytics.
@@ -45,6 +46,9 @@ struct Flags: ParsableCommand {
     @Option(help: .init("debug, info, warn or error.", valueName: "level"))
     var logLevel = "info"
 
+    @OptionGroup(title: "TLS and logins of the store")
+    var store: StoreFlags<EtcdctlNames>
+
     @OptionGroup(title: "Ganglia") var ganglia: GangliaFlags
 }
 
@@ -52,6 +56,7 @@ struct Flags: ParsableCommand {
 struct Settings {
     let listen: HostAndPort
     let endpoints: [EtcdEndpoint]
+    let access: EtcdAccess
     let retention: Retention
     let searchTime: Duration
     let logLevel: Logger.Level
@@ -64,6 +69,7 @@ struct Settings {
         endpoints = try flags.endpoints.components(separatedBy: ",").map {
             try readFlag("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
         }
+        access = try flags.store.access(environment: ProcessInfo.processInfo.environment, prefix: "MEGAM_ANALYTICS_")
         _ = try readFlag("data-dir", flags.dataDir, "a directory") { $0.first }
         let bytes = try readFlag("keep-size", flags.keepSize, "a size of at least 16MiB, as 4GiB") {
             (try? Quantity.bytes($0)).flatMap { $0 >= Retention.leastBytes ? $0 : nil }

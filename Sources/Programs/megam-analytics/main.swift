@@ -46,6 +46,7 @@ do {
     let logger = StandardLog.logger(label: "megam-analytics", level: settings.logLevel)
     var options = EtcdClientOptions.ofPlatform(followsMembers: true)
     options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
+    settings.access.apply(to: &options, endpoints: settings.endpoints)
     let store = try EtcdClient(endpoints: settings.endpoints, options: options)
     if flags.retire {
         if try await Analytics.retire(from: store) { exit(ServiceProcess.show("the cluster has no analytics now\n")) }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import StoreFlags
 
 /// The flags as they were typed. ``Settings`` adds the environment and the defaults.
 struct Flags: ParsableArguments {
@@ -40,4 +41,7 @@ struct Flags: ParsableArguments {
 
     @Option(help: .init("debug (every request), info, warn or error. (default: info)", valueName: "level"))
     var logLevel: String?
+
+    @OptionGroup(title: "TLS and logins of the store")
+    var store: StoreFlags<EtcdctlNames>
 }

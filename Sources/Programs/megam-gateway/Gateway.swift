@@ -14,6 +14,7 @@ func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
     var parts = Parts()
     var options = EtcdClientOptions.followingMembers
     options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
+    try settings.storeAccess().apply(to: &options, endpoints: settings.endpoints)
     let client = try EtcdClient(endpoints: settings.endpoints, options: options)
 
     // People and their credentials.

@@ -6,6 +6,7 @@ import HostPort
 import Logging
 import REST
 import RESTServer
+import StoreFlags
 
 /// The checked values of the flags, of their variables in the environment, or the defaults.
 struct Settings: Sendable {
@@ -19,6 +20,7 @@ struct Settings: Sendable {
     let pageDirectory: String?
     let logLevel: Logger.Level
     private let allowsPlainHTTP: Bool
+    private let store: StoreFlags<EtcdctlNames>
 
     init(_ flags: Flags) throws {
         let listen = Given("listen", flags.listen)
@@ -39,12 +41,18 @@ struct Settings: Sendable {
         endpoints = try Given("endpoints", flags.endpoints).list(or: Self.defaultEndpoints, "HOST:PORT") {
             try? EtcdEndpoint($0)
         }
+        store = flags.store
         database = Given("database", flags.database).text ?? Self.defaultDatabase
         pageDirectory = Given("page-dir", flags.pageDir).text
         let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]
         logLevel = try Given("log-level", flags.logLevel).value(or: "info", "debug, info, warn or error") { levels[$0] }
         allowsPlainHTTP = try Given("insecure-http", flags.insecureHTTP ? "true" : nil)
             .value(or: "false", "true or false") { Bool($0) }
+    }
+
+    /// Reads the TLS settings and the user for the store. The commands that use only the database do not need their files.
+    func storeAccess() throws -> EtcdAccess {
+        try store.access(environment: ProcessInfo.processInfo.environment, prefix: "MEGAM_GATEWAY_")
     }
 
     /// The URL for links that are made without a request.

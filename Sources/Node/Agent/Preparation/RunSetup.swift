@@ -28,7 +28,8 @@ struct RunSetup: Sendable {
             else { throw AgentError(cannot: "set the rights of", folder) }
             run.bindings = bindingsFile(key)
         }
-        run.endpoints = configuration.endpoints
+        run.endpoints = configuration.componentEndpoints ?? configuration.endpoints
+        run.storeAuthorities = configuration.storeAuthorities
         let ours = [
             "MEGAM_ASSEMBLY": key.instance.assembly, "MEGAM_COMPONENT": key.instance.component,
             "MEGAM_INSTANCE": "\(key.instance)", "MEGAM_INDEX": "\(key.instance.index)",

@@ -49,6 +49,7 @@ struct LoginCommand: LoginChange {
     }
 
     func run(_ environment: [String: String], _ console: any Console) async throws {
+        try global.requireNoStoreFlags()
         let address = try GatewayAddress(url, from: "megam login")
         guard let file = LoginFile(environment) else {
             throw CommandFailure(.usage, "there is no place to save the login; set HOME or XDG_CONFIG_HOME")

@@ -56,7 +56,7 @@ struct SearchCommand: StoreCommand {
     static func protectingExclusions(in arguments: [String]) -> [String] {
         let head = arguments.prefix { $0 != "--" }
         let globalValues = Set(
-            head.indices.filter { ["--endpoints", "-o", "--output", "--timeout"].contains(head[$0]) }.map { $0 + 1 })
+            head.indices.filter { GlobalOptions.withValues.contains(head[$0]) }.map { $0 + 1 })
         guard let command = head.indices.first(where: { !head[$0].hasPrefix("-") && !globalValues.contains($0) }),
             head[command] == configuration.commandName
         else { return arguments }
