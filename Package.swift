@@ -155,10 +155,11 @@ addWing(
         .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus"] + nio),
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
+        .testTarget(name: "TLSTests", dependencies: ["FuzzTargets", "SeededRandom", "TLS"] + nio + embeddedNIO),
         .testTarget(name: "WebClientTests", dependencies: ["WebClient"]),
         .testTarget(name: "HTTPWireTests", dependencies: ["HTTPWire"]),
         .testTarget(
-            name: "GRPCTests", dependencies: ["GzipCoding", "HTTPWire", "GRPC", "CNghttp2", "FuzzTargets"] + nio),
+            name: "GRPCTests", dependencies: ["GzipCoding", "HTTPWire", "GRPC", "CNghttp2", "FuzzTargets", "TLS"] + nio),
     ])
 
 addWing(
@@ -199,7 +200,7 @@ addWing(
             name: "MemberRuntime",
             dependencies: [
                 "ByteCoding", "HostPort", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "GulpdFlags",
-                "StoreWire",
+                "StoreWire", "TLS",
                 "Logins", "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
         .target(
@@ -209,7 +210,7 @@ addWing(
         .testTarget(name: "StorageTests", dependencies: ["SeededRandom", "Storage", "storage-reader"]),
         .testTarget(name: "SnapshotsTests", dependencies: ["SeededRandom", "Snapshots"]),
         .testTarget(name: "BackupsTests", dependencies: ["Backups"]),
-        .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "Transport"]),
+        .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "TLS", "Transport"]),
         .testTarget(name: "StateTransferTests", dependencies: ["StateTransfer"]),
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime", "SeededRandom"] + nio),
@@ -551,6 +552,7 @@ package.targets += [
         name: "FuzzTargets",
         dependencies: [
             "GzipCoding", "Logins", "SeededRandom", "GRPC", "Transport", "Server", "Storage", "Replica", "EtcdAPI",
+            "COpenSSL", "TLS",
         ]
             + nio
             + embeddedNIO,
