@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import os
 import re
 import subprocess
 import urllib.request
@@ -11,7 +12,7 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
-from harness import READY, Member, current_etcd_program, free_ports, wait_until
+from harness import READY, Member, Server, current_etcd_program, free_ports, wait_until
 
 pytestmark = pytest.mark.gulpd_only("3.5.1 lacks many of these flags")
 
@@ -297,3 +298,15 @@ def test_the_log_goes_to_a_rotated_file_in_columns(make_cluster, processes):
     assert text == member.log
     assert re.search(rf"^\d{{4}}-\S+\tinfo\t\S+\t{READY}", text, re.MULTILINE)
     assert text.endswith("\tstopped\n")
+
+
+@pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release")
+@pytest.mark.needs_root("the first release serves clients only as root")
+def test_the_cluster_is_3_5_until_its_last_member_is_upgraded(make_cluster, server):
+    members = make_cluster(3, server=Server(os.environ["GULPD_RELEASED"], "gulpd")).start().members
+    for member, expected in zip(members, ["3.5.0", "3.5.0", "3.6.0"]):
+        member.stop()
+        member.server = server
+        member.start().wait_ready()
+        versions = {"etcdserver": "3.6.14", "etcdcluster": expected}
+        wait_until(lambda own=member, wanted=versions: json.loads(own.http("/version")[1]) == wanted, 30, str(versions))

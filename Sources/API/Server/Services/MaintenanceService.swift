@@ -46,6 +46,9 @@ final class MaintenanceService: APIService {
         var response = Etcdserverpb_StatusResponse()
         response.header = calls.header(revision: status.revision).message
         response.version = VersionText.etcd
+        response.storageVersion = status.etcdClusterVersion
+        response.downgradeInfo = Etcdserverpb_DowngradeInfo()
+        response.dbSizeQuota = calls.member.quota.limit ?? 0
         response.dbSize = status.databaseBytes
         response.dbSizeInUse = status.databaseBytesInUse
         response.leader = status.leadership.leader.rawValue

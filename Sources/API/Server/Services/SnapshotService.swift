@@ -118,10 +118,11 @@ private final class SnapshotStream: Sendable {
     }
 
     private func send(_ part: [UInt8], remainingBytes: Int, _ header: ResponseHeader) throws {
-        // SnapshotResponse { header 1, remaining_bytes 2, blob 3 }
+        // SnapshotResponse { header 1, remaining_bytes 2, blob 3, version 4 }
         let message = BulkMessage { buffer in
             if remainingBytes > 0 { buffer.writeVarintField(2, UInt64(remainingBytes)) }
             buffer.writeBytesField(3, part)
+            buffer.writeBytesField(4, Array(VersionText.snapshot.utf8))
         }
         guard drained.wait(atMost: .seconds(Self.longestStallSeconds)) else {
             throw GRPCStatus(.aborted, "the client took no part of the snapshot for \(Self.longestStallSeconds) s")
