@@ -3,7 +3,7 @@
 # neither the network nor the package database, when nothing is missing.
 #
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
-#   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
+#   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
 #   cluster/install-deps.sh long       as `test`, and Django, Celery and gunicorn for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
@@ -139,6 +139,21 @@ unpack_current_etcd() {
     rm -r "$folder.part"
 }
 
+# promtool tests the alert rules. It is unpacked, because the installed package would start a Prometheus on all addresses.
+unpack_promtool() {
+    local folder=.build-promtool
+    [ ! -x $folder/promtool ] || return 0
+    echo "unpacking promtool into $folder"
+    [ -n "$(apt-cache madison prometheus)" ] || as_root apt-get -qq -o Acquire::Retries=3 update || true
+    rm -rf $folder
+    mkdir -p $folder/part
+    (cd $folder/part && apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User="$(id -un)" download prometheus) ||
+        die "apt-get could not download prometheus"
+    dpkg-deb --extract $folder/part/*.deb $folder/part/content
+    mv $folder/part/content/usr/bin/promtool $folder/
+    rm -r $folder/part
+}
+
 # A Debian without a toolchain, for Tests/Packages: what a VM has, what gulp's packages depend on, and python3 for the sample. The stamp is
 # the list that it was made from; it is written last.
 install_debian() {
@@ -175,6 +190,7 @@ if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
     unpack_current_etcd
+    unpack_promtool
 fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then

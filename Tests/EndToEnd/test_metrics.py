@@ -9,7 +9,7 @@ import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from gateway import b64
-from harness import wait_until
+from harness import current_etcd, wait_until
 
 key = b64("key")
 
@@ -30,6 +30,12 @@ def page(member):
             name, labels, value = re.fullmatch(r"([a-z_0-9]+)(?:\{(.*)\})? (\S+)", line).groups()
             samples[name, frozenset((labels or "").split(","))] = float(value)
     return samples, heads
+
+
+@pytest.fixture
+def reference():
+    """Some families came after etcd 3.5.1."""
+    return current_etcd()
 
 
 def test_names_kinds_and_words_are_etcds(pair):
@@ -56,6 +62,13 @@ def test_labels_and_buckets_are_etcds(pair):
         "etcd_mvcc_hash_duration_seconds": 16,
         "etcd_mvcc_hash_rev_duration_seconds": 16,
         "etcd_server_apply_duration_seconds": 21,
+        "etcd_debugging_lease_ttl_total": 25,
+        "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds": 14,
+        "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds": 15,
+        "etcd_debugging_snap_save_total_duration_seconds": 15,
+        "etcd_disk_backend_snapshot_duration_seconds": 18,
+        "etcd_disk_wal_write_duration_seconds": 15,
+        "etcd_snap_db_save_total_duration_seconds": 11,
     }
 
 

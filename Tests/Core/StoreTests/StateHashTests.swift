@@ -68,12 +68,14 @@ import Testing
         var expected: [Int64: HashKVResult] = [:]
         for _ in 0..<120 {
             let next = command(&random, store)
-            if case .compact(let compact) = next, compact.revision > max(0, store.compactedRevision) {
+            if case .compact(let compact) = next, compact.revision > max(0, store.compactedRevision),
+                try !store.all(revision: compact.revision).isEmpty
+            {
                 expected[compact.revision] = try store.hashKV(revision: compact.revision).get()
             }
             _ = try store.apply(next)
             store.history.commit()
-            for span in store.untouchedCompactions where span.revision > 0 {
+            for span in store.untouchedCompactions where expected[span.revision] != nil {
                 let result = try store.view().hashKV(before: span)
                 #expect(result.hash == expected[span.revision]?.hash)
                 #expect(result.compactedRevision == expected[span.revision]?.compactedRevision)

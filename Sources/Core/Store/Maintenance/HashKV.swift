@@ -28,13 +28,14 @@ struct RowChecksum {
 }
 
 extension StoreView {
-    /// The answer that HashKV gave for a compaction's revision just before that compaction.
+    /// The answer that HashKV gave for a compaction's revision just before that compaction. As in etcd, it can
+    /// differ from that answer if the revision has deleted the last key.
     /// - Parameters:
     ///   - span: one of the store's `untouchedCompactions` when this view was made.
     ///   - checkCancellation: is called for each row, and may throw to end the work.
     public func hashKV(before span: CompactionSpan, checkCancellation: () throws -> Void = {}) throws -> HashKVResult {
         let earlier = RangeRead(index: read.index, currentRevision: revision, compactedRevision: span.previous)
-        return try earlier.hashKV(span.revision) { first, last, body in
+        return try earlier.hashKV(span.revision, isOfCompaction: true) { first, last, body in
             try history.scan(from: first, through: last) { row, tombstone, record in
                 try checkCancellation()
                 return try body(row, tombstone, record)
@@ -48,8 +49,9 @@ extension RangeRead {
     /// A row's key is its main revision, `_`, its sub revision and, for a deletion, `t`. Of the rows that a compaction covers, only
     /// those count that are their key's state at `revision`; if no key lives at `revision`, the keys' states at the compaction count.
     /// How far the removal of the others has come makes no difference, so that members can be compared at any time.
+    /// - Parameter isOfCompaction: etcd's compaction keeps a deletion at its very revision, and takes that for a living key.
     func hashKV(
-        _ revision: Int64,
+        _ revision: Int64, isOfCompaction: Bool = false,
         _ scan: (Revision, Revision, (Revision, Bool, UnsafeRawBufferPointer) throws -> Bool) throws -> Void
     ) throws -> Result<HashKVResult, StoreError> {
         if let error = Self.check(revision, current: currentRevision, compacted: compactedRevision) {
@@ -59,7 +61,7 @@ extension RangeRead {
         let target = revision == 0 ? currentRevision : max(0, revision)
         var anyLives = false
         index.visit(KeyRange(key: [], rangeEnd: [0])) { _, entry in
-            anyLives = entry.newest(atOrBelow: target).map { !$0.isTombstone } ?? false
+            anyLives = entry.newest(atOrBelow: target).map { !$0.isTombstone || isOfCompaction && $0.main == target } ?? false
             return !anyLives
         }
         var checksum = RowChecksum()

@@ -1,0 +1,93 @@
+"""Every family of etcd 3.5.16 is served with real values, or docs/operating.md says why it has no meaning here."""
+
+import fnmatch
+import re
+import time
+from collections.abc import Callable
+
+import pytest
+from discovery_harness import run
+from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
+from harness import ROOT, Cluster, Member, Server, built, current_etcd, free_ports, wait_until
+from snapshots import metric, put, save
+
+pytestmark = pytest.mark.gulpd_only("it compares gulpd with etcd")
+
+MakeCluster = Callable[..., Cluster]
+
+
+@pytest.fixture
+def reference() -> Server:
+    return current_etcd()
+
+
+def families(member: Member) -> set[str]:
+    return set(re.findall(r"^# TYPE (\S+)", member.http("/metrics")[1], re.MULTILINE))
+
+
+def test_each_family_is_served_or_documented_with_a_reason(pair: list) -> None:
+    for gateway in pair:
+        put(gateway.member, b"key")
+    ours, theirs = (families(gateway.member) for gateway in pair)
+    table = (ROOT / "docs/operating.md").read_text().split("These families of etcd are not served:")[1].split("\n\n")[1]
+    rows = [row.strip("| ").split(" | ") for row in table.splitlines()[2:]]
+    patterns = [pattern for names, reason in rows if reason for pattern in re.findall(r"`(.*?)`", names)]
+    assert all(fnmatch.filter(theirs, pattern) for pattern in patterns)
+    assert theirs - ours == {name for pattern in patterns for name in fnmatch.filter(theirs, pattern)}
+
+
+def test_puts_leases_and_compactions_count_as_in_etcd(pair: list) -> None:
+    members = [gateway.member for gateway in pair]
+    for member in members:
+        for value in (b"1", b"22", b"333"):
+            revision = put(member, b"key", value)
+        for ttl in (60, 64, 65, 2_000_000):
+            rpc_pb2_grpc.LeaseStub(member.channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=ttl), timeout=30)
+        member.kv.Compact(rpc_pb2.CompactionRequest(revision=revision, physical=True), timeout=30)
+        save(built("gulpctl"), member, f"{member.name}.db")
+    for name, expected in {
+        "etcd_debugging_auth_revision": 1,
+        "etcd_debugging_mvcc_total_put_size_in_bytes": 15,
+        "etcd_debugging_mvcc_db_compaction_keys_total": 2,
+        "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count": 1,
+        "etcd_debugging_lease_ttl_total_sum": 2_000_189,
+        r'etcd_debugging_lease_ttl_total_bucket\{le="64"\}': 2,
+        r'etcd_debugging_lease_ttl_total_bucket\{le="2.097152e\+06"\}': 4,
+        "etcd_disk_backend_snapshot_duration_seconds_count": 1,
+    }.items():
+        for member in members:
+            wait_until(lambda: metric(member, name) == expected, 20, f"{name} of {member.name} to be {expected}")
+    ours = members[0]
+    assert abs(metric(ours, "etcd_debugging_mvcc_db_compaction_last") - time.time()) < 600
+    assert metric(ours, "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds_count") >= 1
+    assert 0 < metric(ours, "etcd_disk_wal_write_duration_seconds_sum") < metric(ours, "etcd_disk_wal_fsync_duration_seconds_sum")
+
+
+def test_a_stalled_client_shows_as_a_slow_watcher_and_an_open_read(make_cluster: MakeCluster) -> None:
+    member = make_cluster(1).start().members[0]
+    slow, reading = "etcd_debugging_mvcc_slow_watcher_total", "etcd_mvcc_db_open_read_transactions"
+    watch = rpc_pb2_grpc.WatchStub(member.channel).Watch(iter([rpc_pb2.WatchRequest(create_request={"key": b"key"})]))
+    assert next(watch).created and metric(member, slow) == metric(member, reading) == 0
+    wait_until(lambda: put(member, b"key", bytes(1 << 20)) and metric(member, slow) == 1, 60, "the watch to be paused")
+    snapshot = member.maintenance.Snapshot(rpc_pb2.SnapshotRequest())
+    wait_until(lambda: metric(member, reading) == 1, 30, "the snapshot's view")
+    for call in (watch, snapshot):
+        call.cancel()
+    wait_until(lambda: metric(member, slow) == metric(member, reading) == 0, 30, "both to be released")
+
+
+def test_a_promotion_and_a_received_state_are_counted(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(1, flags=["--snapshot-count=2"]).start()
+    leader = cluster.members[0]
+    client, peer = free_ports(2)
+    url = f"http://127.0.0.1:{peer}"
+    learner = Member(leader.server, leader.processes, "m2", client, peer, leader.data.parent / "m2", f"{leader.cluster},m2={url}")
+    learner.flags = ["--initial-cluster-state=existing"]
+    control = [built("gulpctl"), f"--endpoints={leader.endpoint}", "--command-timeout=30s", "member"]
+    run(*control, "add", "m2", "--learner", f"--peer-urls={url}")
+    learner.start().wait_ready(60)
+    assert metric(leader, "etcd_server_learner_promote_successes") == 0
+    run(*control, "promote", "m2")
+    assert [metric(member, "etcd_server_learner_promote_successes") for member in (leader, learner)] == [1, 0]
+    assert metric(learner, "etcd_snap_db_save_total_duration_seconds_count") == 1
+    wait_until(lambda: metric(leader, "etcd_debugging_snap_save_total_duration_seconds_count") > 0, 30, "a flush")
