@@ -82,6 +82,30 @@ groups:
           summary: "{{ $labels.instance }} has tried in vain to write a backup."
           description: Its log has the reason. Check the space and the permissions of --backup-dir.
 
+  - name: gulpd-security
+    rules:
+      - alert: GulpdCertificateExpires
+        expr: gulpd_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.listener }} certificate of {{ $labels.instance }} expires within 14 days."
+          description: Replace its files. gulpd reads them again without a restart.
+      - alert: GulpdRejectsPeers
+        expr: rate(gulpd_tls_rejected_connections_total{listener="peer"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps rejecting connections on its peer port."
+          description: Its log has the address and the reason, under `rejected connection`.
+      - alert: GulpdLoginsFail
+        expr: sum by (job) (rate(gulpd_logins_total{outcome="refused"}[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than one login a second has a wrong name or password.
+          description: Look for a client with an old password, or for somebody who guesses.
+
   - name: gulpd-resources
     rules:
       - alert: GulpdSlowDisk

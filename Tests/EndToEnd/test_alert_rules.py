@@ -7,6 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Cluster, wait_until
 
@@ -46,6 +47,9 @@ def cases(healthy: bool) -> dict[str, dict[str, str]]:
         # A quota of 0 means that there is none.
         "GulpdStoreNearlyFull": {"etcd_mvcc_db_total_size_in_bytes": "90x30", "etcd_server_quota_backend_bytes": either("0x30", "100x30")},
         "GulpdBackupsFail": {"gulpd_backup_failures_total": "0+1x30", "gulpd_backups_total": either("3x20 4x9", "3x30")},
+        "GulpdCertificateExpires": {"gulpd_tls_certificate_expiry_timestamp_seconds": either("1300000x30", "1200000x30")},
+        "GulpdRejectsPeers": {f'gulpd_tls_rejected_connections_total{{listener="{either("client", "peer")}"}}': "0+1x30"},
+        "GulpdLoginsFail": {'gulpd_logins_total{outcome="refused"}': either("0+50x30", "0+70x30")},
         "GulpdSlowDisk": slow("etcd_disk_wal_fsync_duration_seconds", healthy),
         "GulpdSlowLink": slow("etcd_network_peer_round_trip_time_seconds", healthy),
         "GulpdFewFileDescriptors": {
@@ -92,7 +96,7 @@ def test_each_rule_fires_for_its_fault_and_not_short_of_it(tmp_path: Path) -> No
 
 
 def test_a_member_serves_every_series_and_label_of_the_rules(make_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
-    cluster = make_cluster(2)
+    cluster = make_cluster(2).secure(Authority(tmp_path / "authority"), clients=False)
     for member in cluster.members:
         member.flags.append(f"--backup-dir={tmp_path / member.name}")
     leader = cluster.start().leader()

@@ -4,11 +4,14 @@ import contextlib
 import json
 import threading
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import grpc
 import pytest
+from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
 from harness import Cluster, Member, built, wait_until
+from logins import QUICK_HASHES, b64, enable_logins
 from snapshots import founder_flags, metric, put, save, snapshot
 from tampering import replace_value
 from writers import Writers
@@ -94,6 +97,20 @@ def test_without_self_repair_a_follower_that_differs_at_its_start_stays_out(make
     remove = sound.channel.unary_unary("/etcdserverpb.Cluster/MemberRemove")
     remove(rpc_pb2.MemberRemoveRequest(ID=old).SerializeToString(), timeout=30)
     wait_until(lambda: alarms(sound) == [], 30, "the alarm to be cleared")
+
+
+@pytest.mark.long
+def test_a_follower_is_found_and_rebuilt_with_tls_and_logins_on(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    authority = Authority(tmp_path / "authority")
+    cluster = make_cluster(3, flags=QUICK_HASHES).secure(authority).start()
+    sound, other, corrupt = cluster.members
+    old = tamper(cluster, corrupt)
+    root = enable_logins(sound, authority.anonymous.ssl_context())
+    corrupt.start()
+    wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, 120, "the rebuild")
+    assert (corrupt.data / f"set-aside/{old:x}").exists()
+    assert root.at(corrupt).log_in("root").do("kv/range", key="key")["kvs"][0]["value"] == b64(RIGHT.decode())
+    wait_until(lambda: "alarms" not in root.do("maintenance/alarm"), 30, "the alarm to be cleared")
 
 
 def test_without_a_quorum_that_agrees_nobody_is_blamed(make_cluster: MakeCluster) -> None:

@@ -2,13 +2,17 @@
 
 import fnmatch
 import re
+import socket
 import time
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
+from certificates import DAY, Authority
 from discovery_harness import run
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import ROOT, Cluster, Member, Server, built, current_etcd, free_ports, wait_until
+from logins import BAD_LOGIN, QUICK_HASHES, enable_logins
 from snapshots import metric, put, save
 
 pytestmark = pytest.mark.gulpd_only("it compares gulpd with etcd")
@@ -91,3 +95,27 @@ def test_a_promotion_and_a_received_state_are_counted(make_cluster: MakeCluster)
     assert [metric(member, "etcd_server_learner_promote_successes") for member in (leader, learner)] == [1, 0]
     assert metric(learner, "etcd_snap_db_save_total_duration_seconds_count") == 1
     wait_until(lambda: metric(leader, "etcd_debugging_snap_save_total_duration_seconds_count") > 0, 30, "a flush")
+
+
+def test_certificates_handshakes_and_logins_are_reported(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    authority = Authority(tmp_path / "authority")
+    member = make_cluster(1, flags=QUICK_HASHES).secure(authority, clients=False).start().members[0]
+
+    def days_left() -> int:
+        return round((metric(member, r'gulpd_tls_certificate_expiry_timestamp_seconds\{listener="peer"\}') - time.time()) / DAY)
+
+    assert days_left() == 30
+    renewed = authority.issue(member.name, days=(-1, 90))
+    files = dict(flag.split("=", 1) for flag in member.flags if "=" in flag)
+    renewed.key.replace(files["--peer-key-file"])
+    renewed.cert.replace(files["--peer-cert-file"])
+    wait_until(lambda: days_left() == 90, 30, "the renewal to show without a handshake")
+
+    with socket.create_connection(("127.0.0.1", member.peer_port)) as plain:
+        plain.sendall(b"GET / HTTP/1.1\r\n\r\n")
+        wait_until(lambda: metric(member, r'gulpd_tls_rejected_connections_total\{listener="peer"\}') == 1, 30, "the rejection")
+
+    root = enable_logins(member)
+    assert root.error("auth/authenticate", name="root", password="wrong") == BAD_LOGIN
+    assert [metric(member, rf'gulpd_logins_total\{{outcome="{outcome}"\}}') for outcome in ("granted", "refused")] == [1, 1]
+    assert metric(member, "etcd_debugging_auth_revision") == int(root.do("auth/status")["authRevision"]) > 1

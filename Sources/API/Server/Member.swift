@@ -63,6 +63,7 @@ public final class Member: Sendable {
             group: group, methods: APITable.methods.map(\.rpc), options: Member.serverOptions(configuration)
         ) { [routers] eventLoop in routers.add(on: eventLoop, member: port) }
         port.metrics.setSource(calls: server.counters)
+        port.metrics.setSource(tls: tls)
         // All peers share one loop, so that passing a message on wakes no second loop.
         let peerLoop = group.next()
         do {

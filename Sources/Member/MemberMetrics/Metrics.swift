@@ -58,6 +58,8 @@ package final class Metrics: Sendable {
     package let corruption = CorruptionMetrics()
     package let logins = LoginMetrics()
     package let snapshots = SnapshotMetrics()
+    /// Reads the figures of the listeners that speak TLS.
+    package let secureListeners = Mutex<@Sendable () -> [SecureListenerFigures]>({ [] })
     /// Adds the figures that are kept outside the member, such as those of self-repair.
     package let addition = Mutex<(@Sendable (inout MetricsPage) -> Void)?>(nil)
 

@@ -53,6 +53,9 @@ public final class TLSServer: Sendable {
     /// When the certificate of the latest handshake expires, in seconds since 1970.
     public var certificateExpiry: Int64? { source.expiry }
 
+    /// Reads changed files in the background, so that ``certificateExpiry`` follows them without a handshake.
+    public func reloadFiles() { workers?.submit { [source] in _ = try? source.current() } }
+
     /// The connections that were rejected so far, also those that were not logged.
     public var rejectedConnections: UInt64 { rejections.withLockedValue { $0 } }
 

@@ -17,7 +17,8 @@ private func hash(_ checksum: UInt32, compacted: Int64 = -1) -> StateHash {
     /// The hashes are those of members 1, 2 and so on. The members after the voters are learners.
     private func verdict(_ hashes: StateHash?..., voters: Int) -> HashVerdict {
         let pairs = zip(ids(1...hashes.count), hashes)
-        return HashVerdict(of: Dictionary(uniqueKeysWithValues: pairs).compactMapValues(\.self), voters: ids(1...voters))
+        return HashVerdict(
+            of: Dictionary(uniqueKeysWithValues: pairs).compactMapValues(\.self), voters: ids(1...voters))
     }
 
     @Test func theMembersThatDifferFromAQuorumAreBlamed() {
@@ -180,8 +181,8 @@ private func hash(_ checksum: UInt32, compacted: Int64 = -1) -> StateHash {
                 return hash(checksum, compacted: compacted)
             }
             if case .corrupt(let members) = leader.round(hashes) { blamed.formUnion(members) }
-            #expect(blamed.isSubset(of: corrupt))
         }
+        #expect(blamed.isSubset(of: corrupt))
         if hasSoundQuorum {
             #expect(corrupt.isEmpty == blamed.isEmpty)
         } else {

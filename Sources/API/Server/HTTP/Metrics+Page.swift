@@ -9,6 +9,7 @@ extension Metrics {
         addStore(to: &page, status)
         addInternals(to: &page)
         addCorruptionChecks(to: &page)
+        addSecurity(to: &page)
         addDisk(to: &page)
         addSnapshots(to: &page)
         addNetwork(to: &page)

@@ -61,7 +61,8 @@ extension RangeRead {
         let target = revision == 0 ? currentRevision : max(0, revision)
         var anyLives = false
         index.visit(KeyRange(key: [], rangeEnd: [0])) { _, entry in
-            anyLives = entry.newest(atOrBelow: target).map { !$0.isTombstone || isOfCompaction && $0.main == target } ?? false
+            anyLives =
+                entry.newest(atOrBelow: target).map { !$0.isTombstone || isOfCompaction && $0.main == target } ?? false
             return !anyLives
         }
         var checksum = RowChecksum()
