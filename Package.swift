@@ -230,12 +230,15 @@ addWing(
                 "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(
-            name: "DiscoveryService", dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdClient", "GRPC"] + nio),
+            name: "DiscoveryService",
+            dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC"] + nio),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .target(
             name: "Proxy",
-            dependencies: ["Server", "EtcdClient", "EtcdAPI", "GRPC", "Prometheus", "Retry", "StatusPages", logging]
-                + nio),
+            dependencies: [
+                "Server", "DiscoveryService", "EtcdClient", "EtcdAPI", "GRPC", "Prometheus", "Retry", "StatusPages",
+                "TLS", "WebClient", logging,
+            ] + nio),
         .testTarget(name: "ProxyTests", dependencies: ["Proxy", "SeededRandom"] + nio),
         .testTarget(name: "ServerTests", dependencies: ["FreePorts", "SeededRandom", "Server", "EtcdAPI"] + nio),
     ])
@@ -474,7 +477,7 @@ addWing(
             dependencies: ["gulpd", "gulp-guard", "megamd", "megam", "gulpctl", "megam-gateway", "megam-analytics"]),
         .executableTarget(
             name: "gulpd",
-            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy", "ServiceRecords"]
+            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy", "ServiceRecords", "TLS"]
                 + (hasJemalloc ? ["CJemalloc"] : []),
             linkerSettings: staticSwift),
         .target(
