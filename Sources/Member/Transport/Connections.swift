@@ -15,6 +15,8 @@ final class ConnectionRegistry: Sendable {
     private struct State {
         var isClosed = false
         var channels: [ObjectIdentifier: Channel] = [:]
+        /// Accepted connections that are still in their TLS handshake, the oldest first.
+        var strangers: [Channel] = []
         var streams: [MemberID: Channel] = [:]
         var inflows: [MemberID: Inflow] = [:]
     }
@@ -39,6 +41,7 @@ final class ConnectionRegistry: Sendable {
             channel.closeFuture.whenComplete { _ in
                 self.state.withLockedValue { state in
                     state.channels[key] = nil
+                    state.strangers.removeAll { $0 === channel }
                     if let member = state.streams.first(where: { $0.value === channel })?.key {
                         state.streams[member] = nil
                     }
@@ -47,6 +50,22 @@ final class ConnectionRegistry: Sendable {
         }
         return inserted
     }
+
+    /// Like ``insert(_:atMost:)``, for a connection whose TLS handshake is yet to come. At the limit it takes the place of
+    /// the oldest such connection, so that stalled handshakes cannot lock the members out.
+    func insertStranger(_ channel: Channel, atMost limit: Int) -> Bool {
+        let oldest = state.withLockedValue { state -> Channel? in
+            guard state.channels.count >= limit, !state.strangers.isEmpty else { return nil }
+            return state.channels.removeValue(forKey: ObjectIdentifier(state.strangers.removeFirst()))
+        }
+        oldest?.close(promise: nil)
+        guard insert(channel, atMost: limit) else { return false }
+        state.withLockedValue { $0.strangers.append(channel) }
+        return true
+    }
+
+    /// The connection has passed its TLS handshake.
+    func recognise(_ channel: Channel) { state.withLockedValue { $0.strangers.removeAll { $0 === channel } } }
 
     /// Makes `channel` the stream of `member`.
     ///

@@ -54,6 +54,7 @@ final class InboundHandler: ChannelDuplexHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let established = event as? TLSEstablished {
             identity = established.identity
+            transport.registry.recognise(context.channel)
             awaitHello(context)
         }
         context.fireUserInboundEventTriggered(event)

@@ -160,9 +160,8 @@ public final class PeerTransport: Sendable {
             )
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    guard self.registry.insert(channel, atMost: self.options.maxConnections) else {
-                        throw ChannelError.ioOnClosedChannel
-                    }
+                    let insert = tls == nil ? self.registry.insert : self.registry.insertStranger
+                    guard insert(channel, self.options.maxConnections) else { throw ChannelError.ioOnClosedChannel }
                     try tls?.secure(channel)
                     try channel.pipeline.syncOperations.addHandler(InboundHandler(self, isSecure: tls != nil))
                 }

@@ -130,6 +130,11 @@ final class TLSHandler: ChannelDuplexHandler {
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
         guard mode != .input else { return context.close(mode: mode, promise: promise) }
         guard phase == .open, let session else {
+            if phase == .handshake, hasReceived, case .server(let server, _) = role {
+                step?.isReported = true
+                server.report(
+                    TLSError(.timedOut, "the listener stopped waiting for the handshake"), from: remoteAddress)
+            }
             end()
             return context.close(promise: promise)
         }

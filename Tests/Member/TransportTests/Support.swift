@@ -166,8 +166,9 @@ final class TestMember: Sendable {
         transport = PeerTransport(
             identity: .init(clusterID: cluster, memberID: MemberID(id)), group: Self.group, logger: log.logger,
             delegate: recorder, options: options)
-        let bound = try await transport.start(listen: [.network(host: "127.0.0.1", port: port)])
-        address = .network(host: "127.0.0.1", port: bound[0].port ?? 0)
+        let isSecure = options.tlsServer != nil
+        let bound = try await transport.start(listen: [.network(host: "127.0.0.1", port: port, isSecure: isSecure)])
+        address = .network(host: "127.0.0.1", port: bound[0].port ?? 0, isSecure: isSecure)
     }
 
     var port: Int { if case .network(_, let port, _) = address { port } else { 0 } }

@@ -54,7 +54,7 @@ final class ClusterService: APIService {
     private func memberAdd(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(Etcdserverpb_MemberAddRequest.self, message)
         let member = MemberAttributes(
-            id: MemberID(.random(in: 1 ... .max)), name: "", peerURLs: try Self.checked(request.peerUrls),
+            id: MemberID(.random(in: 1 ... .max)), name: "", peerURLs: try checked(request.peerUrls),
             clientURLs: [], isLearner: request.isLearner)
         try propose(.add(member), message, call)
     }
@@ -66,7 +66,7 @@ final class ClusterService: APIService {
 
     private func memberUpdate(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(Etcdserverpb_MemberUpdateRequest.self, message)
-        try propose(.update(MemberID(request.id), peerURLs: Self.checked(request.peerUrls)), message, call)
+        try propose(.update(MemberID(request.id), peerURLs: checked(request.peerUrls)), message, call)
     }
 
     private func memberPromote(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
@@ -80,19 +80,26 @@ final class ClusterService: APIService {
     }
 
     /// Returns the peer URLs sorted, as etcd keeps them. Throws for a URL that no member could dial.
-    private static func checked(_ texts: [String]) throws(GRPCStatus) -> [String] {
-        guard (1...mostPeerURLs).contains(texts.count) else { throw .invalidMemberURLs }
+    private func checked(_ texts: [String]) throws(GRPCStatus) -> [String] {
+        guard (1...Self.mostPeerURLs).contains(texts.count) else { throw .invalidMemberURLs }
         var urls: Set<String> = []
         for text in texts {
-            guard text.utf8.count <= longestURLBytes, let url = try? MemberURL(text), !url.host.isEmpty,
+            guard text.utf8.count <= Self.longestURLBytes, let url = try? MemberURL(text), !url.host.isEmpty,
                 url.scheme.isLocalSocket || url.port != 0
             else { throw .invalidMemberURLs }
-            guard !url.scheme.isSecure else {
-                throw GRPCStatus(.invalidArgument, "peerURLs: \(url): TLS is not served yet; use http")
-            }
+            if url.scheme.isSecure { try refuseIfAMemberLacksTLS(url) }
             urls.insert(url.text)
         }
         return urls.sorted()
+    }
+
+    /// TLS came with the same release as logins. An older member could never dial the URL.
+    private func refuseIfAMemberLacksTLS(_ url: MemberURL) throws(GRPCStatus) {
+        let older = calls.member.overview.members.filter { !$0.clientURLs.isEmpty && $0.protocolVersion < .logins }
+        guard !older.isEmpty else { return }
+        let names = older.map(\.name).joined(separator: ", ")
+        throw GRPCStatus(
+            .failedPrecondition, "peerURLs: \(url) needs TLS, which these members lack: \(names); upgrade them first")
     }
 
     func answer(_ waiting: PendingCall, _ body: LoopAnswer.Body, _ header: ResponseHeader) {
