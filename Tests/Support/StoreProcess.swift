@@ -16,16 +16,17 @@ public actor StoreProcess {
     /// - Parameters:
     ///   - directory: takes the member's data and its log.
     ///   - initialCluster: as the flag; nil for a member by itself.
+    ///   - clientURL: where clients are served, if not by plain HTTP on the client port.
     ///   - options: more flags.
     public init(
         name: String, executable: String, directory: String, clientPort: Int, peerPort: Int,
-        initialCluster: String? = nil, options: [String] = []
+        initialCluster: String? = nil, clientURL: String? = nil, options: [String] = []
     ) {
         self.name = name
         self.executable = executable
         port = clientPort
         logPath = "\(directory)/\(name).log"
-        let (client, peer) = ("http://127.0.0.1:\(clientPort)", "http://127.0.0.1:\(peerPort)")
+        let (client, peer) = (clientURL ?? "http://127.0.0.1:\(clientPort)", "http://127.0.0.1:\(peerPort)")
         arguments =
             [
                 "--name", name, "--data-dir", "\(directory)/\(name)", "--listen-client-urls", client,

@@ -83,7 +83,8 @@ public struct AgentSettings: Hashable, Sendable {
 
     /// The flags that need a member. An agent without one refuses them rather than ignore them.
     private static let memberFlags = [
-        "wal-dir", "listen-client-urls", "advertise-client-urls", "listen-peer-urls", "initial-advertise-peer-urls",
+        "listen-client-http-urls", "listen-metrics-urls", "wal-dir", "listen-client-urls", "advertise-client-urls",
+        "listen-peer-urls", "initial-advertise-peer-urls",
         "initial-cluster", "initial-cluster-state", "initial-cluster-token", "snapshot-count",
     ]
 

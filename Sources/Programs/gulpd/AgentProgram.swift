@@ -41,6 +41,16 @@ enum AgentProgram {
                 millicores: settings.millicores ?? detected.millicores,
                 memoryBytes: settings.memoryBytes ?? detected.memoryBytes),
             leaseTTL: .seconds(settings.leaseSeconds), version: VersionText.own)
+        agent.access = try configuration.clientAccess()
+        let told = componentEndpoints(configuration, agent)
+        agent.componentEndpoints = try told.map { endpoint in
+            try endpoint.socketPath.map { EtcdEndpoint(socketPath: try absolute($0), usesTLS: endpoint.usesTLS) }
+                ?? endpoint
+        }
+        // One file may hold the authorities and the key.
+        if let tls = agent.access.tls, tls.authoritiesFile != tls.keyFile {
+            agent.storeAuthorities = try tls.authoritiesFile.map(absolute)
+        }
         agent.portRange = settings.ports ?? agent.portRange
         agent.keep = settings.keep ?? agent.keep
         return agent
@@ -62,18 +72,27 @@ enum AgentProgram {
         return "\(current)/\(path)"
     }
 
-    /// Returns `--agent-endpoints`, or else the addresses of this process's own member.
+    /// Returns `--agent-endpoints`, or else this process's own member, which needs no login. While this gulpd is a proxy,
+    /// its listeners serve instead.
     private static func endpoints(
         _ configuration: MemberConfiguration, _ settings: AgentSettings
     ) throws -> [EtcdEndpoint] {
         if let named = settings.endpoints { return try named.map { try EtcdEndpoint($0) } }
-        let own = configuration.localEndpoints
-        guard !own.isEmpty else {
-            throw ConfigurationError(
-                "--agent: no URL of --listen-client-urls is one of http, which the agent needs to reach its own member; "
-                    + "add one, or name the store by --agent-endpoints")
+        return [try EtcdEndpoint(configuration.ownEndpoint)] + configuration.localEndpoints
+    }
+
+    /// Returns the endpoints for `MEGAM_ENDPOINTS`, each with the scheme that it needs.
+    private static func componentEndpoints(
+        _ configuration: MemberConfiguration, _ agent: AgentConfiguration
+    ) -> [EtcdEndpoint] {
+        guard configuration.runsMember else {
+            var options = EtcdClientOptions()
+            agent.access.apply(to: &options, endpoints: agent.endpoints)
+            return agent.endpoints.map { $0.resolved(hasTLSSettings: options.tls != nil) }
         }
-        return own
+        let plain = configuration.localEndpoints.filter { !$0.usesTLS && $0.socketPath == nil }
+        // A certificate names the advertised host, and often not loopback.
+        return plain.isEmpty ? configuration.advertiseClientURLs.compactMap { try? EtcdEndpoint($0.text) } : plain
     }
 
     /// The path of this program. /proc/self/exe has it, with a suffix, even after an upgrade has replaced the file.
