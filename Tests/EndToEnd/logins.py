@@ -110,7 +110,8 @@ class Caller:
 
 
 def error_in(answer: dict) -> str | None:
-    error = answer.get("error")
+    # Debian's etcd has only `message`.
+    error = answer.get("error") or answer.get("message")
     if isinstance(error, dict):
         return error["message"]
     return error or answer.get("result", {}).get("cancel_reason", "").partition("desc = ")[2] or None

@@ -2,7 +2,9 @@
 
 import base64
 import json
+import os
 import re
+import socket
 import subprocess
 import time
 from collections.abc import Callable
@@ -14,7 +16,8 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import Cluster, Member, Processes, current_etcd, current_etcd_program, wait_until
+from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program, wait_until
+from hostile import DATA, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE, RESET, frame, head, message, text
 from logins import (
     BAD_LOGIN,
     BAD_TOKEN,
@@ -30,6 +33,7 @@ from logins import (
 )
 from snapshots import snapshot
 from test_catch_up import FLAGS, assert_caught_up_by_one_snapshot, leave_behind
+from transcript import check_page
 
 pytestmark = pytest.mark.gulpd_only("these tests compare with etcd 3.5.16, or ask for more than it does")
 
@@ -64,15 +68,15 @@ def make_keys(folder: Path, method: str) -> tuple[Path, Path]:
 def signed(method: str, key: Path, **claims: object) -> str:
     """A JWT that the `openssl` program has signed, by HS256 or EdDSA."""
 
-    def text(data: bytes) -> str:
+    def url_text(data: bytes) -> str:
         return base64.urlsafe_b64encode(data).decode().rstrip("=")
 
-    message = ".".join(text(json.dumps(part).encode()) for part in ({"alg": method}, claims))
+    content = ".".join(url_text(json.dumps(part).encode()) for part in ({"alg": method}, claims))
     file = key.with_name("message")
-    file.write_text(message)
+    file.write_text(content)
     if method == "EdDSA":
-        return f"{message}.{text(openssl('pkeyutl', '-sign', '-rawin', '-inkey', key, '-in', file))}"
-    return f"{message}.{text(openssl('dgst', '-sha256', '-binary', '-mac', 'HMAC', '-macopt', f'hexkey:{key.read_bytes().hex()}', file))}"
+        return f"{content}.{url_text(openssl('pkeyutl', '-sign', '-rawin', '-inkey', key, '-in', file))}"
+    return f"{content}.{url_text(openssl('dgst', '-sha256', '-binary', '-mac', 'HMAC', '-macopt', f'hexkey:{key.read_bytes().hex()}', file))}"
 
 
 @pytest.mark.parametrize(
@@ -89,7 +93,8 @@ def test_etcd_and_gulpd_accept_each_others_jwts(make_cluster: MakeCluster, proce
     theirs.at(ours.member).do("kv/put", key="a")
     head, signature = theirs.token.rsplit(".", 1)
     forged = f"{head}.{'B' if signature[0] == 'A' else 'A'}{signature[1:]}"
-    assert Caller(ours.member, forged).error("kv/put", key="a") == BAD_TOKEN
+    for member in (ours.member, theirs.member):
+        assert Caller(member, forged).error("kv/put", key="a") == BAD_TOKEN
 
 
 def test_a_change_outdates_a_jwt_also_for_calls_of_root(make_cluster: MakeCluster, processes: Processes) -> None:
@@ -173,6 +178,30 @@ def test_cve_2018_16886_only_a_grpc_callers_own_certificate_logs_in(
         assert error(b"ada/a", ("grpcgateway-accept", "*/*")) == NO_USER
 
 
+def test_a_cancelled_call_does_not_fall_back_to_the_certificate(make_cluster: MakeCluster, processes: Processes) -> None:
+    """A call's metadata go with its end, which may come before its message is handled. A proxy passes such ends on."""
+    authority = Authority(processes.directory / "ca")
+    member = make_cluster(1, flags=[*QUICK_HASHES, *QUICK_ELECTION]).secure(authority, peers=False).start().members[0]
+    root = enable_logins(member, authority.anonymous.ssl_context())
+    context = authority.issue("root").ssl_context()
+    context.set_alpn_protocols(["h2"])
+    with context.wrap_socket(socket.create_connection(("127.0.0.1", member.client_port), 30), server_hostname="127.0.0.1") as proxy:
+        proxy.sendall(
+            PREFACE
+            + frame(HEADERS, END_HEADERS, 1, head("KV/Put", b"\0" + text("grpcgateway-accept") + text("*/*")))
+            + frame(DATA, END_STREAM, 1, message(rpc_pb2.PutRequest(key=b"cancelled").SerializeToString()))
+            + frame(RESET, 0, 1, (8).to_bytes(4))
+            + frame(PING, 0, 0, b"all read")
+        )
+        received = b""
+        while b"all read" not in received:
+            part = proxy.recv(4096)
+            assert part, "the member closed the connection"
+            received += part
+    root.do("kv/put", key="later")
+    assert "kvs" not in root.do("kv/range", key="cancelled")
+
+
 def test_the_python_client_logs_in(make_cluster: MakeCluster, processes: Processes) -> None:
     """Its gRPC sends a token only over TLS."""
     authority = Authority(processes.directory / "ca")
@@ -245,10 +274,10 @@ def test_etcd_and_gulpd_accept_each_others_hashes(make_cluster: MakeCluster, pro
 
 
 def test_waiting_logins_delay_no_call_and_are_dropped_with_their_clients(make_cluster: MakeCluster) -> None:
-    """The logins would take a quarter of an hour, so the last one returns only if the others are not hashed."""
+    """The logins would take several minutes, so the last one returns only if the others are not hashed."""
     root = enable_logins(start_one(make_cluster, "m"))
     root.do("auth/user/add", name="slow", password=password_of("slow"))
-    root.do("auth/user/changepw", name="slow", hashedPassword=b64("$2a$14$" + "." * 53))
+    root.do("auth/user/changepw", name="slow", hashedPassword=b64("$2a$12$" + "." * 53))
     authenticate = rpc_pb2_grpc.AuthStub(root.member.channel).Authenticate
     with ExitStack() as clients:
         for _ in range(1000):
@@ -257,3 +286,12 @@ def test_waiting_logins_delay_no_call_and_are_dropped_with_their_clients(make_cl
         wait_until(lambda: started in root.member.http("/metrics", timeout=30)[1], 60, "all logins to arrive")
         root.do("kv/put", key="a")
     root.log_in("root")
+
+
+def test_the_page_on_logins_prints_what_it_shows(make_cluster: MakeCluster, gulpctl: str, processes: Processes) -> None:
+    environment = {
+        "PATH": f"{Path(gulpctl).parent}:{os.environ['PATH']}",
+        "GULPCTL_ENDPOINTS": start_one(make_cluster, "m").endpoint,
+        "GULPCTL_COMMAND_TIMEOUT": "30s",
+    }
+    check_page(ROOT / "docs/logins.md", processes.directory, environment)

@@ -54,7 +54,7 @@ final class RequestHead {
 
     /// Forgets the request before.
     func begin() {
-        metadata = Metadata()
+        metadata.removeAll()
         listBytes = 0
         method = nil
         refusal = nil
@@ -71,15 +71,13 @@ final class RequestHead {
         hasRegularFields = false
     }
 
-    /// The metadata of the request, which is then over for this object.
-    func takeMetadata() -> Metadata {
-        defer { metadata = Metadata() }
-        return metadata
-    }
+    /// Gives the request's metadata to its stream, and takes the stream's empty storage for the next request.
+    func moveMetadata(to stream: inout Metadata) { swap(&metadata, &stream) }
 
     /// The request as HTTP/1.1 would have brought it, after the verdict `.plain`.
     func takePlainRequest() -> HTTPRequest {
-        var headers = takeMetadata().fields
+        var headers = metadata.fields
+        metadata.removeAll()
         if case .other(let type) = contentType { headers.append(("content-type", type)) }
         // The authority takes the place of `Host`. (RFC 9113, 8.3.1)
         if !authority.isEmpty { headers.insert(("host", String(decoding: authority, as: UTF8.self)), at: 0) }
@@ -204,6 +202,9 @@ struct Metadata {
     private var bytes: [UInt8] = []
 
     var byteCount: Int { bytes.count }
+
+    /// Keeps storage of the size that a token needs, so that the next call allocates nothing.
+    mutating func removeAll() { if !bytes.isEmpty { bytes.removeAll(keepingCapacity: bytes.capacity <= 2048) } }
 
     mutating func append(name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
         append(length: name.count)

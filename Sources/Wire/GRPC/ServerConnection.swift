@@ -115,7 +115,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         case .call(let method, let timeout):
             stream.method = method
             loop.counters.noteStart(method, version: head.clientVersion)
-            stream.metadata = head.takeMetadata()
+            head.moveMetadata(to: &stream.metadata)
             stream.isGzip = head.isGzip
             stream.body.renew(
                 clientStreaming: loop.methods.methods[method].clientStreaming, isGzip: head.isGzip)
@@ -328,7 +328,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         stream.isAnswered = true
         stream.drainAction = nil
         stream.body.discard()
-        stream.metadata = Metadata()
+        stream.metadata.removeAll()
         countRequestBytes(of: stream)
         loop.clearDeadline(of: stream)
         if !stream.requestHasEnded { earlyAnswers += 1 }

@@ -42,7 +42,7 @@ final class ServerStream: HTTP2Stream, @unchecked Sendable {
     /// Makes it the object of a new call. The call before is closed and nobody holds its handle.
     func reuse(id: Int32) {
         renew(id: id)
-        metadata = Metadata()
+        metadata.removeAll()
         method = -1
         plain = nil
         isGzip = false

@@ -4,6 +4,16 @@ import Testing
 @testable import MemberRuntime
 
 @Suite struct LeaderQuestionTests {
+    @Test func aCallerFollowsTheBytesThatOlderMembersRead() throws {
+        let anonymous = try #require(LeaderQuestion(.leaseKeepAlive(7))).encoded()
+        #expect(anonymous.count == 10)
+        for caller: Caller in [.member, .certificate("ada"), .simpleToken("ada", revision: 3)] {
+            let bytes = try #require(LeaderQuestion(.leaseKeepAlive(7), by: caller)).encoded()
+            #expect(bytes.starts(with: anonymous) && LeaderQuestion(decoding: bytes)?.caller == caller)
+            #expect(LeaderQuestion(decoding: bytes.dropLast()) == nil)
+        }
+    }
+
     @Test func questionsAndAnswersSurviveTheWire() throws {
         for operation: ReadOperation in [
             .leaseKeepAlive(7), .leaseTimeToLive(.max, withKeys: true), .leaseTimeToLive(-1, withKeys: false),

@@ -61,6 +61,8 @@ final class LoopAccess {
     }
 
     private func identify(_ call: RPCCall) -> Caller {
+        // An ended call has lost its metadata, and must not gain its connection's rights by that.
+        guard call.isOpen else { return .anonymous }
         if call.isOfOwnProcess {
             guard let token = call.header("token")?.utf8, token.starts(with: Self.confinement) else { return .member }
             return .confined(prefix: Array(token.dropFirst(Self.confinement.count)))
