@@ -98,6 +98,13 @@ def test_without_self_repair_a_follower_that_differs_at_its_start_stays_out(make
     remove(rpc_pb2.MemberRemoveRequest(ID=old).SerializeToString(), timeout=30)
     wait_until(lambda: alarms(sound) == [], 30, "the alarm to be cleared")
 
+    # If all others were lost, this data would be the last copy.
+    for member in cluster.members[:2]:
+        member.kill()
+    corrupt.flags.append("--force-new-cluster")
+    assert value(corrupt.start().wait_ready()) == WRONG
+    wait_until(lambda: alarms(corrupt) == [], 30, "the only member to clear its alarm")
+
 
 @pytest.mark.long
 def test_a_follower_is_found_and_rebuilt_with_tls_and_logins_on(make_cluster: MakeCluster, tmp_path: Path) -> None:

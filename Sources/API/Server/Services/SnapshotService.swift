@@ -103,10 +103,12 @@ private final class SnapshotStream: Sendable {
     /// Returns the status with which the call ends. The view is released by then.
     func sendSnapshot(of member: MemberPort, _ header: ResponseHeader) -> GRPCStatus {
         do {
+            let start = ContinuousClock.now
             let source = try member.snapshotSource()
             var header = header
             header.revision = source.revision
             try source.write(checkCancellation: checkCancellation) { try send($0, remainingBytes: $1, header) }
+            member.metrics.snapshots.sent.observe(.now - start)
             return .ok
         } catch {
             return error as? GRPCStatus ?? GRPCStatus(error is SnapshotError ? .unavailable : .internal, "\(error)")
