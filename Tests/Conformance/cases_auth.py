@@ -1,6 +1,7 @@
 """The Auth service: users, roles, permissions, logging in, and switching logins on and off."""
 
 from conformance import Cases
+from differences import ROOT_SHOWN
 from messages import pb
 from servers import enable_logins
 from session import Session, as_bytes
@@ -45,7 +46,7 @@ def users(s: Session) -> None:
     s.call("AuthStatus")
 
 
-@CASES.case("roles: are added once, and listed by name")
+@CASES.case("roles: are added once, and listed by name", later=ROOT_SHOWN)
 def roles(s: Session) -> None:
     for name in ["b", "a", "B", "root", "a", ""]:
         s.call("RoleAdd", name=name)
@@ -142,7 +143,7 @@ def voided(s: Session) -> None:
     s.get("a")
 
 
-@CASES.case("root: stays while logins are on")
+@CASES.case("root: stays while logins are on", later=ROOT_SHOWN)
 def root_stays(s: Session) -> None:
     s.call("RoleAdd", name="root")
     switch_on(s)

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from cases_auth import add_user, log_in, permit, switch_on
 from conformance import Cases
-from differences import NEEDS_A_LOGIN, NEEDS_RIGHTS, NESTED_CHECKED, OPEN_WATCH_CHECKED, PUT_CHECKED, Later
+from differences import NEEDS_A_LOGIN, NEEDS_RIGHTS, NESTED_CHECKED, OPEN_WATCH_CHECKED, PUT_CHECKED, REFUSALS_CODED, Later
 from session import Session, compare, op_delete, op_put, op_range, op_txn
 
 CASES = Cases()
@@ -121,7 +121,7 @@ def root_only(s: Session) -> None:
 
 
 for user in ["u", None]:
-    add("rights: maintenance and members", root_only, user)
+    add("rights: maintenance and members", root_only, user, REFUSALS_CODED)
 
 
 def revocation(s: Session) -> None:

@@ -13,7 +13,7 @@ from comparer import Failure
 
 @dataclass(frozen=True)
 class Later:
-    """A change: a release that has it, its pull request or advisory, what it is, and what it makes of a transcript."""
+    """A change: a release that has it, the words by which the manual lists it, what it is, and what it makes of a transcript."""
 
     release: str
     change: str
@@ -91,3 +91,25 @@ def _watch_refused(transcript: list) -> None:
 OPEN_WATCH_CHECKED = Later(
     "3.5.33", "GHSA-xg4h-6gfc-h4m8", "a watch from a key on needs the right to all these keys", _watch_refused
 )
+
+
+def _root_shown(transcript: list) -> None:
+    for call, answer in transcript:
+        if call == 'RoleGet role: "root"' and not isinstance(answer, Failure):
+            answer[0]["perm"] = [{"permType": 2, "range_end": b"\0"}]
+
+
+ROOT_SHOWN = Later("3.6", "`RoleGet`", "the role root is shown with the right to all keys", _root_shown)
+
+
+def _refusals_coded(transcript: list) -> None:
+    coded = {Failure("UNKNOWN", "auth: permission denied"): DENIED, Failure("UNKNOWN", "auth: user name is empty"): NO_USER}
+    transcript[:] = [(call, coded.get(answer, answer) if isinstance(answer, Failure) else answer) for call, answer in transcript]
+
+
+REFUSALS_CODED = Later("3.6", "`Defragment`", "maintenance calls are refused with the usual codes", _refusals_coded)
+
+
+def add_hash_revision(request: object, response: object) -> None:
+    """Gives an answer of 3.5.16 to HashKV the field that 3.6 added: the revision that was hashed, or 0 if none was."""
+    response.hash_revision = max(0, request.revision or response.header.revision)

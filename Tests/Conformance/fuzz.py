@@ -28,6 +28,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 
 import grpc
 from comparer import ABOUT_AS_GRANTED, difference, plain
+from differences import add_hash_revision
 from messages import METHODS, pb
 from servers import Pair
 from session import DEADLINE, WatchStream, failure_of
@@ -36,8 +37,6 @@ KEYS = [b"a", b"aa", b"ab", b"b", b"ba", b"bb", b"c", b"ca", b"d", b"e"]
 VALUES = [b"", b"0", b"1", b"12", b"2", b"\0", b"\xff", b"a longer value"]
 LEASES = [1, 2, 3, 4]
 NO_LEASE = 9
-# Lives always and below all keys: what HashKV covers while no key lives changed in 3.5.16.
-ANCHOR = b"0"
 CHECK_EVERY = 300
 # At once: each is told of most that happens.
 MOST_WATCHES = 6
@@ -297,8 +296,8 @@ def split(answer):
 def settled(request, answer):
     """An answer without what may differ after a while.
 
-    Equal records of a sorted range come in any order, and any of them may be the last that fits (see EQUALS_BY_KEY in
-    differences.py). A lease's time has run for as long as the whole run takes.
+    Equal records of a sorted range come in any order, and any of them may be the last that fits: Go's sort is stable
+    only for up to twelve. A lease's time has run for as long as the whole run takes.
     """
     if isinstance(request, pb.LeaseTimeToLiveRequest):
         if isinstance(answer.get("TTL"), int) and answer["TTL"] > answer.get("grantedTTL", 0) - LONGEST_RUN > 0:
@@ -332,7 +331,7 @@ class Comparison:
         self.watches = set()
         self.is_behind = False
         self.sent = []
-        self.run(Operation("Put", pb.PutRequest(key=ANCHOR)))
+        self.run(Operation("Put", pb.PutRequest(key=KEYS[0])))
 
     def run(self, operation):
         operation.resolve(self.revision)
@@ -342,11 +341,13 @@ class Comparison:
             return
         if operation.method == "Compact":
             self.check()
-        if operation.method == "HashKV" and 0 < operation.request.revision <= self.compacted:
-            return
         request = operation.request.SerializeToString()
         calls = [server.begin(operation, request) for server in self.asked]
         etcd, gulpd = [end(call) for call in calls]
+        if operation.method == "HashKV" and isinstance(etcd, bytes):
+            answer = pb.HashKVResponse.FromString(etcd)
+            add_hash_revision(operation.request, answer)
+            etcd = answer.SerializeToString()
         if isinstance(etcd, bytes) and isinstance(gulpd, bytes) and split(etcd) == split(gulpd):
             self.revision = split(etcd)[0] or self.revision
         else:

@@ -84,7 +84,8 @@ class Pair:
 
     def both(self, work):
         """`work(session)` for etcd and for gulpd at the same time; answers both results."""
-        return self.on_threads(lambda target: work(Session(target.channel, asks_leader=self.size == 1)), self.targets)
+        sessions = [Session(target.channel, self.size == 1, asks_etcd=target is self.targets[0]) for target in self.targets]
+        return self.on_threads(work, sessions)
 
     def on_threads(self, work, items):
         """`work` on both items at the same time; answers both results."""

@@ -6,6 +6,7 @@ import time
 
 import grpc
 from comparer import Failure
+from differences import add_hash_revision
 from messages import METHODS, pb
 
 # The deadline of a call, long enough for a very slow machine.
@@ -55,7 +56,8 @@ def failure_of(error):
 class Session:
     """One client of one server. `transcript` holds the answers, each under the request's text."""
 
-    def __init__(self, channel, asks_leader=True):
+    def __init__(self, channel, asks_leader=True, asks_etcd=False):
+        self.asks_etcd = asks_etcd
         self.channel = channel
         self.asks_leader = asks_leader
         self.transcript = []
@@ -88,6 +90,8 @@ class Session:
         except grpc.RpcError as error:
             self.transcript.append((text, failure_of(error)))
             return None
+        if self.asks_etcd and method == "HashKV":
+            add_hash_revision(request, response)
         self.transcript.append((text, [response, *sorted(map(tuple, call.trailing_metadata() or ()))]))
         self.revision = response.header.revision or self.revision
         return response

@@ -10,7 +10,7 @@ from cases_txn import nested_levels, put_options
 from comparer import Failure, difference, plain
 from conformance import Case
 from google.protobuf.descriptor import FieldDescriptor
-from harness import Cluster, Processes, etcd_reference
+from harness import Cluster, Processes, current_etcd
 from messages import pb
 from servers import judge
 from session import Session
@@ -47,9 +47,9 @@ def everything(session):
 def answers(tmp_path_factory):
     """Returns etcd's answers to all these calls."""
     processes = Processes(tmp_path_factory.mktemp("etcd"))
-    cluster = Cluster(etcd_reference(), processes, 1).start()
+    cluster = Cluster(current_etcd(), processes, 1).start()
     try:
-        session = Session(cluster.members[0].channel)
+        session = Session(cluster.members[0].channel, asks_etcd=True)
         everything(session)
         yield [answer for _, answer in session.transcript]
     finally:
@@ -141,7 +141,7 @@ def test_every_changed_field_is_a_difference(answers):
         "PutResponse": ["header", "prev_kv"],
         "DeleteRangeResponse": ["header", "deleted", "prev_kvs"],
         "TxnResponse": ["header", "succeeded", "responses"],
-        "HashKVResponse": ["header", "hash", "compact_revision"],
+        "HashKVResponse": ["header", "hash", "compact_revision", "hash_revision"],
         "WatchResponse": ["header", "watch_id", "created", "canceled", "compact_revision", "cancel_reason", "events"],
         "LeaseGrantResponse": ["header", "ID", "TTL"],
         "LeaseKeepAliveResponse": ["header", "ID", "TTL"],
