@@ -1,11 +1,13 @@
 """Discovery between hosts: SRV records, the address that gulp-join chooses, and cluster/local."""
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from certificates import Authority
 from discovery_harness import run
 from harness import READY, ROOT, Processes, Server, wait_until
 from hosts import Host, ip
@@ -40,7 +42,7 @@ def test_srv_records_list_the_founders(hosts: list[Host], server: Server, proces
     name_server = [sys.executable, Path(__file__).with_name("name_server.py"), first.address, json.dumps(zone)]
     processes.start(["nsenter", f"--target={first.holder.pid}", "--net", *name_server], "dns")
 
-    for name, error in {"green": "has no SRV records", "": "exactly one SRV record", "red": "need TLS"}.items():
+    for name, error in {"green": "has no SRV records", "": "exactly one SRV record", "red": "or advertise https"}.items():
         assert start(hosts[1], name, hosts[1].address).wait(60) == 1
         assert error in log(hosts[1]) and not (hosts[1].directory / "data").exists()
     for host in hosts[1:]:
@@ -48,6 +50,49 @@ def test_srv_records_list_the_founders(hosts: list[Host], server: Server, proces
     wait_until(lambda: all(READY in log(host) for host in hosts), 60, "all members")
     members = first.run(gulpctl, "member", "list").stdout
     assert all(f"started, {host.name}, http://{host.name}.gulp.test:2380" in members for host in hosts)
+
+
+@pytest.mark.long
+def test_ssl_records_and_gulp_join_make_a_secured_cluster(hosts: list[Host], server: Server, processes: Processes, gulpctl: str) -> None:
+    *founders, late = hosts
+    resolver = processes.directory / "resolv.conf"
+    resolver.write_text(f"nameserver {late.address}\n")
+    zone = {f"{host.name}.gulp.test": host.address for host in hosts}
+    records = [[f"{host.name}.gulp.test", 2380] for host in founders]
+    zone |= {"_etcd-server-ssl._tcp.gulp.test": records, "_etcd-server-ssl._tcp.other.test": records}
+    name_server = [sys.executable, Path(__file__).with_name("name_server.py"), late.address, json.dumps(zone)]
+    processes.start(["nsenter", f"--target={late.holder.pid}", "--net", *name_server], "dns")
+    authority = Authority(processes.directory / "authority")
+
+    def start(host: Host, *argv: object, trusts: bool = True) -> subprocess.Popen:
+        own = authority.issue(host.name, (f"IP:{host.address}", f"DNS:{host.name}.gulp.test", "IP:127.0.0.1"))
+        files = {"CERT": own.cert, "KEY": own.key} | ({"TRUSTED_CA": own.ca} if trusts else {})
+        variables = [f"GULPD_{side}{name}_FILE={path}" for name, path in files.items() for side in ("", "PEER_")]
+        variables += [f"PATH={Path(server.binary).parent}:{os.environ['PATH']}", "GULPD_DATA_DIR=data", f"GULPD_NAME={host.name}"]
+        script = 'mount --bind "$0" /etc/resolv.conf && exec "$@"'
+        inside = host.inside(["env", *variables, *argv])
+        return processes.start(["unshare", "--mount", "sh", "-c", script, resolver, *inside], host.name, cwd=host.directory)
+
+    def found(host: Host, domain: str, trusts: bool = True) -> subprocess.Popen:
+        peer, client = (f"https://{host.address}:{port}" for port in (2380, 2379))
+        urls = [f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}"]
+        urls += [f"--listen-client-urls={client}", f"--advertise-client-urls={client}"]
+        return start(host, server.binary, f"--discovery-srv={domain}", *urls, trusts=trusts)
+
+    def log(host: Host) -> str:
+        return (processes.directory / f"{host.name}.log").read_text()
+
+    assert found(founders[0], "other.test", trusts=False).wait(60) == 1 and "outside the domain" in log(founders[0])
+    for host in founders:
+        found(host, "gulp.test")
+    start(late, ROOT / "cluster/gulp-join", "--foreground", "--no-agent", founders[0].address)
+    wait_until(lambda: all(READY in log(host) for host in hosts), 60, "the members and the proxy")
+
+    def ask(*arguments: str) -> str:
+        return late.run(gulpctl, "--endpoints=https://127.0.0.1:2379", *authority.anonymous.client_flags(), *arguments).stdout
+
+    wait_until(lambda: f"https://{late.address}:2380" in ask("get", "--prefix", "/gulp/standbys/"), 60, "the proxy's offer")
+    assert "vm1, https://vm1.gulp.test:2380" in ask("member", "list")
 
 
 def test_gulp_join_finds_the_private_address(hosts: list[Host]) -> None:

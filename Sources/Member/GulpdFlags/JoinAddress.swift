@@ -8,11 +8,15 @@ public struct JoinAddress: Hashable, Sendable, CustomStringConvertible {
     public let clientURL: MemberURL
     /// The address as it was written.
     public let description: String
+    /// Whether the address was written with `https://`; nil if it has no scheme.
+    private let isSecure: Bool?
 
-    /// Reads `HOST`, `HOST:PORT` or either after `http://`. An IPv6 address needs brackets only before a port.
+    /// Reads `HOST`, `HOST:PORT` or either after `http://` or `https://`. An IPv6 address needs brackets only before a port.
     init(_ text: some StringProtocol) throws(ConfigurationError) {
         description = String(text).filter { !$0.isWhitespace }
-        var place = String(description.trimmingPrefix("http://"))
+        let scheme = ["http://", "https://"].first(where: description.hasPrefix)
+        isSecure = scheme.map { $0 == "https://" }
+        var place = String(description.dropFirst(scheme?.count ?? 0))
         if place.hasSuffix("/") { place.removeLast() }
         if place.count(where: { $0 == ":" }) > 1, !place.hasPrefix("[") { place = "[\(place)]" }
         let hasPort = place.contains(":") && !place.hasSuffix("]")
@@ -25,5 +29,10 @@ public struct JoinAddress: Hashable, Sendable, CustomStringConvertible {
         }
         self.peerURL = peerURL
         clientURL = hasPort ? peerURL : .http(host: peerURL.host, port: 2379)
+    }
+
+    /// Returns ``peerURL`` or ``clientURL`` with the scheme that was written, or else with the default one.
+    public func text(of url: MemberURL, isSecureByDefault: Bool) -> String {
+        (isSecure ?? isSecureByDefault ? "https" : "http") + url.text.dropFirst("http".count)
     }
 }

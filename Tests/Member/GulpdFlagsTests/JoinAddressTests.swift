@@ -14,7 +14,15 @@ struct JoinAddressTests {
         #expect([address.peerURL.text, address.clientURL.text] == ["http://\(peer)", "http://\(client)"])
     }
 
-    @Test(arguments: ["", ":2380", "vm1:0", "vm1:port", "https://vm1", "http://vm1:2379/token", "[::1"])
+    @Test(arguments: [
+        ("vm1", false, "http"), ("vm1", true, "https"), ("http://vm1", true, "http"), ("https://vm1", false, "https"),
+    ])
+    func aWrittenSchemeWinsOverTheDefault(text: String, isSecure: Bool, scheme: String) throws {
+        let address = try JoinAddress(text)
+        #expect(address.text(of: address.peerURL, isSecureByDefault: isSecure) == "\(scheme)://vm1:2380")
+    }
+
+    @Test(arguments: ["", ":2380", "vm1:0", "vm1:port", "unix://vm1", "http://vm1:2379/token", "[::1"])
     func anythingElseIsRefusedByName(text: String) {
         let error = #expect(throws: ConfigurationError.self) { try JoinAddress(text) }
         #expect(error?.description.hasPrefix("--join: ") == true)

@@ -34,7 +34,7 @@ enum DiscoveryCommands {
         var output = token
         if !invocation.flags.bool("token-only") {
             let url = try await base(invocation, connection).appending(token)
-            try await checkServed(url, invocation.console)
+            try await checkServed(url, invocation)
             output = url.description
         }
         var request = Etcdserverpb_PutRequest()
@@ -56,9 +56,9 @@ enum DiscoveryCommands {
     }
 
     /// etcd and older versions of gulpd would store the token but not serve it.
-    private static func checkServed(_ url: WebURL, _ console: any Console) async throws {
-        guard let answer = try? await WebClient(connectTimeout: .seconds(2)).request(url, timeout: .seconds(5)) else {
-            return console.writeError(
+    private static func checkServed(_ url: WebURL, _ invocation: Invocation) async throws {
+        guard let answer = try? await invocation.webClient(connectTimeout: .seconds(2)).request(url, timeout: .seconds(5)) else {
+            return invocation.console.writeError(
                 "WARNING: the URL does not answer from here; if new machines cannot reach it, use --base-url\n")
         }
         guard V2Answer(json: answer.body) != nil else {

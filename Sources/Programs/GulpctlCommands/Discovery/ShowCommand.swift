@@ -1,4 +1,5 @@
 import DiscoveryProtocol
+import EtcdClient
 import NIOCore
 import WebClient
 
@@ -30,7 +31,7 @@ enum ShowCommand {
     }
 
     private static func read(_ path: String, at url: WebURL, _ invocation: Invocation) async throws -> V2Answer.Node? {
-        let client = WebClient(connectTimeout: TimeAmount(invocation.options.connectTimeout))
+        let client = try invocation.webClient(connectTimeout: TimeAmount(invocation.options.connectTimeout))
         let reason: String
         do {
             let answer = try await client.request(
@@ -45,5 +46,16 @@ enum ShowCommand {
             reason = "\(error)"
         }
         throw CommandFailure("cannot ask \(url): \(reason)", .badConnection)
+    }
+}
+
+extension Invocation {
+    /// A client of discovery URLs, with the TLS settings of the connection flags.
+    func webClient(connectTimeout: TimeAmount) throws -> WebClient {
+        var settings = EtcdClientOptions()
+        try options.withoutUser.access(console).apply(
+            to: &settings, endpoints: [EtcdEndpoint(host: "", port: 0, usesTLS: true)])
+        let dialler = try Dialler(settings.tls)
+        return WebClient(connectTimeout: connectTimeout) { try dialler.tlsClient() }
     }
 }

@@ -1,8 +1,10 @@
 import DiscoveryClient
 import EtcdClient
+import HostPort
 import Replica
 import Transport
 
+import struct EtcdClient.ClusterMember
 import struct MemberIdentity.MemberURL
 
 extension StoreRoles {
@@ -19,13 +21,12 @@ extension StoreRoles {
         while (try? await Task.sleep(for: .seconds(2))) != nil {
             guard !survey.reachesLeader else { continue }
             let others = member.overview.members.filter { $0.id != member.id }
-            let joined = configuration.discovery.join
             // A host name in a client URL may lead to a member whose peer URL has an address that it has left.
             var urls = others.flatMap { Self.urls($0.peerURLs, onHostsOf: $0.clientURLs) }
-            urls += joined.map(\.peerURL.text) + Self.urls(advertisedPeerURLs, onHostsOf: joined.map(\.peerURL.text))
+            urls += joinPeerURLs + Self.urls(advertisedPeerURLs, onHostsOf: joinPeerURLs)
             // The service may take seconds to fail, and the other ways must not wait for that.
             survey.suggestedURLs = Array(Set(urls + survey.suggestedURLs.prefix(64)))
-            urls += await sight(atEndpoints: joined.map(\.clientURL.text))?.members.flatMap(\.peerURLs) ?? []
+            urls += await sight(atEndpoints: joinClientURLs)?.members.flatMap(\.peerURLs) ?? []
             urls +=
                 (try? await ClusterSearch.peerURLs(moved: others.map(\.id.hexText), configuration, logger: logger))
                 ?? []
@@ -35,10 +36,10 @@ extension StoreRoles {
 
     private static func urls(_ peerURLs: [String], onHostsOf others: [String]) -> [String] {
         func network(_ texts: [String]) -> [MemberURL] {
-            texts.compactMap { try? MemberURL($0) }.filter { $0.scheme == .http }
+            texts.compactMap { try? MemberURL($0) }.filter { !$0.scheme.isLocalSocket }
         }
         return network(others).flatMap { other in
-            network(peerURLs).map { MemberURL.http(host: other.host, port: $0.port).text }
+            network(peerURLs).map { "\($0.scheme.rawValue)://\(HostAndPort(host: other.host, port: $0.port))" }
         }
     }
 
@@ -74,6 +75,8 @@ extension StoreRoles {
         /// The peer URLs that other members have named.
         var heard: [String] = []
         var isNotedAtService = false
+        /// The others do not let this machine change the list. It can then move only with the help of all voters.
+        var isRefusedByOthers = false
         var lastObstacle: String?
     }
 
@@ -90,12 +93,18 @@ extension StoreRoles {
                     try await $0.updateMember(id.rawValue, peerURLs: peerURLs, timeout: .seconds(5))
                 }
                 if id == member.id { return false }
+            } catch  where error.isRefusalOfAccess {
+                move.isRefusedByOthers = true
             } catch { obstacle = "\(error)" }
         case .wait(let ids):
             if !ids.isEmpty { await noteAtService(&move, of: member) }
             let names = member.overview.members.filter { ids.contains($0.id) }.map(\.name).joined(separator: ", ")
             if ids.contains(where: { planner.answers[$0] != nil }) {
                 obstacle = "\(names) still reach this member at its former address, or run release 0.2"
+            } else if !ids.isEmpty, move.isRefusedByOthers {
+                obstacle =
+                    "\(names) do not answer, and this machine's user may not change the members; start them, or run as "
+                    + "root: gulpctl member update \(member.id.hexText) --peer-urls \(advertisedPeerURLs.joined(separator: ","))"
             } else if !ids.isEmpty {
                 obstacle =
                     "no quorum is in reach, and \(names) do not answer; if they have moved too, name one member's new "
@@ -135,15 +144,21 @@ extension StoreRoles {
         var planner = MovePlanner(
             id: member.id, formerURLs: notice.formerURLs, newURLs: notice.newURLs,
             otherVoters: others.filter { !$0.isLearner }.map(\.id))
-        var endpoints = survey.reachesLeader ? configuration.localEndpoints.map(\.description) : []
+        let reachesLeader = survey.reachesLeader
+        var endpoints = reachesLeader ? [configuration.ownEndpoint] : []
         for answer in plain {
             guard let reply = told.first(where: { $0.respondent == answer.respondent }) else { continue }
             planner.answers[answer.respondent] = MovePlanner.Answer(
                 listed: answer.entry(of: member.id)?.peerURLs ?? [],
                 acceptsMove: Set(reply.entry(of: member.id)?.peerURLs ?? []) == Set(notice.newURLs))
-            if !survey.reachesLeader { endpoints += answer.entry(of: answer.respondent)?.clientURLs ?? [] }
+            if !reachesLeader, !move.isRefusedByOthers {
+                endpoints += answer.entry(of: answer.respondent)?.clientURLs ?? []
+            }
         }
-        let confirmed = try? await withClient(of: endpoints) { try await $0.members(timeout: .seconds(2)) }
+        var confirmed: [ClusterMember]?
+        do { confirmed = try await withClient(of: endpoints) { try await $0.members(timeout: .seconds(2)) } } catch {
+            if error.isRefusalOfAccess { move.isRefusedByOthers = true }
+        }
         planner.confirmed = confirmed.map { list in
             Dictionary(list.map { (MemberID($0.id), $0.peerURLs) }) { first, _ in first }
         }

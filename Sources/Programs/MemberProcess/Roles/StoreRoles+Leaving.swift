@@ -37,7 +37,9 @@ extension StoreRoles {
         } catch  where !Task.isCancelled {
             // Sockets in the file system are no way to serve as a proxy, and may be on other machines.
             let isOutOfReach = note.endpoints.allSatisfy { (try? MemberURL($0))?.scheme.isLocalSocket == true }
-            guard configuration.autopilot.isOn, !isOutOfReach else { throw MemberError.removed }
+            guard configuration.autopilot.isOn, !isOutOfReach, !error.isRefusalOfAccess else {
+                throw MemberError.removed
+            }
             throw ConfigurationError(
                 "this member was removed, and the cluster does not say whether a person or self-repair did it: \(error); "
                     + "start it again when the cluster answers")
@@ -75,7 +77,7 @@ extension StoreRoles {
     func leavingForRestore(_ note: ClusterNote) async throws -> ClusterNote? {
         guard note.role != .proxy, let id = note.member, joinText != note.join, let found = try await sightByJoin(),
             found.cluster != note.cluster, ClusterID(found.cluster.rawValue).isRestored, !found.voterEndpoints.isEmpty,
-            (try? await wasDismissed(id, note)) == nil
+            await !mayHaveQuorum(id, note)
         else { return nil }
         try Task.checkCancellation()
         let place = try directory.setMemberAside(as: id.description)
@@ -87,6 +89,16 @@ extension StoreRoles {
             join: joinText)
         try directory.save(next)
         return next
+    }
+
+    /// A cluster that refuses this machine's question runs, so its member's data must stay in place.
+    private func mayHaveQuorum(_ id: HexID, _ note: ClusterNote) async -> Bool {
+        do {
+            _ = try await wasDismissed(id, note)
+            return true
+        } catch {
+            return error.isRefusalOfAccess
+        }
     }
 
     /// Notes a failure that is damage, so that the next start has the member rebuilt.

@@ -14,7 +14,7 @@ extension StoreRoles {
             configuration, endpoints: note.endpoints, cluster: note.knownCluster, logger: logger)
         onListening(true)
         Task { if await proxy.whenReady() { announceReadiness(["role": "proxy", "cluster": "\(note.cluster)"]) } }
-        let offer = Task { if await mayOffer(note) { await offerToVote(note) } }
+        let offer = Task { if await mayOffer(note, beside: proxy) { await offerToVote(note, beside: proxy) } }
         let search = Task { await keepSearching(for: proxy) }
         let watchdog = Task { await ServiceNotice.feedWatchdog() }
         func stop(keepingProxy: Bool) async {
@@ -42,11 +42,11 @@ extension StoreRoles {
     }
 
     /// Waits until the cluster says who has removed this gulpd's member, if that is open.
-    private func mayOffer(_ note: ClusterNote) async -> Bool {
+    private func mayOffer(_ note: ClusterNote, beside proxy: ProxyServer) async -> Bool {
         guard let former = note.formerMember else { return true }
         var asked = note
-        asked.endpoints += configuration.localEndpoints.map(\.description)
         repeat {
+            asked.endpoints = note.endpoints + ((try? await endpoints(beside: proxy, note)) ?? [])
             if let wasDismissed = try? await wasDismissed(former, asked) { return wasDismissed }
         } while (try? await Task.sleep(for: .seconds(2))) != nil
         return false

@@ -1,4 +1,5 @@
 import Autopilot
+import Proxy
 
 extension StoreRoles {
     func repairWhileLeading(_ member: Member) async {
@@ -6,7 +7,7 @@ extension StoreRoles {
         member.addToMetrics { page, view in
             metrics.add(to: &page, voters: view.members.count { !$0.isLearner }, isLeader: view.isLeader)
         }
-        await withLocalClient(or: ClusterNote(of: member).endpoints) { client in
+        try? await withClient(of: [configuration.ownEndpoint]) { client in
             let deadAfter = configuration.autopilot.deadAfter
             var runner = RepairRunner(client: client, deadAfter: deadAfter, metrics: metrics, logger: logger) {
                 let view = member.overview
@@ -20,15 +21,24 @@ extension StoreRoles {
         }
     }
 
-    func offerToVote(_ note: ClusterNote) async {
+    func offerToVote(_ note: ClusterNote, beside proxy: ProxyServer) async {
         guard configuration.autopilot.isOn else { return }
         let standby = Standby(
             name: configuration.name, zone: configuration.autopilot.zone,
             peerURLs: configuration.initialAdvertisePeerURLs.map(\.text), damagedMember: note.member)
-        await withLocalClient(or: note.endpoints) { client in
-            await keepDoing("offer this proxy to self-repair", every: .seconds(2)) {
-                try await RepairRecords(client).offer(standby)
-            }
+        await keepDoing("offer this proxy to self-repair", every: .seconds(2)) {
+            try await withClient(of: endpoints(beside: proxy, note)) { try await RepairRecords($0).offer(standby) }
         }
+    }
+
+    /// Returns the URLs at which a proxy's own clients ask the store.
+    ///
+    /// The proxy follows the members and spares them a connection. But it passes on no certificate's name, so a machine
+    /// with a certificate asks the voters.
+    func endpoints(beside proxy: ProxyServer, _ note: ClusterNote) async throws -> [String] {
+        let own = configuration.localEndpoints.filter { !$0.usesTLS }
+        if !own.isEmpty, clients.access.tls?.certificateFile == nil { return own.map(\.url) }
+        let voters = try await proxy.view().members.filter { !$0.isLearner }.flatMap(\.clientURLs)
+        return voters.isEmpty ? note.endpoints : voters
     }
 }

@@ -17,6 +17,7 @@ struct Sighting {
 extension StoreRoles {
     /// Founders must register at a discovery service that is there, even if `--join` names one of them.
     private static let headStartOfDiscovery = Duration.seconds(3)
+    private static let patienceWithSilence = Duration.seconds(3)
 
     private var joins: Bool { !configuration.discovery.join.isEmpty && !configuration.discovery.hasListOfFounders }
     /// Whether the flags can lead a gulpd without data to a running cluster.
@@ -72,17 +73,35 @@ extension StoreRoles {
 
     /// Waits until a cluster serves clients.
     private func waitForVoters(_ look: () async throws -> Sighting?) async throws -> Sighting {
+        var warnAt: ContinuousClock.Instant? = .now + Self.patienceWithSilence
         while true {
-            if let found = try await look(), !found.voterEndpoints.isEmpty { return found }
+            let found = try await look()
+            if let found, !found.voterEndpoints.isEmpty { return found }
+            if found == nil, let due = warnAt, due <= .now {
+                warnAt = nil
+                logger.warning(
+                    "no member answers; check the addresses, and that this gulpd has https URLs and the --peer- certificates if the members do"
+                )
+            }
             try await Task.sleep(for: .milliseconds(500))
         }
     }
 
     /// Asks the addresses of `--join`, as peers and then as servers of clients.
     @Sendable func sightByJoin() async throws -> Sighting? {
-        let addresses = configuration.discovery.join
-        if let found = try await sight(at: PeerAddress.usable(addresses.map(\.peerURL.text))) { return found }
-        return await sight(atEndpoints: addresses.map(\.clientURL.text))
+        if let found = try await sight(at: PeerAddress.usable(joinPeerURLs)) { return found }
+        return await sight(atEndpoints: joinClientURLs)
+    }
+
+    /// An address without a scheme gets that of this machine's own URLs, so a secured machine never believes a plain answer.
+    var joinPeerURLs: [String] {
+        let isSecure = configuration.initialAdvertisePeerURLs.contains(where: \.scheme.isSecure)
+        return configuration.discovery.join.map { $0.text(of: $0.peerURL, isSecureByDefault: isSecure) }
+    }
+
+    var joinClientURLs: [String] {
+        let isSecure = clients.access.tls != nil
+        return configuration.discovery.join.map { $0.text(of: $0.clientURL, isSecureByDefault: isSecure) }
     }
 
     /// Asks the members that the discovery service names.
@@ -92,7 +111,7 @@ extension StoreRoles {
 
     func sight(at peers: [PeerAddress]) async throws -> Sighting? {
         try await PeerTransport.queryCluster(
-            peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger
+            peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger, options: peerOptions
         ).map { Sighting(cluster: HexID($0.clusterID), members: $0.members) }
     }
 
@@ -101,7 +120,8 @@ extension StoreRoles {
             let members = try await client.members(isLinearizable: false, timeout: .seconds(2))
             var options = GetOptions()
             options.isSerializable = true
-            let header = try await client.get(.key("/"), options: options, timeout: .seconds(2)).header
+            // Only the header matters. A machine's user may read nothing but /gulp/.
+            let header = try await client.get(.key("/gulp/"), options: options, timeout: .seconds(2)).header
             return Sighting(
                 cluster: HexID(header.clusterID),
                 members: members.map {

@@ -3,6 +3,7 @@ import EtcdClient
 import Logging
 import Proxy
 import Storage
+import Transport
 
 /// Runs this gulpd's part of the store, and switches between its two roles.
 ///
@@ -22,6 +23,25 @@ struct StoreRoles: Sendable {
     let logger: Logger
     /// Called whenever a role has begun to listen for clients.
     let onListening: @Sendable (_ isProxy: Bool) -> Void
+    let clients: OwnClients
+    /// The options with which the peer ports of other machines are asked.
+    let peerOptions: PeerTransport.Options
+
+    /// The pause after a refusal. Only a person ends that, and each wrong password costs a member a hash.
+    private static let pauseAfterRefusal = Duration.seconds(10)
+
+    /// - Throws: if a file of the credentials or of TLS cannot be used.
+    init(
+        configuration: MemberConfiguration, durability: RaftLog.Durability, logger: Logger,
+        onListening: @escaping @Sendable (_ isProxy: Bool) -> Void
+    ) throws {
+        self.configuration = configuration
+        self.durability = durability
+        self.logger = logger
+        self.onListening = onListening
+        clients = OwnClients(try configuration.clientAccess(), logger: logger)
+        peerOptions = try configuration.peerOptions(logger: logger)
+    }
 
     var directory: DataDirectory {
         DataDirectory(configuration.dataDirectory, walDirectory: configuration.logDirectory)
@@ -97,19 +117,9 @@ struct StoreRoles: Sendable {
         }
     }
 
-    /// Runs `body` with a client of this gulpd's own port. If that is only a local socket, the client asks `others`.
-    func withLocalClient(or others: [String], _ body: (EtcdClient) async -> Void) async {
-        let own = configuration.localEndpoints
-        do { try await withClient(of: own.isEmpty ? others : own.map(\.description), body) } catch {
-            logger.info("self-repair is off, because no client URL is one of http")
-        }
-    }
-
     /// Runs `body` with a client of the usable endpoints, and throws if there is none.
     func withClient<Value>(of endpoints: [String], _ body: (EtcdClient) async throws -> Value) async throws -> Value {
-        let client = try EtcdClient(endpoints: endpoints.compactMap { try? EtcdEndpoint($0) })
-        defer { Task { await client.close() } }
-        return try await body(client)
+        try await clients.withClient(of: endpoints, body)
     }
 
     /// Repeats `work` until the task is cancelled. An error is logged when it differs from the last one.
@@ -119,10 +129,13 @@ struct StoreRoles: Sendable {
             do {
                 try await work()
                 lastError = nil
-            } catch  where !Task.isCancelled && lastError != "\(error)" {
+            } catch {
+                if !Task.isCancelled, lastError != "\(error)" {
+                    logger.warning("cannot \(subject); trying again", metadata: ["reason": "\(error)"])
+                }
                 lastError = "\(error)"
-                logger.warning("cannot \(subject); trying again", metadata: ["reason": "\(error)"])
-            } catch {}
+                if error.isRefusalOfAccess { try? await Task.sleep(for: Self.pauseAfterRefusal) }
+            }
         } while (try? await Task.sleep(for: pause)) != nil
     }
 
@@ -133,10 +146,17 @@ struct StoreRoles: Sendable {
 }
 
 extension MemberConfiguration {
-    /// The addresses at which this process reaches its own member or proxy.
+    /// The addresses at which this process reaches its own member or proxy: the plain ones, or else those with TLS.
     package var localEndpoints: [EtcdEndpoint] {
-        listenClientURLs.filter { $0.scheme == .http }.map { url in
-            EtcdEndpoint(host: ["0.0.0.0", "::"].contains(url.host) ? "127.0.0.1" : url.host, port: url.port)
+        let plain = listenClientURLs.filter { $0.scheme == .http }
+        return (plain.isEmpty ? listenClientURLs.filter { $0.scheme == .https } : plain).map { url in
+            var host = url.host
+            if ["0.0.0.0", "::"].contains(host) {
+                // A certificate is valid for the advertised host, but not always for loopback.
+                let advertised = advertiseClientURLs.first { $0.scheme == .https && $0.port == url.port }
+                host = (url.scheme.isSecure ? advertised?.host : nil) ?? "127.0.0.1"
+            }
+            return EtcdEndpoint(host: host, port: url.port, usesTLS: url.scheme.isSecure)
         }
     }
 }

@@ -1,0 +1,46 @@
+import EtcdClient
+import Logging
+import Synchronization
+
+/// Makes the clients by which this gulpd asks the store, and explains it when the store does not let them in.
+final class OwnClients: Sendable {
+    let access: EtcdAccess
+    private let logger: Logger
+    private let loggedReasons = Mutex<Set<String>>([])
+
+    /// The remedy for every refusal.
+    static let advice =
+        "give this machine credentials of its own: --store-cacert, and --store-cert with --store-key or --store-user "
+        + "with --store-password-file; its user must read /gulp/ and write /gulp/standbys/ (see self-repair.md)"
+
+    init(_ access: EtcdAccess, logger: Logger) {
+        self.access = access
+        self.logger = logger
+    }
+
+    /// Runs `body` with a client of the usable URLs, and throws if there is none.
+    ///
+    /// Many callers take a failure for silence and try another way, so a refusal is also logged here, once.
+    func withClient<Value>(of urls: [String], _ body: (EtcdClient) async throws -> Value) async throws -> Value {
+        let endpoints = urls.compactMap { try? EtcdEndpoint($0) }
+        var options = EtcdClientOptions()
+        access.apply(to: &options, endpoints: endpoints)
+        let client = try EtcdClient(endpoints: endpoints, options: options)
+        defer { Task { await client.close() } }
+        do {
+            return try await body(client)
+        } catch let error as EtcdError where error.isAccessRefused {
+            if loggedReasons.withLock({ $0.count < 32 && $0.insert(error.message).inserted }) {
+                logger.warning(
+                    "the store does not let this gulpd in",
+                    metadata: ["reason": "\(error.message)", "fix": "\(Self.advice)"])
+            }
+            throw error
+        }
+    }
+}
+
+extension Error {
+    /// Whether the store has refused one of gulpd's own clients. The cluster may still have a quorum.
+    var isRefusalOfAccess: Bool { (self as? EtcdError)?.isAccessRefused == true }
+}
