@@ -38,7 +38,8 @@ struct DNSSearch {
                 "\(service(isSecure: isSecure)) has no SRV records; add one for each founder"
                     + (others.isEmpty
                         ? ""
-                        : ", or advertise \(isSecure ? "http" : "https") peer URLs, which \(service(isSecure: !isSecure)) lists"))
+                        : ", or advertise \(isSecure ? "http" : "https") peer URLs, which \(service(isSecure: !isSecure)) lists")
+            )
         }
         return alike + others.filter { other in !alike.contains { $0.host == other.host && $0.port == other.port } }
     }
@@ -49,7 +50,8 @@ struct DNSSearch {
 
     private func lookUp(isSecure: Bool) async throws -> [MemberURL] {
         let records = try await ServiceRecords.lookUp(service(isSecure: isSecure))
-        do { return try records.map { try MemberURL("\(isSecure ? "https" : "http")://\($0.host):\($0.port)") } } catch {
+        do { return try records.map { try MemberURL("\(isSecure ? "https" : "http")://\($0.host):\($0.port)") } } catch
+        {
             throw failure("\(error)")
         }
     }
@@ -58,7 +60,8 @@ struct DNSSearch {
     private func refuseStrangers(among urls: [MemberURL], _ security: TransportSecurity) throws {
         guard security.authoritiesFile == nil, !security.isAutomatic else { return }
         func labels(_ name: String) -> [Substring] { name.lowercased().split(separator: ".").reversed() }
-        guard let url = urls.first(where: { $0.scheme.isSecure && !labels($0.host).starts(with: labels(domain)) }) else {
+        guard let url = urls.first(where: { $0.scheme.isSecure && !labels($0.host).starts(with: labels(domain)) })
+        else {
             return
         }
         throw failure("\(url.host) is outside the domain; name the members' own authority by --peer-trusted-ca-file")

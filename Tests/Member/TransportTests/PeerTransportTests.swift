@@ -201,13 +201,18 @@ import Testing
             a.transport.setPeers([b.id: [b.address]])
             try await eventually("the connection") { a.recorder.connected.count == 1 }
             a.transport.setPeers([b.id: [moved.address]])
+            try await eventually("the notice") { a.transport.statistics()[b.id]?.isAtFormerAddress == true }
+            a.send(heartbeat(4), to: b)
+            try await eventually("the heartbeat at the former address") { b.recorder.messages == [heartbeat(4)] }
+            // The process at the new address shows itself.
+            moved.transport.setPeers([a.id: [a.address]])
             try await eventually("the new connection") { a.recorder.connected.count == 2 }
             a.send(heartbeat(5), to: moved)
             try await eventually("the heartbeat at the new address") { moved.recorder.messages == [heartbeat(5)] }
             a.transport.setPeers([:])
             #expect(a.transport.statistics().isEmpty)
             a.send(heartbeat(6), to: moved)
-            #expect(b.recorder.messages.isEmpty)
+            #expect(b.recorder.messages == [heartbeat(4)])
         }
     }
 

@@ -57,7 +57,9 @@ enum DiscoveryCommands {
 
     /// etcd and older versions of gulpd would store the token but not serve it.
     private static func checkServed(_ url: WebURL, _ invocation: Invocation) async throws {
-        guard let answer = try? await invocation.webClient(connectTimeout: .seconds(2)).request(url, timeout: .seconds(5)) else {
+        guard
+            let answer = try? await invocation.webClient(connectTimeout: .seconds(2)).request(url, timeout: .seconds(5))
+        else {
             return invocation.console.writeError(
                 "WARNING: the URL does not answer from here; if new machines cannot reach it, use --base-url\n")
         }

@@ -111,7 +111,8 @@ extension StoreRoles {
 
     func sight(at peers: [PeerAddress]) async throws -> Sighting? {
         try await PeerTransport.queryCluster(
-            peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger, options: peerOptions
+            peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger,
+            options: peerOptions
         ).map { Sighting(cluster: HexID($0.clusterID), members: $0.members) }
     }
 
