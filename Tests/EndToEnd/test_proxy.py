@@ -16,7 +16,7 @@ import pytest
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 from gateway import Gateway, b64
-from harness import Cluster, Member, Processes, Server, clean_environment, free_ports, in_venv, wait_until
+from harness import Cluster, Member, Processes, Server, clean_environment, current_etcd, free_ports, in_venv, wait_until
 from hosts import HostsImpossible, make_hosts
 from proxy_harness import Proxy, metric
 from web_socket import WebSocket
@@ -373,17 +373,17 @@ def test_srv_records_name_the_endpoints(server: Server, processes: Processes, re
 
 
 @pytest.mark.parametrize("command", ["gateway", "grpc-proxy"])
-def test_every_flag_of_etcd_is_known(server: Server, reference: Server, command: str) -> None:
+def test_every_flag_of_etcd_is_known(server: Server, command: str) -> None:
+    reference = current_etcd()
     ours, theirs = (subprocess.check_output([kind.binary, command, "start", "--help"], text=True).split() for kind in (server, reference))
     assert {word for word in theirs if word.startswith("--")} - {word.rstrip(":") for word in ours} == {"--help"}
 
 
 def test_wrong_flags_are_refused_by_name(member: Member) -> None:
     for flag, code, text in [
-        ("--cert=file", 1, "--cert is not served"),
+        ("--experimental-leasing-prefix=l", 1, "--experimental-leasing-prefix is refused"),
         ("--name=x", 2, "not defined: -name"),
         ("--endpoints=no-port", 1, "--endpoints"),
-        (f"--endpoints=https://{member.endpoint}", 1, "TLS"),
         ("--resolver-ttl=5", 1, "--resolver-prefix"),
         ("--max-send-bytes=-1", 2, "max-send-bytes"),
         (f"--listen-addr={member.endpoint}", 1, "own --listen-addr"),

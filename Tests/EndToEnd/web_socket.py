@@ -11,6 +11,7 @@ class WebSocket:
     def __init__(self, port, path, timeout=30, context=None, headers=None):
         """`context` is an `ssl.SSLContext` for a port with TLS."""
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=timeout)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if context:
             self.socket = context.wrap_socket(self.socket, server_hostname="127.0.0.1")
         extra = "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())

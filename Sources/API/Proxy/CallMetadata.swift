@@ -4,8 +4,7 @@ import GRPC
 ///
 /// Other fields stay behind: all clients share one connection, which a member would end over bad headers.
 struct CallMetadata: Hashable, Sendable {
-    private static let credentialNames = ["token", "authorization"]
-    private static let names = credentialNames + ["hasleader", "client-api-version", Platform.header]
+    private static let names = ["token", "authorization", "hasleader", "client-api-version", Platform.header]
     private static let maxValueBytes = 8 << 10
 
     private var values: [String: String] = [:]
@@ -23,16 +22,21 @@ struct CallMetadata: Hashable, Sendable {
             }
             values[name] = value
         }
+        // One spelling lets the calls of a token share requests, and older etcd does not know `Bearer`.
+        let authorization = values.removeValue(forKey: "authorization")
+        if let token = values["token"] ?? authorization { values["token"] = String(token.trimmingPrefix("Bearer ")) }
     }
 
-    var fields: RPCClient.Metadata { values.map { ($0.key, $0.value) } }
+    /// The fields for the member. With `grpcgateway-accept`, gulpd and etcd do not take a call without a token for
+    /// one of the user that the connection's certificate names, so no client gets the rights of the proxy.
+    var fields: RPCClient.Metadata { [("grpcgateway-accept", "*/*")] + values.map { ($0.key, $0.value) } }
     var requiresLeader: Bool { values["hasleader"] == "true" }
-    var hasCredentials: Bool { Self.credentialNames.contains { values[$0] != nil } }
+    var hasCredentials: Bool { values["token"] != nil }
 
-    /// Only the fields that say who calls.
+    /// Only the field that says who calls.
     var credentials: CallMetadata {
         var kept = self
-        kept.values = values.filter { Self.credentialNames.contains($0.key) }
+        kept.values = values.filter { $0.key == "token" }
         return kept
     }
 }

@@ -11,6 +11,8 @@
 /// - A write is sent at most once. If its answer is lost, the client is told that the outcome is unknown.
 /// - A linearizable read or a keep-alive is answered only from a request that left after it arrived (``Rounds``).
 /// - A watch gets each event once and in order, also when the member changes (``WatchCoalescer``).
+/// - A call has the rights of its own token and no others. The member judges each call and each watch, and the
+///   proxy's own login and certificate serve only its own calls (``OwnIdentity``).
 ///
 /// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the way in from other threads.
 /// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them.

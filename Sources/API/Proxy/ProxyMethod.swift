@@ -35,6 +35,10 @@ struct ProxyMethod: Sendable {
     /// A keep-alive stream of one request.
     static let renewal = ProxyMethod(unary: "Lease/LeaseKeepAlive")
     static let transaction = ProxyMethod(unary: "KV/Txn")
+    static let put = ProxyMethod(unary: "KV/Put")
+    static let leaseGrant = ProxyMethod(unary: "Lease/LeaseGrant")
+    static let leaseRevoke = ProxyMethod(unary: "Lease/LeaseRevoke")
+    static let authenticate = ProxyMethod(unary: "Auth/Authenticate")
     static let watchPath = "/etcdserverpb.Watch/Watch"
 
     private static let roles: [String: Role] = [
@@ -43,15 +47,11 @@ struct ProxyMethod: Sendable {
     ]
     private static let repeatable: Set = [
         "KV/Range", "Lease/LeaseKeepAlive", "Lease/LeaseTimeToLive", "Lease/LeaseLeases", "Cluster/MemberList",
-        "Maintenance/Status", "Election/Leader", "Auth/AuthStatus", "Health/Check",
+        "Maintenance/Status", "Election/Leader", "Health/Check", "Auth/AuthStatus", "Auth/Authenticate",
+        "Auth/UserGet", "Auth/UserList", "Auth/RoleGet", "Auth/RoleList",
     ]
     private static let long: Set = [
         "Lock/Lock", "Election/Campaign", "Maintenance/Defragment", "Maintenance/Hash", "Maintenance/HashKV",
     ]
-    private static let etcdOnly = [
-        "Maintenance/Downgrade", "Auth/AuthEnable", "Auth/AuthDisable", "Auth/UserAdd", "Auth/UserGet",
-        "Auth/UserList", "Auth/UserDelete", "Auth/UserChangePassword", "Auth/UserGrantRole", "Auth/UserRevokeRole",
-        "Auth/RoleAdd", "Auth/RoleGet", "Auth/RoleList", "Auth/RoleDelete", "Auth/RoleGrantPermission",
-        "Auth/RoleRevokePermission",
-    ]
+    private static let etcdOnly = ["Maintenance/Downgrade"]
 }

@@ -26,7 +26,6 @@ final class ProxyPages: RPCLoopService {
     func handle(_ batch: [RPCEvent]) {}
 
     func handleHTTP(_ exchange: HTTPExchange) {
-        if exchange.method == "OPTIONS" { return exchange.respond(status: 200, headers: HTTPExchange.commonHeaders) }
         var path = exchange.uri.prefix { $0 != "?" }
         let query = QueryItems(exchange.uri[path.endIndex...].dropFirst())
         // etcd's proxy has its own pages under these names.
@@ -75,9 +74,9 @@ final class ProxyPages: RPCLoopService {
         }
     }
 
-    /// Takes the alarms from the member's status, which needs no quorum.
+    /// Takes the alarms from the member's status, which needs no quorum. Without a login the proxy sees none.
     private func readAlarms(_ completion: @escaping ([String]) -> Void) {
-        upstream.ask(.status, ByteBuffer(), CallMetadata()) { outcome in
+        upstream.monitor.askAsProxy(.status, ByteBuffer()).assumeIsolated().whenComplete { outcome in
             let errors = (try? decode(Etcdserverpb_StatusResponse.self, outcome.get()))?.errors ?? []
             completion(["NOSPACE", "CORRUPT"].filter { name in errors.contains { $0.contains("alarm:\(name)") } })
         }

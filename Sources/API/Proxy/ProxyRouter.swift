@@ -9,6 +9,8 @@ final class ProxyRouter: JSONGateway {
     let pages: ProxyPages
 
     private let configuration: MemberConfiguration
+    /// Where the discovery routes reach this proxy, as a client without a login.
+    private let ownEndpoint: String
     private let upstream: Upstream
     private let reads: CachedReads
     private let watches: WatchRelay
@@ -22,7 +24,11 @@ final class ProxyRouter: JSONGateway {
     /// Bytes of a stream that may wait for its client before the member is made to wait.
     private static let largestBacklog = 1 << 20
 
-    init(_ configuration: MemberConfiguration, _ options: ProxyOptions, _ monitor: MemberMonitor, _ metrics: Metrics) {
+    init(
+        _ configuration: MemberConfiguration, _ options: ProxyOptions, _ monitor: MemberMonitor, _ metrics: Metrics,
+        ownEndpoint: String
+    ) {
+        self.ownEndpoint = ownEndpoint
         self.configuration = configuration
         self.monitor = monitor
         maxReceiveBytes = configuration.maxReceiveBytes
@@ -79,10 +85,10 @@ final class ProxyRouter: JSONGateway {
 
     func handleHTTP(_ exchange: HTTPExchange) {
         let path = exchange.uri.prefix { $0 != "?" }
-        if exchange.method != "OPTIONS" {
-            if isGateway(path) { return handleGateway(exchange, path: path) }
-            if DiscoveryService.handle(exchange, path: path, configuration) { return }
-        }
+        if isGateway(path) { return handleGateway(exchange, path: path) }
+        // The member's routes know no namespace.
+        let relay = upstream.namespace == nil ? monitor.discoveryRelay : nil
+        if handleDiscovery(exchange, path: path, configuration, as: .proxy(ownEndpoint, forward: relay)) { return }
         pages.handleHTTP(exchange)
     }
 

@@ -21,19 +21,20 @@ public final class ProxyServer: Sendable {
     /// - Parameters:
     ///   - endpoints: client URLs of members. A URL that cannot be used is logged and left out.
     ///   - cluster: the only cluster that is served.
-    /// - Throws: `MemberError` if an address cannot be bound.
+    /// - Throws: `MemberError` if an address cannot be bound; `ConfigurationError` or `TLSError` for a file.
     public static func start(
         _ configuration: MemberConfiguration, endpoints: [String], cluster: KnownCluster, logger: Logger
     ) async throws -> ProxyServer {
-        try await ProxyServer(configuration, ProxyOptions(), endpoints: endpoints, cluster: cluster, logger: logger)
+        let options = try ProxyOptions(configuration, logger: logger)
+        return try await ProxyServer(configuration, options, endpoints: endpoints, cluster: cluster, logger: logger)
     }
 
     /// Starts the proxy of `gulpd grpc-proxy start`.
     public static func start(
         _ command: ProxyCommand, endpoints: [String], cluster: KnownCluster = KnownCluster(id: 0), logger: Logger
     ) async throws -> ProxyServer {
-        try await ProxyServer(
-            command.server, ProxyOptions(command), endpoints: endpoints, cluster: cluster, logger: logger)
+        let options = try ProxyOptions(command, logger: logger)
+        return try await ProxyServer(command.server, options, endpoints: endpoints, cluster: cluster, logger: logger)
     }
 
     private init(
@@ -42,21 +43,26 @@ public final class ProxyServer: Sendable {
     ) async throws {
         let loop = Self.group.next()
         let metrics = Metrics()
+        let ownSocketName = "@own-proxy-" + String(UInt64.random(in: 0 ... .max), radix: 16)
         let router = try await loop.submit {
             let monitor = MemberMonitor(options, cluster: cluster, loop: loop, logger: logger)
-            return NIOLoopBound(ProxyRouter(configuration, options, monitor, metrics), eventLoop: loop)
+            let router = ProxyRouter(configuration, options, monitor, metrics, ownEndpoint: "unix://" + ownSocketName)
+            return NIOLoopBound(router, eventLoop: loop)
         }.get()
         let server = try await RPCServer(
             group: Self.group, methods: ProxyMethod.all.map(\.rpc), options: Member.serverOptions(configuration)
         ) { _ in router.value }
         metrics.setSource(calls: server.counters)
+        server.serveOwnProcess(at: ownSocketName)
         var servers = [server]
         do {
-            clientAddresses = try await Member.listen(server, for: configuration, tls: nil)
+            clientAddresses = try await Member.listen(server, for: configuration, tls: options.listener)
             if let url = options.metricsURL {
-                let pages = try await RPCServer(group: Self.group, methods: []) { _ in router.value.pages }
+                let pages = try await RPCServer(
+                    group: Self.group, methods: [], options: Member.serverOptions(configuration)
+                ) { _ in router.value.pages }
                 servers.append(pages)
-                _ = try await Member.listen(pages, [url])
+                _ = try await Member.listen(pages, [url], tls: options.listener)
             }
         } catch {
             await server.shutdown(deadline: .zero)
@@ -65,7 +71,10 @@ public final class ProxyServer: Sendable {
         self.router = router
         self.servers = servers
         readiness = loop.makePromise()
-        registration = options.directory?.register(through: clientAddresses, on: loop, logger: logger)
+        registration = options.directory?.register(logger: logger) { [namespace = options.namespace] method, request in
+            let request = try namespace?.request(request, to: method.rpc.path) ?? request
+            return try await loop.flatSubmit { router.value.monitor.askAsProxy(method, request) }.get()
+        }
         loop.execute { [readiness] in
             router.value.monitor.onConfirmed = { readiness.succeed(true) }
             router.value.start(endpoints: endpoints)

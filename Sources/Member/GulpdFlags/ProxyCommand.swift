@@ -10,20 +10,27 @@ public struct ProxyCommand: Hashable, Sendable {
     }
 
     public let kind: Kind
-    public let listenURL: MemberURL
+    /// Its scheme is `https` if the port has TLS.
+    public private(set) var listenURL: MemberURL
     /// Empty if only DNS names the members.
     public private(set) var endpoints: [MemberURL] = []
     /// The domain whose SRV records name the members; nil for none.
     public let srvDomain: String?
     /// The suffix of the SRV service's name; nil for none.
     public let srvName: String?
+    /// Whether endpoints without a scheme have TLS: grpc-proxy dials them so, and the gateway checks their certificates.
+    public private(set) var expectsTLS = false
+    /// Whether SRV records of members without TLS are used.
+    public private(set) var acceptsPlainRecords = true
     /// Lines for the log.
     public private(set) var warnings: [String] = []
 
     /// How long the gateway avoids an endpoint that has failed.
     public private(set) var retryDelay = Duration.zero
+    /// The authorities by which the gateway checks its endpoints; nil for no check.
+    public private(set) var endpointAuthoritiesFile: String?
 
-    /// The limits on clients and the log level, in the form that a member has them.
+    /// The limits on clients, TLS on both sides and the log level, in the form that a member has them.
     public private(set) var server = MemberConfiguration()
     public private(set) var maxAnswerBytes = 0
     public private(set) var metricsURL: MemberURL?
@@ -55,11 +62,12 @@ public struct ProxyCommand: Hashable, Sendable {
 
         self.kind = kind
         listenURL = try settings.listenURL("listen-addr")
-        srvDomain = settings.nonEmpty("discovery-srv")
-        srvName = settings.nonEmpty("discovery-srv-name")
+        srvDomain = settings.optionalText("discovery-srv")
+        srvName = settings.optionalText("discovery-srv-name")
         try refuseUnserved(given)
+        try readSecurity(settings)
         if srvDomain == nil || given["endpoints"] != nil { try readEndpoints(settings.text("endpoints")) }
-        if settings.nonEmpty("metrics-addr") != nil { metricsURL = try settings.listenURL("metrics-addr") }
+        try readMetricsAddress(settings)
         server.logLevel = try settings.choice("log-level")
         switch kind {
         case .gateway: retryDelay = .nanoseconds(max(0, settings.duration("retry-delay")))
@@ -73,22 +81,51 @@ public struct ProxyCommand: Hashable, Sendable {
         for flag in kind.flags where !flag.isServed {
             guard let value = given[flag.name], !flag.isDefault(value.text) else { continue }
             guard let reason = flag.idleReason else {
-                throw ConfigurationError(
-                    "--\(flag.name) is not served yet by gulpd \(VersionText.own); "
-                        + "leave it at its default '\(flag.defaultText)'")
+                throw ConfigurationError("--\(flag.name) is refused: \(flag.refusalReason ?? "remove it")")
             }
             warnings.append("--\(flag.name) changes nothing: \(reason)")
         }
     }
 
+    private mutating func readSecurity(_ settings: Settings) throws(ConfigurationError) {
+        let isLenient = settings.isOn("insecure-discovery")
+        defer { acceptsPlainRecords = isLenient || !expectsTLS }
+        guard kind == .grpcProxy else {
+            // As with etcd, that flag switches the check off for the members that DNS names.
+            endpointAuthoritiesFile = isLenient && srvDomain != nil ? nil : settings.optionalText("trusted-ca-file")
+            expectsTLS = endpointAuthoritiesFile != nil
+            return
+        }
+        server.storeAccess = Self.storeAccess(settings)
+        let skipsVerification = settings.isOn("insecure-skip-tls-verify")
+        expectsTLS = skipsVerification || ["cacert", "cert", "key"].contains { settings.optionalText($0) != nil }
+        if skipsVerification { warnings.append("--insecure-skip-tls-verify lets anybody pose as a member") }
+        server.clientTLS = try Self.listenerSecurity(settings)
+        server.dataDirectory = settings.text("data-dir")
+        server.selfSignedCertificateYears = try settings.integer("self-signed-cert-validity")
+        guard server.selfSignedCertificateYears > 0 || !server.clientTLS.isAutomatic else {
+            throw ConfigurationError("--self-signed-cert-validity must be at least 1")
+        }
+        if server.clientTLS.keyPair != nil || server.clientTLS.isAutomatic { listenURL = try listenURL.secured() }
+    }
+
+    private mutating func readMetricsAddress(_ settings: Settings) throws(ConfigurationError) {
+        guard let text = settings.optionalText("metrics-addr") else { return }
+        metricsURL = try settings.listenURL("metrics-addr", schemes: ["http", "https"])
+        guard text.hasPrefix("https://") else { return }
+        guard listenURL.scheme.isSecure else {
+            throw ConfigurationError("--metrics-addr: https needs grpc-proxy's --cert-file and --key-file, or --auto-tls")
+        }
+        metricsURL = try metricsURL?.secured()
+    }
+
     private mutating func readEndpoints(_ list: String) throws(ConfigurationError) {
         for text in list.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let url = try? MemberURL(text.contains("://") ? String(text) : "http://\(text)"),
-                !url.scheme.isLocalSocket, url.port > 0
+            let scheme = text.contains("://") ? "" : expectsTLS ? "https://" : "http://"
+            guard let url = try? MemberURL(scheme + text), url.scheme.isLocalSocket ? kind == .grpcProxy : url.port > 0
             else { throw ConfigurationError("--endpoints: \"\(text)\" is no endpoint; write HOST:PORT") }
-            // The gateway passes TLS on without looking at it.
-            guard kind == .gateway || !url.scheme.isSecure else {
-                throw ConfigurationError("--endpoints: \(url): TLS is not served yet; use http")
+            if kind == .grpcProxy, expectsTLS, !url.scheme.isSecure {
+                warnings.append("endpoint \(url) is dialled without TLS; write \(url.scheme)s:// to secure it")
             }
             let local = ["localhost", "127.0.0.1", "0.0.0.0", "::"]
             let isSameHost = url.host == listenURL.host || local.contains(url.host) && local.contains(listenURL.host)
@@ -116,8 +153,8 @@ public struct ProxyCommand: Hashable, Sendable {
     private mutating func readRegistration(_ settings: Settings, isAdvertised: Bool) throws(ConfigurationError) {
         var own = HostAndPort(host: listenURL.host, port: listenURL.port)
         if own.isUnspecified { own.host = "127.0.0.1" }
-        advertisedAddress = isAdvertised ? settings.nonEmpty("advertise-client-url") : own.description
-        resolverPrefix = settings.nonEmpty("resolver-prefix")
+        advertisedAddress = isAdvertised ? settings.optionalText("advertise-client-url") : own.description
+        resolverPrefix = settings.optionalText("resolver-prefix")
         resolverTTLSeconds = try settings.limit("resolver-ttl") ?? 0
         guard (resolverPrefix != nil) == (resolverTTLSeconds > 0) else {
             throw ConfigurationError("--resolver-prefix and --resolver-ttl need each other; give both or neither")
@@ -128,17 +165,25 @@ public struct ProxyCommand: Hashable, Sendable {
     }
 }
 
-extension Settings {
-    fileprivate func nonEmpty(_ name: String) -> String? { self[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
+extension MemberURL {
+    /// Returns the same address with the scheme `https`.
+    package func secured() throws(ConfigurationError) -> MemberURL {
+        do { return try MemberURL("https://\(HostAndPort(host: host, port: port))") } catch {
+            throw ConfigurationError(error.description)
+        }
+    }
+}
 
+extension Settings {
     /// Returns a number that fits 31 bits, or nil for 0, which stands for the default.
     fileprivate func limit(_ name: String) throws(ConfigurationError) -> Int? {
         let number = try integer(name)
         return number == 0 ? nil : min(number, Int(Int32.max))
     }
 
-    fileprivate func listenURL(_ name: String) throws(ConfigurationError) -> MemberURL {
-        let text = String(text(name).trimmingPrefix("http://"))
+    /// - Parameter schemes: the schemes that may stand before the address.
+    fileprivate func listenURL(_ name: String, schemes: [String] = ["http"]) throws(ConfigurationError) -> MemberURL {
+        let text = schemes.reduce(text(name)) { String($0.trimmingPrefix("\($1)://")) }
         guard let address = HostAndPort(flag: text.hasPrefix(":") ? "0.0.0.0" + text : text) else {
             throw ConfigurationError("--\(name): \"\(text)\" is no address; write HOST:PORT")
         }

@@ -135,7 +135,7 @@ extension TLSProtocols {
 }
 
 extension Settings {
-    fileprivate func keyPair(_ certificateFlag: String, _ keyFlag: String) throws(ConfigurationError) -> TLSKeyPair? {
+    func keyPair(_ certificateFlag: String, _ keyFlag: String) throws(ConfigurationError) -> TLSKeyPair? {
         switch (optionalText(certificateFlag), optionalText(keyFlag)) {
         case (nil, nil): return nil
         case (let certificate?, let key?): return TLSKeyPair(certificateFile: certificate, keyFile: key)

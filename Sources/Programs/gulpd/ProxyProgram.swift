@@ -5,6 +5,7 @@ import MemberProcess
 import Proxy
 import ServiceRecords
 import StandardLog
+import TLS
 
 /// Runs `gulpd gateway start` and `gulpd grpc-proxy start` until SIGTERM or SIGINT arrives.
 enum ProxyProgram {
@@ -29,7 +30,8 @@ enum ProxyProgram {
         let endpoints = try await endpoints(of: command)
         switch command.kind {
         case .gateway:
-            let gateway = try await TCPGateway(command, endpoints: endpoints, logger: logger)
+            let gateway = try await TCPGateway(
+                command, endpoints: endpoints, tls: endpointCheck(of: command, endpoints), logger: logger)
             await waitForSignal(logger) { true }
             await gateway.stop()
         case .grpcProxy:
@@ -65,17 +67,35 @@ enum ProxyProgram {
     private static func endpoints(of command: ProxyCommand) async throws -> [MemberURL] {
         guard let domain = command.srvDomain else { return command.endpoints }
         let suffix = (command.srvName.map { "-\($0)" } ?? "") + "._tcp.\(domain)"
-        var records = try await ServiceRecords.lookUp("_etcd-client" + suffix)
-        // Only the gateway can serve members that speak TLS, because it does not read what it passes on.
-        if records.isEmpty, command.kind == .gateway {
-            records = try await ServiceRecords.lookUp("_etcd-client-ssl" + suffix)
+        if !command.expectsTLS {
+            let plain = try await lookUp("_etcd-client" + suffix)
+            if !plain.isEmpty { return plain }
         }
-        guard records.isEmpty else { return records.map { .http(host: $0.host, port: $0.port) } }
+        var found = try await lookUp("_etcd-client-ssl" + suffix).map { try $0.secured() }
+        if found.isEmpty, command.acceptsPlainRecords, command.expectsTLS {
+            found = try await lookUp("_etcd-client" + suffix)
+        }
+        guard found.isEmpty else { return found }
+        let service = (command.expectsTLS ? "_etcd-client-ssl" : "_etcd-client") + suffix
         guard !command.endpoints.isEmpty else {
             throw ConfigurationError(
-                "--discovery-srv: _etcd-client\(suffix) has no SRV records; add them, or give --endpoints")
+                "--discovery-srv: \(service) has no SRV records; add them, or give --endpoints")
         }
         return command.endpoints
+    }
+
+    private static func lookUp(_ service: String) async throws -> [MemberURL] {
+        try await ServiceRecords.lookUp(service).map { .http(host: $0.host, port: $0.port) }
+    }
+
+    /// Returns how the gateway checks its endpoints' certificates; nil for no check.
+    private static func endpointCheck(of command: ProxyCommand, _ endpoints: [MemberURL]) -> TLSClientSettings? {
+        guard let authorities = command.endpointAuthoritiesFile else { return nil }
+        var settings = TLSClientSettings()
+        settings.authoritiesFile = authorities
+        // DNS can name any host. So, as with etcd, a member that it names must be certified for the domain.
+        if endpoints != command.endpoints { settings.serverName = command.srvDomain }
+        return settings
     }
 
     private static func waitForSignal(_ logger: Logger, whenReady: @escaping @Sendable () async -> Bool) async {

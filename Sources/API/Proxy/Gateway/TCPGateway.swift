@@ -4,6 +4,7 @@ import NIOCore
 import NIOPosix
 import StatusPages
 import Synchronization
+import TLS
 import Transport
 
 /// The server of `gulpd gateway start`: passes each TCP connection on to one endpoint, without reading it.
@@ -14,10 +15,15 @@ public final class TCPGateway: Sendable {
     private let connections = Atomic(0)
     private let refusals = Atomic(0)
     private let failures: Mutex<[String: Int]>
+    /// Checks an endpoint's certificate before its first use and after each failure; nil for no check.
+    private let tls: TLSClient?
+    private let verified = Mutex<Set<MemberURL>>([])
 
     /// Listens on the command's address.
-    /// - Throws: `ConfigurationError` if the address cannot be bound.
-    public init(_ command: ProxyCommand, endpoints: [MemberURL], logger: Logger) async throws {
+    /// - Parameter tls: how the endpoints' certificates are checked; nil to use the endpoints unchecked.
+    /// - Throws: `ConfigurationError` if the address cannot be bound; `TLSError`.
+    public init(_ command: ProxyCommand, endpoints: [MemberURL], tls: TLSClientSettings?, logger: Logger) async throws {
+        self.tls = try tls.map { try TLSClient($0, logger: logger) }
         rotation = Mutex(EndpointRotation(endpoints, retryDelay: command.retryDelay))
         failures = Mutex(Dictionary(endpoints.map { ("\($0)", 0) }, uniquingKeysWith: +))
         self.logger = logger
@@ -63,10 +69,8 @@ public final class TCPGateway: Sendable {
             refusals.add(1, ordering: .relaxed)
             return client.eventLoop.makeFailedFuture(ChannelError.eof)
         }
-        return ClientBootstrap(group: client.eventLoop)
-            .connectTimeout(.seconds(2))
-            .channelOption(.autoRead, value: false)
-            .connect(host: endpoint.host, port: endpoint.port)
+        return verify(endpoint, for: client)
+            .flatMap { self.dial(endpoint, for: client) { try $0.syncOptions?.setOption(.autoRead, value: false) } }
             .flatMapThrowing { member in
                 self.rotation.withLock { $0.recordSuccess(of: endpoint) }
                 try Splice.join(client, member)
@@ -74,6 +78,7 @@ public final class TCPGateway: Sendable {
                 client.closeFuture.whenComplete { _ in self.connections.subtract(1, ordering: .relaxed) }
             }
             .flatMapError { error in
+                self.verified.withLock { _ = $0.remove(endpoint) }
                 self.failures.withLock { $0["\(endpoint)", default: 0] += 1 }
                 if self.rotation.withLock({ $0.recordFailure(of: endpoint, at: .now) }) {
                     self.logger.warning(
@@ -82,5 +87,30 @@ public final class TCPGateway: Sendable {
                 }
                 return self.connect(client, to: endpoints.dropFirst())
             }
+    }
+
+    private func verify(_ endpoint: MemberURL, for client: any Channel) -> EventLoopFuture<Void> {
+        guard let tls, !verified.withLock({ $0.contains(endpoint) }) else {
+            return client.eventLoop.makeSucceededVoidFuture()
+        }
+        let verdict = client.eventLoop.makePromise(of: Void.self)
+        dial(endpoint, for: client) { try CertificateCheck.add(to: $0, host: endpoint.host, tls, verdict: verdict) }
+            .cascadeFailure(to: verdict)
+        return verdict.futureResult.map { self.verified.withLock { _ = $0.insert(endpoint) } }
+    }
+
+    private func dial(
+        _ endpoint: MemberURL, for client: any Channel, prepare: @escaping @Sendable (any Channel) throws -> Void
+    ) -> EventLoopFuture<any Channel> {
+        let listener = client.parent?.localAddress
+        return ClientBootstrap(group: client.eventLoop)
+            .connectTimeout(.seconds(2))
+            .channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    if let listener { try channel.pipeline.syncOperations.addHandler(LoopGuard(listener: listener)) }
+                    try prepare(channel)
+                }
+            }
+            .connect(host: endpoint.host, port: endpoint.port)
     }
 }

@@ -9,6 +9,10 @@ import Replica
 /// While the store stands still, one ReadIndex proves that for all waiting reads: the revision is the same. Otherwise
 /// a transaction proves it for one range: no key in it is newer, and none is missing. The same transaction returns
 /// the new answer if a key is newer.
+///
+/// All callers share the entries, but each proof carries its caller's token, so the member judges the right each time.
+/// A ReadIndex says nothing about a range. It therefore serves only callers without a token, which may read either all
+/// keys or none.
 final class CachedReads: MetricsSource {
     /// The cheapest linearizable read. Only the revision in its answer counts.
     static var revisionRequest: Etcdserverpb_RangeRequest {
@@ -52,11 +56,13 @@ final class CachedReads: MetricsSource {
     /// Takes over a read, or returns false if it must be passed on as it is.
     func accepts(_ message: ByteBuffer, of call: RPCCall, _ metadata: CallMetadata) throws(GRPCStatus) -> Bool {
         let range = try RangeQuery(message: message)
-        // Compactions and changes of permissions make no new revision, so the cache would not notice them.
-        guard !range.serializable, range.revision <= 0, !metadata.hasCredentials else { return false }
+        // A compaction makes no new revision, so the cache would not notice it.
+        guard !range.serializable, range.revision <= 0 else { return false }
         let query = Query(request: Array(buffer: message), metadata: metadata)
         call.weigh(bytes: query.request.count)
-        if let entry = cache[query.request], entry.revision == upstream.monitor.link?.header.revision {
+        if !metadata.hasCredentials, let entry = cache[query.request],
+            entry.revision == upstream.monitor.link?.header.revision
+        {
             if let reads = revisionRounds.join(metadata, (query, call)) { readRevision(for: reads, metadata) }
         } else {
             enqueue((query, call))
@@ -118,6 +124,7 @@ final class CachedReads: MetricsSource {
             startNextRound(of: query)
         }
         call.isRepeatable = true
+        call.isWanted = { calls.contains(where: \.isOpen) }
         upstream.submit(call)
     }
 
@@ -139,7 +146,10 @@ final class CachedReads: MetricsSource {
     }
 
     private func fetch(_ query: Query, for calls: [RPCCall]) {
-        upstream.ask(.range, ByteBuffer(bytes: query.request), query.metadata) { self.finish(query, calls, $0) }
+        let isWanted = { calls.contains(where: \.isOpen) }
+        upstream.ask(.range, ByteBuffer(bytes: query.request), query.metadata, while: isWanted) { outcome in
+            self.finish(query, calls, outcome)
+        }
     }
 
     /// Ends a round with the member's own answer.
@@ -151,7 +161,7 @@ final class CachedReads: MetricsSource {
             // The bytes are copied, because a slice would keep the connection's whole read buffer alive.
             cache[query.request] = .init(
                 body: ByteBuffer(bytes: body.readableBytesView), revision: answer.headerRevision)
-        } else {
+        } else if case .success = outcome {
             cache[query.request] = nil
         }
         for call in calls { call.respond(outcome) }

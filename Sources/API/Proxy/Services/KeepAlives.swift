@@ -2,7 +2,7 @@ import EtcdAPI
 import GRPC
 import NIOCore
 
-/// Merges the keep-alives of one lease into one renewal. The proxy never renews a lease by itself.
+/// Merges the keep-alives of one lease and one token into one renewal. The proxy never renews a lease by itself.
 ///
 /// Each renewal is a call of its own, because a member answers the requests of one stream one after the other.
 final class KeepAlives: MetricsSource {
@@ -92,7 +92,8 @@ final class KeepAlives: MetricsSource {
         merged += tickets.count - 1
         var request = ByteBuffer()
         request.writeVarintField(1, UInt64(bitPattern: renewal.lease))
-        upstream.ask(.renewal, request, renewal.metadata) { [self] outcome in
+        let isWanted = { tickets.contains(where: \.call.isOpen) }
+        upstream.ask(.renewal, request, renewal.metadata, while: isWanted) { [self] outcome in
             for ticket in tickets { ticket.outcome = outcome }
             for ticket in tickets { advance(ticket.call) }
             upstream.monitor.loop.assumeIsolated().scheduleTask(in: Self.gatheringTime) { [self] in

@@ -1,5 +1,4 @@
 import EtcdAPI
-import EtcdClient
 import Foundation
 import GRPC
 import Logging
@@ -58,38 +57,55 @@ struct ProxyDirectory: Sendable {
         var request = Etcdserverpb_RangeRequest()
         request.key = Data(prefix.utf8)
         request.rangeEnd = Namespace.end(ofPrefix: request.key)
-        upstream.ask(.range, ByteBuffer(encoding: request), metadata) { outcome in
+        let isWanted = { call.isOpen }
+        upstream.ask(.range, ByteBuffer(encoding: request), metadata, while: isWanted) { outcome in
             do throws(GRPCStatus) {
                 let found = try decode(Etcdserverpb_RangeResponse.self, outcome.get()).kvs
                 respond(found.compactMap { try? JSONDecoder().decode(Record.self, from: $0.value) })
             } catch {
-                call.finish(error)
+                // A user needs no right to the registrations to stay on this proxy.
+                if error.code == .permissionDenied { respond([]) } else { call.finish(error) }
             }
         }
     }
 
-    /// Keeps this proxy registered until the task is cancelled. The task is a client of the proxy's own addresses.
-    func register(through addresses: [SocketAddress], on loop: any EventLoop, logger: Logger) -> Task<Void, Never>? {
+    /// Makes a call of the proxy's own.
+    typealias OwnCall = @Sendable (ProxyMethod, ByteBuffer) async throws -> ByteBuffer
+
+    /// Keeps this proxy registered until the task is cancelled.
+    func register(logger: Logger, by call: @escaping OwnCall) -> Task<Void, Never>? {
         guard let prefix else { return nil }
-        let endpoints = addresses.map { EtcdEndpoint(host: $0.ipAddress ?? "localhost", port: $0.port ?? 0) }
         return Task {
-            guard let client = try? EtcdClient(endpoints: endpoints, group: loop) else { return }
+            var lastProblem = ""
             while !Task.isCancelled {
-                do { try await hold(prefix + own.address, client) } catch {
-                    if !Task.isCancelled { logger.warning("cannot register the proxy: \(error)") }
+                do { try await hold(prefix + own.address, call) } catch {
+                    if "\(error)" != lastProblem { logger.warning("cannot register the proxy: \(error)") }
+                    lastProblem = "\(error)"
                 }
                 try? await Task.sleep(for: .seconds(1))
             }
-            await client.close()
         }
     }
 
-    private func hold(_ key: String, _ client: EtcdClient) async throws {
-        let keeper = try await client.keepLease(timeToLive: .seconds(ttlSeconds))
-        defer { keeper.stop() }
-        _ = try await client.put(key, [UInt8](JSONEncoder().encode(own)), lease: keeper.lease)
-        _ = try? await keeper.waitUntilLost()
-        // A new task, because a cancelled task can make no call.
-        await Task { _ = try? await keeper.revoke(timeout: .seconds(1)) }.value
+    private func hold(_ key: String, _ call: OwnCall) async throws {
+        let grant = Etcdserverpb_LeaseGrantRequest.with { $0.ttl = Int64(ttlSeconds) }
+        let lease = try await call(.leaseGrant, ByteBuffer(encoding: grant)).integerField(2)
+        // The requests that renew and revoke a lease have the same single field.
+        let naming = ByteBuffer(encoding: Etcdserverpb_LeaseKeepAliveRequest.with { $0.id = lease })
+        var put = Etcdserverpb_PutRequest()
+        put.key = Data(key.utf8)
+        put.value = try JSONEncoder().encode(own)
+        put.lease = lease
+        do {
+            _ = try await call(.put, ByteBuffer(encoding: put))
+            while true {
+                try await Task.sleep(for: .seconds(ttlSeconds) / 3)
+                // After a failed renewal the next one shows whether the lease has lasted.
+                if let answer = try? await call(.renewal, naming), answer.integerField(3) <= 0 { return }
+            }
+        } catch {
+            _ = try? await call(.leaseRevoke, naming)
+            if !Task.isCancelled { throw error }
+        }
     }
 }

@@ -97,6 +97,15 @@ final class WatchCoalescer<Client: Hashable> {
     /// The oldest feed that waits for the member's answer.
     var awaitedFeed: Int64? { unanswered.first }
 
+    /// The clients whose running watches wait for that answer.
+    var resumingClients: [Client] {
+        awaitedFeed.flatMap { feeds[$0] }?.watchers.values.filter { $0.id != nil }.map(\.client) ?? []
+    }
+    /// The range and the options of some feed; nil if there is none.
+    var anySubject: Etcdserverpb_WatchCreateRequest? { feeds.first?.value.subject }
+
+    func subject(ofFeed id: Int64) -> Etcdserverpb_WatchCreateRequest? { feeds[id]?.subject }
+
     /// Estimates the memory that a client's watches take.
     func bytes(of client: Client) -> Int { sessions[client].map { $0.watcherBytes + 16 * $0.requests.count } ?? 0 }
 

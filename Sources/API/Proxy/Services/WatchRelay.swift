@@ -1,4 +1,5 @@
 import EtcdAPI
+import EtcdClient
 import GRPC
 import NIOCore
 
@@ -12,11 +13,14 @@ final class WatchRelay: MetricsSource {
     /// After so many dropped progress requests, a new stream costs less than the round trips to make up for them.
     private static let mostUnansweredProgress = 16
 
-    private final class Login {
+    final class Login {
         let coalescer: WatchCoalescer<RPCCall>
         let credentials: CallMetadata
         var stream: RPCRelayStream?
+        var gate: WatchGate?
         var feedAwaitedAtLastTick: Int64?
+        var hadEventsSinceLastTick = false
+        var isSampling = false
 
         init(_ coalescer: WatchCoalescer<RPCCall>, _ credentials: CallMetadata) {
             self.coalescer = coalescer
@@ -25,17 +29,20 @@ final class WatchRelay: MetricsSource {
 
         func disconnect() {
             stream.take()?.cancel()
+            gate.take()?.close()
+            isSampling = false
             coalescer.disconnect()
         }
     }
 
-    private let upstream: Upstream
+    let upstream: Upstream
     private let fragmentBytes: Int
     private var logins: [CallMetadata: Login] = [:]
     private var loginsByCall: [RPCCall: Login] = [:]
     private var progressAskedAt = NIODeadline.now()
     private var eventsReceived = 0
     private var eventsSent = 0
+    private var eventsCoalesced = 0
 
     init(_ upstream: Upstream, fragmentBytes: Int) {
         self.upstream = upstream
@@ -79,6 +86,8 @@ final class WatchRelay: MetricsSource {
             if coalescer.progress.unanswered > Self.mostUnansweredProgress { login.disconnect() }
             if login.stream == nil { connect(login) }
             if isProgressDue { coalescer.refreshProgress() }
+            if isProgressDue || login.hadEventsSinceLastTick && login.gate == nil { sampleRight(of: login) }
+            login.hadEventsSinceLastTick = false
         }
     }
 
@@ -94,6 +103,9 @@ final class WatchRelay: MetricsSource {
         page.add(
             "etcd_grpc_proxy_watchers_coalescing_total", .gauge, "Watches that need none of their own on the member.",
             watches - feeds)
+        page.add(
+            "etcd_grpc_proxy_events_coalescing_total", .counter, "Events that a member did not have to send again.",
+            eventsCoalesced)
         page.add("gulpd_proxy_events_received_total", .counter, "Events that came from members.", eventsReceived)
         page.add("gulpd_proxy_events_sent_total", .counter, "Events that were sent to clients.", eventsSent)
     }
@@ -115,16 +127,34 @@ final class WatchRelay: MetricsSource {
             }
         }
         guard let stream = login.stream else { return upstream.monitor.lose(link) }
+        login.gate = gate(for: login, on: link)
         login.coalescer.connect(trustsProgress: link.hasReliableProgress) { stream.send(ByteBuffer(encoding: $0)) }
     }
 
     private func receive(_ message: ByteBuffer, of login: Login, on link: MemberLink) {
         guard var answer = try? decode(Etcdserverpb_WatchResponse.self, message) else { return end(login, .badAnswer) }
         upstream.namespace?.leave(&answer)
-        link.recordRevision(answer.header.revision)
         eventsReceived += answer.events.count
+        guard let gate = login.gate else { return deliver(answer, of: login, on: link) }
+        gate.receive(answer, bytes: message.readableBytes)
+        if gate.waitingBytes > Self.largestBacklog { login.stream?.setPaused(true) }
+    }
+
+    func deliver(_ answer: Etcdserverpb_WatchResponse, of login: Login, on link: MemberLink) {
+        if answer.created, answer.canceled, EtcdError(watchCancelledBecause: answer.cancelReason).isTokenVoid {
+            // A running watch outlives its token, but cannot be created again with it. Its client resumes it after a
+            // new login, as it does when its member has failed.
+            for call in login.coalescer.resumingClients {
+                forget(call)
+                call.finish(.tokenOfWatchVoid)
+            }
+        }
+        link.recordRevision(answer.header.revision)
         login.coalescer.header = link.header
+        let sentBefore = eventsSent
         login.coalescer.receive(answer)
+        eventsCoalesced += max(0, eventsSent - sentBefore - answer.events.count)
+        if !answer.events.isEmpty { login.hadEventsSinceLastTick = true }
     }
 
     private func streamEnded(of login: Login, on link: MemberLink, _ error: RPCError?) {
@@ -158,4 +188,9 @@ final class WatchRelay: MetricsSource {
         }
         return false
     }
+}
+
+extension GRPCStatus {
+    fileprivate static let tokenOfWatchVoid = GRPCStatus(
+        .unavailable, "gulpd proxy: the token of this stream is no longer valid; log in and watch again")
 }

@@ -34,7 +34,9 @@ struct EndpointBook {
         guard options.followsMembers else { return [] }
         let endpoints = members.flatMap(\.clientURLs).compactMap { try? EtcdEndpoint($0) }
         // The loopback address of another machine would lead to somebody else on this machine.
-        return endpoints.filter { source.isLoopback || !$0.isLoopback }
+        let reachable = endpoints.filter { source.isLoopback || !$0.isLoopback }
+        // A list must not lead the clients' tokens from TLS to plain text.
+        return reachable.filter { $0.usesTLS || !source.usesTLS }
     }
 
     /// Returns the order in which to try. It is random, so that many proxies spread over the voters.

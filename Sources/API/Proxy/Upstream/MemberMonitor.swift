@@ -30,6 +30,7 @@ final class MemberMonitor: MetricsSource {
     private var linkCount = 0
     private var revisionOfLastLink: Int64 = 0
     private var isStopped = false
+    private var isListHidden = false
 
     /// Since when no quorum is known to be in reach; nil while all is well.
     private var troubleSince: NIODeadline? = .now()
@@ -47,7 +48,7 @@ final class MemberMonitor: MetricsSource {
         self.loop = loop
         self.logger = logger
         ordersReads = options.ordersReads
-        probe = MemberProbe(options, clusterID: cluster.id, loop: loop)
+        probe = MemberProbe(options, clusterID: cluster.id, loop: loop, logger: logger)
         seen = ProxyView(cluster: cluster)
         book = EndpointBook(options)
     }
@@ -116,6 +117,14 @@ final class MemberMonitor: MetricsSource {
         }
     }
 
+    /// Makes a call of the proxy's own to the current member, with the proxy's rights.
+    func askAsProxy(_ method: ProxyMethod, _ request: ByteBuffer) -> EventLoopFuture<ByteBuffer> {
+        guard let client = link?.client else { return loop.makeFailedFuture(GRPCStatus.noMember) }
+        return loop.makeFutureWithTask { [identity = probe.identity] in
+            try await identity.call(method, request, by: client)
+        }
+    }
+
     /// Stops using a link whose connection has failed.
     func lose(_ lost: MemberLink) {
         guard lost === link else { return }
@@ -138,8 +147,18 @@ final class MemberMonitor: MetricsSource {
         troubleSince = nil
         nextProbe.take()?.cancel()
         loggedReasons = [:]
-        book.follow(members, from: endpoint)
-        seen.cluster.confirm(members.map(\.id), isNewest: askedAt >= confirmedAt)
+        if members.isEmpty, !isListHidden {
+            logger.warning(
+                """
+                the members are listed only after a login, so the proxy keeps to the endpoints that it knows; \
+                give it a user, or a certificate with a common name
+                """)
+        }
+        isListHidden = members.isEmpty
+        if !isListHidden {
+            book.follow(members, from: endpoint)
+            seen.cluster.confirm(members.map(\.id), isNewest: askedAt >= confirmedAt)
+        }
         confirmedAt = .now()
         seen.members = members
         seen.unconfirmedMembers = nil
@@ -239,7 +258,7 @@ final class MemberMonitor: MetricsSource {
         }
         guard let members, isLeaderless(.now()) else { return }
         let voters = members.filter { !$0.isLearner }.flatMap(\.clientURLs)
-        seen.successor = ProxyView.Successor(cluster: next, endpoints: voters + ["http://\(endpoint)"])
+        seen.successor = ProxyView.Successor(cluster: next, endpoints: voters + [endpoint.url])
     }
 
     private func adopt(_ found: MemberLink) {

@@ -11,6 +11,10 @@ final class UpstreamCall {
     var isRepeatable: Bool
     /// Receives the messages of a stream, whose outcome then has no bytes.
     var onMessage: ((ByteBuffer, RPCRelayStream) -> Void)?
+    /// Whether the request has the keys as the member stores them, so that no namespace is added.
+    var hasMembersKeys = false
+    /// Whether somebody still waits for the outcome.
+    var isWanted: () -> Bool = { true }
 
     fileprivate var request: ByteBuffer
     fileprivate let metadata: CallMetadata
@@ -57,15 +61,20 @@ final class Upstream {
     }
 
     func ask(
-        _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: CallMetadata, completion: @escaping (Outcome) -> Void
+        _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: CallMetadata,
+        while isWanted: @escaping () -> Bool = { true }, completion: @escaping (Outcome) -> Void
     ) {
-        submit(UpstreamCall(method, request, metadata, completion: completion))
+        let call = UpstreamCall(method, request, metadata, completion: completion)
+        call.isWanted = isWanted
+        submit(call)
     }
 
     func submit(_ call: UpstreamCall) {
         do throws(GRPCStatus) {
             if isRefusing { throw .serverStopped }
-            if let namespace { call.request = try namespace.request(call.request, to: call.method.rpc.path) }
+            if let namespace, !call.hasMembersKeys {
+                call.request = try namespace.request(call.request, to: call.method.rpc.path)
+            }
             // Renewals have room of their own, so that a flood of writes does not cost anybody a lease.
             let limit = Self.maxHeldBytes + (call.method.role == .keepAlive ? Self.maxHeldBytes / 4 : 0)
             guard heldBytes + call.weight <= limit else { throw .tooManyRequests }
@@ -79,8 +88,9 @@ final class Upstream {
         send(call)
     }
 
-    /// Gives up a call whose client has gone. A short call runs on, because a member limits a connection's resets.
+    /// Gives up a call whose client has gone. A short call runs on for a while, because a member limits a connection's resets.
     func withdraw(_ call: UpstreamCall) {
+        call.isWanted = { false }
         if call.attempt == nil || call.method.isLong { complete(call, .failure(GRPCStatus(.cancelled))) }
     }
 
@@ -99,7 +109,10 @@ final class Upstream {
     func tick(_ now: NIODeadline) {
         for call in calls.values {
             let age = now - call.startedAt
-            if let attempt = call.attempt {
+            if age > patience, !call.isWanted() {
+                // etcd holds a call for ever if its token names a log index of the future.
+                complete(call, .failure(.connectionLost))
+            } else if let attempt = call.attempt {
                 if !call.method.isLong, age > monitor.pace.lateAfter, attempt.link === monitor.link { monitor.check() }
             } else if call.metadata.requiresLeader, monitor.isLeaderless(now) {
                 complete(call, .failure(.noLeader))

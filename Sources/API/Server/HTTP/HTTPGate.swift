@@ -58,9 +58,6 @@ struct HTTPGate: Sendable {
 }
 
 extension HTTPExchange {
-    /// The headers that let the pages of any origin call.
-    package static let commonHeaders = corsHeaders(allowing: "*")
-
     /// The headers by which etcd lets the pages of an origin call.
     fileprivate static func corsHeaders(allowing origin: String) -> [(String, String)] {
         [

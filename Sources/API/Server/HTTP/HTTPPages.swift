@@ -8,7 +8,8 @@ extension CallRouter {
         let parts = exchange.uri.split(separator: "?", maxSplits: 1)
         let path = parts.first ?? "/"
         if GatewayRoute.isGateway(path) { return handleGateway(exchange, path: path) }
-        if DiscoveryService.handle(exchange, path: path, calls.member.configuration) { return }
+        let configuration = calls.member.configuration
+        if handleDiscovery(exchange, path: path, configuration, as: .member(configuration.ownEndpoint)) { return }
         let isHealth = ["/health", "/livez", "/readyz"].contains { path == $0 || path.hasPrefix($0 + "/") }
         guard isHealth || ["/version", "/metrics"].contains(path) else { return notFound(exchange) }
         guard exchange.method == "GET" || exchange.method == "HEAD" else {
