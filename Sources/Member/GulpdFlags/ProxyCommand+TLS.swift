@@ -18,7 +18,8 @@ extension ProxyCommand {
             }
         }
         guard security.revocationsFile == nil || security.authoritiesFile != nil else {
-            throw ConfigurationError("--client-crl-file needs --trusted-ca-file, without which no certificate is asked for")
+            throw ConfigurationError(
+                "--client-crl-file needs --trusted-ca-file, without which no certificate is asked for")
         }
         return security
     }

@@ -114,7 +114,8 @@ public struct ProxyCommand: Hashable, Sendable {
         metricsURL = try settings.listenURL("metrics-addr", schemes: ["http", "https"])
         guard text.hasPrefix("https://") else { return }
         guard listenURL.scheme.isSecure else {
-            throw ConfigurationError("--metrics-addr: https needs grpc-proxy's --cert-file and --key-file, or --auto-tls")
+            throw ConfigurationError(
+                "--metrics-addr: https needs grpc-proxy's --cert-file and --key-file, or --auto-tls")
         }
         metricsURL = try metricsURL?.secured()
     }
