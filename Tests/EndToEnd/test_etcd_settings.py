@@ -290,6 +290,7 @@ def test_the_log_goes_to_a_rotated_file_in_columns(make_cluster, processes):
     earlier = b"x" * (1 << 20)
     (folder / "etcd.log").write_bytes(earlier)
     flags = [f"--log-outputs=stdout,{folder}/etcd.log", "--log-format=console", "--enable-log-rotation"]
+    flags.append("--warning-apply-duration=1ns")
     member = make_cluster(1, flags=[*flags, '--log-rotation-config-json={"maxsize": 1, "compress": true}']).members[0]
     assert member.start().wait_ready().stop() == 0
     (old,) = folder.glob("etcd-*")
@@ -297,6 +298,7 @@ def test_the_log_goes_to_a_rotated_file_in_columns(make_cluster, processes):
     text = (folder / "etcd.log").read_text()
     assert text == member.log
     assert re.search(rf"^\d{{4}}-\S+\tinfo\t\S+\t{READY}", text, re.MULTILINE)
+    assert re.search(r'\twarn\t\S+\tapply request took too long\t\{"took": "\d+µs"\}\n', text)
     assert text.endswith("\tstopped\n")
 
 

@@ -16,7 +16,7 @@ extension Flag {
         ("Listeners", listeners + BrowserPolicy.flags),
         ("TLS", TransportSecurity.flags),
         ("Logins", LoginSettings.flags),
-        ("Log", LogSettings.flags),
+        ("Log", LogSettings.flags + [slowApplies]),
         ("Backups", BackupSettings.flags),
         ("Discovery", DiscoverySettings.flags),
         ("Membership and self-repair", MembershipSettings.flags + AutopilotSettings.flags),
@@ -72,6 +72,10 @@ extension Flag {
         Flag("version", .boolean, "false", "Print the version and exit."),
     ]
 
+    private static let slowApplies = Flag(
+        "warning-apply-duration", .duration, "0s", "Warn when a batch of writes takes longer to apply; 0 for never."
+    ).onceExperimental
+
     private static let listeners: [Flag] = [
         Flag(
             "listen-client-http-urls", .optionalURLs, "",
@@ -118,7 +122,6 @@ extension Flag {
         Flag("wait-cluster-ready-timeout", .duration, "5s", idle: "a member listens before its cluster is ready")
             .onceExperimental,
         Flag("metrics", .text, "basic", idle: "/metrics has one level of detail"),
-        Flag("warning-apply-duration", .duration, "100ms", idle: slowCalls).onceExperimental,
         Flag("warning-unary-request-duration", .duration, "300ms", idle: slowCalls).onceExperimental,
         Flag("logger", .text, "zap", idle: "there is one logger, which writes zap's formats"),
         Flag("enable-pprof", .boolean, "false", idle: "it is for profiles of Go programs"),

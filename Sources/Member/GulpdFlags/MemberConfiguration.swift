@@ -86,6 +86,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var logLevel: LogLevel
     /// The log's format and outputs.
     public var log = LogSettings()
+    /// A batch of writes that takes longer to apply is logged; 0 for none.
+    public var slowApplyNanoseconds: Int64 = 0
 
     /// The agent that runs beside the member, or in its place; nil for none.
     public var agent: AgentSettings?

@@ -135,6 +135,7 @@ extension MemberConfiguration {
         storeAccess = try StoreAccessSettings(settings)
         logins = try LoginSettings(&settings)
         log = try LogSettings(&settings)
+        slowApplyNanoseconds = settings.duration("warning-apply-duration")
         try readListeners(settings)
         try readTLS(&settings)
     }

@@ -1,4 +1,4 @@
-/// What a listener serves. The server itself keeps gRPC calls from the listeners that have none;
+/// The requests that a listener serves. The server itself keeps gRPC calls from the listeners that have none;
 /// ``RPCServerOptions/admitsHTTP`` decides about HTTP requests.
 public enum ListenerRole: Sendable {
     /// gRPC and HTTP.

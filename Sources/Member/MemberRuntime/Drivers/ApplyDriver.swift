@@ -111,6 +111,8 @@ final class ApplyDriver: TurnWorker {
     private static let leaseCheckpointInterval: Int64 = 300_000_000_000
     /// The interval of progress notices to quiet watches, in nanoseconds. Set it before the thread starts.
     var progressInterval: Int64 = 600_000_000_000
+    /// Set its limit before the thread starts.
+    var slowApplies = SlowApplyWarning()
 
     init(
         machine: ApplyMachine<StateDatabase>, id: MemberID, firstInternalCount: UInt64, flushPolicy: FlushPolicy,
@@ -346,7 +348,11 @@ final class ApplyDriver: TurnWorker {
         // Answer before the database write: the entries are durable in the log, and any new read waits for this turn.
         sendOutbound()
         try commit()
-        metrics.recordApplied(applied.counts, nanoseconds: monotonicNanoseconds() - start)
+        let end = monotonicNanoseconds()
+        metrics.recordApplied(applied.counts, nanoseconds: end - start)
+        if slowApplies.isDue(start: start, end: end) {
+            logger.warning("apply request took too long", metadata: ["took": "\((end - start) / 1000)µs"])
+        }
         for request in applied.ownPublications { onPublished(request) }
         if applied.clusterVersion != nil { refuseOlderPeers() }
         applied.sendReceipts(upTo: machine.applied) { consensus.report($0) }
