@@ -10,8 +10,8 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, Member, built, wait_until
-from logins import QUICK_HASHES, b64, enable_logins
+from harness import READY, Cluster, Member, built, wait_until
+from logins import QUICK_HASHES, b64, enable_logins, password_of
 from snapshots import founder_flags, metric, put, save, snapshot
 from tampering import replace_value
 from writers import Writers
@@ -53,6 +53,10 @@ def tamper(cluster: Cluster, member: Member) -> int:
     return identity
 
 
+def is_member_again(machine: Member) -> bool:
+    return READY in machine.log.partition("this proxy joins the members")[2]
+
+
 def lead(cluster: Cluster, member: Member) -> None:
     request = rpc_pb2.MoveLeaderRequest(targetID=member.status().header.member_id)
     cluster.leader().maintenance.MoveLeader(request, timeout=30)
@@ -70,7 +74,7 @@ def test_a_leader_that_differs_after_a_compaction_is_rebuilt_and_its_data_is_kep
         compact(sound)
         wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, 120, "the rebuild")
     assert "differs from a quorum's" in corrupt.log and corrupt.is_running
-    wait_until(lambda: corrupt.log.count("ready to serve") == 3, 60, "the machine to serve as a member again")
+    wait_until(lambda: is_member_again(corrupt), 60, "the machine to serve as a member again")
     assert (corrupt.data / f"set-aside/{old:x}/member/identity").exists()
     assert [value(member) for member in cluster.members] == [RIGHT] * 3
     wait_until(lambda: alarms(sound) == [], 30, "the alarm to be cleared")
@@ -87,7 +91,7 @@ def test_without_self_repair_a_follower_that_differs_at_its_start_stays_out(make
     for _ in range(2):
         assert corrupt.start().wait_end(60) == 1
         assert "differs from that of a quorum" in corrupt.log and "member remove" in corrupt.log
-    assert "ready to serve" not in corrupt.log
+    assert READY not in corrupt.log
 
     assert alarms(sound) == [(old, rpc_pb2.CORRUPT)]
     assert metric(sound, rf'gulpd_alarm\{{member="{old:x}",alarm="CORRUPT"\}}') == 1
@@ -113,8 +117,11 @@ def test_a_follower_is_found_and_rebuilt_with_tls_and_logins_on(make_cluster: Ma
     sound, other, corrupt = cluster.members
     old = tamper(cluster, corrupt)
     root = enable_logins(sound, authority.anonymous.ssl_context())
+    (tmp_path / "password").write_text(password_of("root"))
+    corrupt.flags += ["--store-user=root", f"--store-password-file={tmp_path / 'password'}"]
     corrupt.start()
     wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, 120, "the rebuild")
+    wait_until(lambda: is_member_again(corrupt), 60, "the machine to serve as a member again")
     assert (corrupt.data / f"set-aside/{old:x}").exists()
     assert root.at(corrupt).log_in("root").do("kv/range", key="key")["kvs"][0]["value"] == b64(RIGHT.decode())
     wait_until(lambda: "alarms" not in root.do("maintenance/alarm"), 30, "the alarm to be cleared")

@@ -18,6 +18,7 @@
 /// - `Port`: ``MemberPort`` is the API's only way in, and ``LoopOutlet`` is the way back.
 /// - `Threads`: ``Pipeline`` joins the three stages; a ``Workplace`` decides which thread runs a stage's turn.
 /// - `Drivers`: ``ConsensusDriver``, ``LogDriver`` and ``ApplyDriver`` perform the effects of one stage each.
+/// - `Corruption`: ``CorruptionCheck`` decides when the members compare their data, and ``HashVerdict`` who is wrong.
 
 @_exported import GulpdFlags
 @_exported import MemberMetrics
