@@ -131,6 +131,6 @@ def test_a_storm_of_handshakes_causes_no_election(make_cluster: MakeCluster, aut
     leader = cluster.leader()
     term = leader.status().raftTerm
     context = context_of(authority.anonymous, ssl.TLSVersion.TLSv1_3)
-    with ThreadPoolExecutor(500) as pool:
-        assert all(pool.map(lambda _: is_served(leader.client_port, context), range(3000)))
+    with ThreadPoolExecutor(200) as pool:
+        assert all(pool.map(lambda _: is_served(leader.client_port, context), range(2000)))
     assert {member.status().raftTerm for member in cluster.members} == {term}

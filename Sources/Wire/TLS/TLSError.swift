@@ -29,7 +29,7 @@ public struct TLSError: Error, Hashable, CustomStringConvertible {
         case closed
         /// The other side rejected this one, and sent an alert.
         case refusedByPeer = "refused-by-peer"
-        /// Too many name lookups wait already.
+        /// Too many handshakes or name lookups wait already.
         case overloaded
         case protocolViolation = "protocol-violation"
     }

@@ -33,6 +33,7 @@ final class TLSHandler: ChannelDuplexHandler {
     private var earlyWrites: [(bytes: ByteBuffer, promise: EventLoopPromise<Void>?)] = []
     private var hasReceived = false
     private var step: HandshakeStep?
+    private var stepCount = 0
     private var readIsPending = false
     private var timer: Scheduled<Void>?
     private var remoteAddress: SocketAddress?
@@ -106,7 +107,7 @@ final class TLSHandler: ChannelDuplexHandler {
         switch phase {
         case .handshake:
             inputHasEnded = true
-            if step == nil { giveUpHandshake(context) }
+            if step == nil { giveUpHandshake(context) } else if stepCount == 1 { step?.abandon() }
         case .open: if !inputHasEnded { endInput(context) }
         case .ended: context.close(promise: nil)
         }
@@ -166,8 +167,9 @@ final class TLSHandler: ChannelDuplexHandler {
             session.incoming = bytes
             finishStep(Result { () throws(TLSError) in try session.shakeHands() }, context)
         case .server(let server, let offersHTTP2):
+            stepCount += 1
             let step = HandshakeStep(
-                session: session.take(), input: bytes, offersHTTP2: offersHTTP2, from: remoteAddress)
+                number: stepCount, session: session.take(), input: bytes, offersHTTP2: offersHTTP2, from: remoteAddress)
             self.step = step
             server.perform(step, for: context.eventLoop).assumeIsolated().whenSuccess { outcome in
                 guard self.phase == .handshake, let context = self.context else {

@@ -81,7 +81,7 @@ public final class TLSServer: Sendable {
                 promise.succeed(error.map { .init(session: outcome.session, result: .failure($0)) } ?? outcome)
             }
         }
-        if let workers { workers.submit(work) } else { work() }
+        if let workers { workers.submit(isUrgent: step.isUrgent, work) } else { work() }
         return promise.futureResult
     }
 
@@ -89,6 +89,10 @@ public final class TLSServer: Sendable {
         var session = step.session
         guard step.isWorthTaking else { return .init(session: session, result: .success(false)) }
         let result = Result { () throws(TLSError) in
+            // A handshake that begins just before its deadline only takes time from the others.
+            if step.number == 1, step.waited.nanoseconds > settings.handshakeTimeout.nanoseconds / 10 * 7 {
+                throw TLSError(.overloaded, "too many handshakes wait for their turn")
+            }
             if session == nil { session = try TLSSession(source.current(), offersHTTP2: step.offersHTTP2) }
             session?.incoming = step.input
             return try session?.shakeHands() ?? false

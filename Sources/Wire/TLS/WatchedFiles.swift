@@ -40,7 +40,7 @@ struct WatchedFiles {
         var status = stat()
         if last == nil, fstat(descriptor, &status) == 0, status.st_mode & S_IFMT != S_IFREG { hasPipe = true }
         var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 16 << 10)
+        var chunk = [UInt8](repeating: 0, count: 4 << 10)
         while bytes.count <= Self.maxBytes {
             let count = Glibc.read(descriptor, &chunk, chunk.count)
             if count == 0 { return bytes }

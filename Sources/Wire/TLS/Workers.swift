@@ -7,6 +7,7 @@ final class Workers: Sendable {
     typealias Job = @Sendable () -> Void
 
     private struct State {
+        var urgent = CircularBuffer<Job>()
         var waiting = CircularBuffer<Job>()
         var running = 0
     }
@@ -20,11 +21,12 @@ final class Workers: Sendable {
         self.threads = threads
     }
 
-    var waitingJobs: Int { state.withLockedValue { $0.waiting.count } }
+    var waitingJobs: Int { state.withLockedValue { $0.urgent.count + $0.waiting.count } }
 
-    func submit(_ job: @escaping Job) {
+    /// - Parameter isUrgent: lets the job pass all that are not.
+    func submit(isUrgent: Bool = false, _ job: @escaping Job) {
         let startsThread = state.withLockedValue { state in
-            state.waiting.append(job)
+            if isUrgent { state.urgent.append(job) } else { state.waiting.append(job) }
             guard state.running < threads else { return false }
             state.running += 1
             return true
@@ -38,7 +40,7 @@ final class Workers: Sendable {
 
     private func nextJob() -> Job? {
         state.withLockedValue { state in
-            let job = state.waiting.popFirst()
+            let job = state.urgent.popFirst() ?? state.waiting.popFirst()
             if job == nil { state.running -= 1 }
             return job
         }
