@@ -210,9 +210,14 @@ struct RepairPlanner {
         }.min { rank($0) < rank($1) }
     }
 
+    /// The URL must use TLS as some member's does. Plain members could not verify it, and secure members must not send
+    /// their data in the clear.
     private func canBeDialled(_ text: String) -> Bool {
         guard let url = try? MemberURL(text) else { return false }
-        return !url.scheme.isSecure && (url.scheme.isLocalSocket || url.port != 0)
+        let isAlike = members.flatMap(\.peerURLs).contains {
+            (try? MemberURL($0))?.scheme.isSecure == url.scheme.isSecure
+        }
+        return isAlike && (url.scheme.isLocalSocket || url.port != 0)
     }
 
     private func clashes(_ standby: Standby, _ member: Member) -> Bool {

@@ -40,6 +40,18 @@ struct RepairPlannerTests {
         #expect(cluster.view.nextStep() == .wait(RepairBlocker(.noProxy, name: "m3")))
     }
 
+    @Test func membersWithTLSTakeOnlyAProxyWithTLS() {
+        var cluster = ModelCluster(proxies: "")
+        for index in cluster.view.members.indices { cluster.view.members[index].peerURLs = ["https://m\(index):2380"] }
+        cluster.silence("m3")
+        cluster.view.standbys = [Standby(name: "plain", zone: nil, peerURLs: ["http://plain:2380"])]
+        #expect(cluster.view.nextStep() == .wait(RepairBlocker(.noProxy, name: "m3")))
+        cluster.view.standbys.append(Standby(name: "secure", zone: nil, peerURLs: ["https://secure:2380"]))
+        let successor =
+            if case .record(let repair) = cluster.view.nextStep() { repair.successor?.name } else { String?.none }
+        #expect(successor == "secure")
+    }
+
     @Test func aDamagedMemberIsRebuiltInItsPlaceUnlessItStillAnswers() throws {
         var cluster = ModelCluster()
         cluster.view.standbys.append(ModelCluster.standby("m3", zone: "c", damaged: HexID(3)))
