@@ -15,7 +15,11 @@ struct HTTPGate: Sendable {
     /// Returns false if the request has been answered.
     func admits(_ exchange: HTTPExchange) -> Bool {
         guard let (status, text) = answer(to: exchange) else { return true }
-        exchange.respond(status, "text/plain; charset=utf-8", text)
+        if text.isEmpty {
+            exchange.respond(status: status)
+        } else {
+            exchange.respond(status, "text/plain; charset=utf-8", text)
+        }
         return false
     }
 
