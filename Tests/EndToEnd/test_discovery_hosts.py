@@ -11,6 +11,7 @@ from certificates import Authority
 from discovery_harness import run
 from harness import READY, ROOT, Processes, Server, wait_until
 from hosts import Host, ip
+from identity import give_to_user
 
 pytestmark = [
     pytest.mark.needs_root("it makes hosts out of network namespaces"),
@@ -66,6 +67,7 @@ def test_ssl_records_and_gulp_join_make_a_secured_cluster(hosts: list[Host], ser
 
     def start(host: Host, *argv: object, trusts: bool = True) -> subprocess.Popen:
         own = authority.issue(host.name, (f"IP:{host.address}", f"DNS:{host.name}.gulp.test", "IP:127.0.0.1"))
+        give_to_user(own.key)
         files = {"CERT": own.cert, "KEY": own.key} | ({"TRUSTED_CA": own.ca} if trusts else {})
         variables = [f"GULPD_{side}{name}_FILE={path}" for name, path in files.items() for side in ("", "PEER_")]
         variables += [f"PATH={Path(server.binary).parent}:{os.environ['PATH']}", "GULPD_DATA_DIR=data", f"GULPD_NAME={host.name}"]

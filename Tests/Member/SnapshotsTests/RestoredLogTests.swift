@@ -62,7 +62,7 @@ struct RestoredLogTests {
     }
 
     @Test func changedBytesAreRefusedOrChangeNothing() throws {
-        var random = SeededRandom(seed: 1)
+        var random = SplitMix64(seed: 1)
         let whole = file(restored)
         let expected = try read(whole)
         for _ in 0..<3000 {

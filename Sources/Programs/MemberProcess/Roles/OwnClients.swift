@@ -29,7 +29,7 @@ final class OwnClients: Sendable {
         defer { Task { await client.close() } }
         do {
             return try await body(client)
-        } catch let error as EtcdError where error.isAccessRefused {
+        } catch let error as EtcdError where error.isRefusalOfAccess {
             if loggedReasons.withLock({ $0.count < 32 && $0.insert(error.message).inserted }) {
                 logger.warning(
                     "the store does not let this gulpd in",
@@ -42,5 +42,9 @@ final class OwnClients: Sendable {
 
 extension Error {
     /// Whether the store has refused one of gulpd's own clients. The cluster may still have a quorum.
-    var isRefusalOfAccess: Bool { (self as? EtcdError)?.isAccessRefused == true }
+    var isRefusalOfAccess: Bool {
+        guard let error = self as? EtcdError else { return false }
+        // A call for root gets the second answer if the certificate's name is no user.
+        return error.isAccessRefused || error.loginReason == .userNotFound
+    }
 }
