@@ -1,4 +1,4 @@
-internal import COpenSSL
+import COpenSSL
 import Logins
 
 /// The parsers of tokens. Strangers choose a whole token; only the key's holder chooses a JWT's header and claims.
