@@ -295,3 +295,24 @@ def test_the_page_on_logins_prints_what_it_shows(make_cluster: MakeCluster, gulp
         "GULPCTL_COMMAND_TIMEOUT": "30s",
     }
     check_page(ROOT / "docs/logins.md", processes.directory, environment)
+
+
+def test_a_snapshot_and_a_streamed_range_stop_when_their_right_is_revoked(make_cluster: MakeCluster) -> None:
+    root = enable_logins(start_one(make_cluster, "m"))
+    for number in range(12):
+        root.member.kv.Put(rpc_pb2.PutRequest(key=b"large%d" % number, value=bytes(1 << 20)), metadata=root.metadata, timeout=30)
+    root.add_user("ada")
+    root.do("auth/user/grant", user="ada", role="root")
+    metadata = root.log_in("ada").metadata
+    everything = rpc_pb2.RangeRequest(key=b"\0", range_end=b"\0").SerializeToString()
+    # Without this option the client's window would grow, and take all parts at once.
+    with grpc.insecure_channel(root.member.endpoint, [("grpc.http2.bdp_probe", 0)]) as channel:
+        streams = [
+            channel.unary_stream(f"/etcdserverpb.{method}")(request, metadata=metadata, timeout=60)
+            for method, request in (("Maintenance/Snapshot", b""), ("KV/RangeStream", everything))
+        ]
+        assert all(next(stream) for stream in streams)
+        root.do("auth/user/revoke", name="ada", role="root")
+        for stream in streams:
+            with pytest.raises(grpc.RpcError, match=DENIED):
+                list(stream)
