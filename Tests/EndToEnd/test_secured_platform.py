@@ -9,9 +9,10 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority
-from harness import Cluster, Processes, Server, built, clean_environment, current_etcd
+from harness import Cluster, Processes, Server, built, clean_environment, current_etcd, free_ports
 from launch_harness import Agent, Answer, MachineAgent, Programs, Site, agent_flags, live_runs, process_environment, wait_for
 from platform_harness import Gateway, Service
+from test_secured_members import Machine
 from test_tosca_lifecycle import Template
 
 pytestmark = pytest.mark.gulpd_only("it brings both kinds of store itself")
@@ -168,6 +169,26 @@ def test_an_agent_beside_a_member_needs_no_credentials(server: Server, programs:
         assert "check --cacert" in site.megam("list", flags=[], expect=5).err
         assert "--user has no password" in site.megam("list", flags=["--user", "person"], expect=2).err
         assert "is for the store" in site.megam("login", "http://127.0.0.1:1", flags=["--user", "a:b"], expect=2).err
+
+
+@pytest.mark.long
+def test_an_agent_beside_a_proxy_logs_in_through_it(server: Server, programs: Programs, processes: Processes) -> None:
+    with secured_site(server, programs, processes) as site:
+        site.add_users("engine", "person", "agent")
+        site.gulpctl("member", "voters", "1")
+        for kind, prefix in (("read", "/gulp/"), ("readwrite", "/gulp/standbys/")):
+            site.gulpctl("role", "grant-permission", "agent", kind, prefix, "--prefix")
+        site.gulpctl("auth", "enable")
+        flags = [f"--join={site.url}", *site.identity.server_flags(), *agent_flags(programs.guard, site.lease)]
+        flags += ["--store-user=agent", f"--store-password-file={site.password_file('agent')}"]
+        proxy = Machine(server, processes, "p1", *free_ports(2), processes.directory / "p1", "", flags, client_scheme="https")
+        site.agents = [MachineAgent(site, proxy)]
+        site.start()
+        site.gulpctl("user", "passwd", "agent", "--interactive=false", stdin=f"{SECRET}agent")
+        name = site.launch("web", site.shell("web", "exec sleep 300", ready_after="10ms"))
+        (run,) = live_runs(site.tag)[f"{name}.web.0"]
+        assert process_environment(run.pid)["MEGAM_ENDPOINTS"] == proxy.client_url
+        assert not (proxy.data / "member").exists() and SECRET not in proxy.log
 
 
 @pytest.mark.long
