@@ -185,6 +185,11 @@ def test_every_kind_of_command_connects(twins: Twins, processes: Processes, star
     assert ours.run(*root, "make-mirror", "--dest-user", "ann:a", other.endpoint)[2] == 2
 
 
+@pytest.mark.long
+def test_the_check_of_memory_reads_the_metrics_over_tls(twins: Twins) -> None:
+    assert b"PASS" in twins.ours.check_data_scale(env={"ETCDCTL_USER": "root:r"}).stdout
+
+
 def test_a_watch_logs_in_again_after_a_restart(gulpctl: str, make_cluster, start) -> None:
     cluster = make_cluster(1, flags=["--bcrypt-cost=4", "--heartbeat-interval=20", "--election-timeout=200"]).start()
     member = cluster.members[0]

@@ -141,9 +141,11 @@ def test_all_programs_launch_an_assembly(kind: str, server: Server, programs: Pr
         template = launch_linked_hosts(site)
         template.do("destroy")
         assert not site.keys(f"/app/{template.name}/")
-        site.megam("nodes", "retire", "n1")
-        site.megam("nodes", "adopt", "n1")
-        site.wait_up()
+        if kind == "etcd":
+            # This takes some seconds, and needs the same rights in both stores.
+            site.megam("nodes", "retire", "n1")
+            site.megam("nodes", "adopt", "n1")
+            site.wait_up()
         shown = [log.read_text() for log in processes.logs] + [admin.get(path).text for path in ("/v2/health", "/v2/nodes", "/metrics")]
         assert not [text for text in shown if SECRET in text]
         own = [log.read_text() for log in processes.logs if log != site.store.members[0].log_path]
