@@ -67,10 +67,11 @@ class Run:
         self.root = Way(doors[0], "grpc", certificates["root"])
         self.verdicts: Counter[tuple[str, bool]] = Counter()
         self.trace: list[str] = []
+        self.compared_at: tuple[str, int] | None = None
 
     def run(self, steps: int) -> None:
         weights = {
-            self.use_keys: 40, self.use_lease: 12, self.use_queue: 10, self.open_watch: 8, self.use_discovery: 5,
+            self.use_keys: 34, self.use_cache: 8, self.use_lease: 12, self.use_queue: 10, self.open_watch: 8, self.use_discovery: 5,
             self.act_as_root: 3, self.change_rights: 12, self.revoke_from_watcher: 2, self.fill: 6, self.switch_logins: 1,
         }  # fmt: skip
         try:
@@ -186,6 +187,11 @@ class Run:
                 replace(self.root, door=door).call("Range", key=b"\0")
 
     def compare_store(self) -> None:
+        # Most steps write nothing, neither in the model nor in the store.
+        moment = (self.root.call("Range", key=b"\0", count_only=True)["header"]["revision"], len(self.store.history))
+        if moment == self.compared_at:
+            return
+        self.compared_at = moment
         found = self.root.call("Range", key=b"\0", range_end=b"\0").get("kvs", [])
         assert {raw(kv, "key"): Record(raw(kv, "value"), int(kv.get("lease", 0))) for kv in found} == self.store.records
 
@@ -223,16 +229,28 @@ class Run:
         method = self.dice.choice(["Range", "Range", "RangeStream", "Put", "DeleteRange", "Txn", "Txn"])
         kind = method.removesuffix("Stream")
         request, caller = self.draw_request(kind, []), self.draw_caller()
-        if method == "Range" and self.dice.random() < 0.5:
-            # Root's read leaves the answer in a proxy's cache.
-            request["serializable"] = self.dice.random() < 0.3
+        if method == "Range" and self.dice.random() < 0.3:
+            request["serializable"] = True
             self.settle()
-            Way(caller.way.door, "grpc", self.certificates[None], self.token_of("root")).call(method, **request)
         if method == "RangeStream":
             caller = replace(caller, way=replace(caller.way, protocol="grpc"))
         answer = self.attempt(caller, method, request, list(self.store.needs(kind, request, caller.namespace)))
         if answer is not None:
             self.assert_shows(caller, answer, self.store.perform(kind, request, caller.namespace))
+
+    def use_cache(self) -> None:
+        """Reads through a proxy what root has just read there. The answer is large, so the proxy keeps it."""
+        while not (caller := self.draw_caller()).way.door.is_proxy:
+            pass
+        span, root = self.draw_span(), Way(caller.way.door, "grpc", self.certificates[None], self.token_of("root"))
+        root.call("Put", key=span.key, value=bytes(1100))
+        self.store.put(caller.namespace + span.key, bytes(1100))
+        request = {"key": span.key, "range_end": span.end, "serializable": self.dice.random() < 0.2}
+        if request["serializable"]:
+            self.settle()
+        root.call("Range", **request)
+        if answer := self.attempt(caller, "Range", request, [("READ", span.inside(caller.namespace))]):
+            self.assert_shows(caller, answer, self.store.read(span.inside(caller.namespace)))
 
     def fill(self) -> None:
         for namespace in (b"", NAMESPACE):

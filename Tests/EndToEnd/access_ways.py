@@ -161,21 +161,20 @@ class Way:
 
     def _grpc(self, name: str, request: dict) -> Answers:
         method = methods()[name]
-        stub = self.door.channel(self.identity).stream_stream(method.path, method.request.SerializeToString, method.answer.FromString)
+        channel, coding = self.door.channel(self.identity), (method.path, method.request.SerializeToString, method.answer.FromString)
         message = json_format.Parse(to_json(request), method.request())
-        stream = stub(iter([message]), timeout=4 * WAIT, metadata=[("token", self.token)] if self.token else [])
+        options = {"timeout": 4 * WAIT, "metadata": [("token", self.token)] if self.token else []}
+        # A stream costs Python two threads, so a single answer is fetched by a plain call, when it is asked for.
+        stream = channel.stream_stream(*coding)(iter([message]), **options) if method.is_stream else None
 
         def receive() -> dict:
             try:
-                answer = next(stream, None)
+                answer = next(stream, None) if method.is_stream else channel.unary_unary(*coding)(message, **options)
             except grpc.RpcError as error:
                 raise Failure(error.details()) from None
-            if answer is not None and not method.is_stream:
-                # A member limits the calls that one connection may cancel.
-                stream.code()
             return _unwrapped(answer and json_format.MessageToDict(answer, preserving_proto_field_name=True))
 
-        return Answers(receive, stream.cancel)
+        return Answers(receive, stream.cancel if method.is_stream else lambda: None)
 
     def _json(self, name: str, request: dict) -> Answers:
         connection = self.door.http(self.identity)

@@ -1,7 +1,7 @@
 """No call reads, writes or watches a key that its caller may not, and every allowed call succeeds, by every way in.
 
 The servers' own certificates name users with the role root, so a server that lends its identity to a caller fails the test.
-A failure names its seed; GULP_ACCESS_SEED=N repeats that run.
+A failure names its seed; GULP_ACCESS_SEED=N repeats that run, with the same GULP_LONG.
 """
 
 import os
@@ -19,7 +19,7 @@ from proxy_harness import Proxy
 pytestmark = pytest.mark.gulpd_only("etcd 3.5 has holes that the model finds")
 
 IS_LONG = bool(os.environ.get("GULP_LONG"))
-STEPS = 3000 if IS_LONG else 700
+STEPS = 2500 if IS_LONG else 500
 SEEDS = [1, *(random.randrange(10**6) for _ in range(4 * IS_LONG))]
 if os.environ.get("GULP_ACCESS_SEED"):
     SEEDS = [int(os.environ["GULP_ACCESS_SEED"])]

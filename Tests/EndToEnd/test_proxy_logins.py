@@ -1,6 +1,7 @@
 """With logins on, a proxy gives each caller its own rights and no others, in front of gulpd and of etcd."""
 
 import json
+import os
 import signal
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
@@ -9,7 +10,7 @@ import pytest
 from access_ways import WAIT, Answers, Door, Failure, Way, raw
 from certificates import Authority, Identity
 from discovery_harness import Seeker
-from harness import Cluster, Member, Processes, Server, current_etcd, wait_until
+from harness import Cluster, Member, Processes, Server, current_etcd, current_etcd_program, wait_until
 from proxy_harness import Proxy, metric
 
 pytestmark = pytest.mark.gulpd_only("etcd's proxy promises less")
@@ -222,7 +223,7 @@ def test_a_token_of_the_future_holds_up_nobody_else(make_scene: Callable[..., Sc
     scene = make_scene(kind)
     scene.enable()
     _, nobody = scene.proxy()
-    held = replace(nobody, token="abcdefghijklmnop.999999999").open("Range", {"key": b"a"})
+    held = replace(nobody, protocol="websocket", token="abcdefghijklmnop.999999999").open("Range", {"key": b"a"})
     assert logged_in(nobody, "ann").call("Range", key=b"a")
     held.close()
 
@@ -275,3 +276,21 @@ def test_a_discovery_url_works_without_a_login_and_a_new_one_needs_the_right(
         with refused("invalid auth token"):
             replace(way, token=f"confined:/_etcd/registry/{token}/").call("Range", key=f"/_etcd/registry/{token}/_config/size".encode())
     assert scene.proxy("--namespace=n/")[1].page("GET", f"/{token}")[0] == 503
+
+
+def test_etcdctl_resumes_a_watch_whose_signed_token_is_outdated(make_scene: Callable[..., Scene], processes: Processes) -> None:
+    key = processes.directory / "jwt.key"
+    key.write_bytes(os.urandom(32))
+    scene = make_scene("etcd", f"--auth-token=jwt,sign-method=HS256,priv-key={key}")
+    scene.enable()
+    proxy, _ = scene.proxy()
+    output = processes.directory / "watcher.log"
+    argv = [current_etcd_program("etcdctl"), f"--endpoints={proxy.endpoint}", "--dial-timeout=60s", "--user=ann:ann", "watch", "a", "--rev=1"]
+    processes.start(argv, "watcher")
+    for value in ("first", "second"):
+        scene.root.call("Put", key=b"a", value=value.encode())
+        wait_until(lambda: value in output.read_text(), WAIT, f"the {value} event")
+        # Any change of the roles outdates all signed tokens.
+        scene.root.call("RoleAdd", name=value)
+        scene.root = logged_in(scene.root, "root")
+    assert output.read_text().count("first") == 1
