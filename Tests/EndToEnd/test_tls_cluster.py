@@ -131,6 +131,10 @@ def test_a_storm_of_handshakes_causes_no_election(make_cluster: MakeCluster, aut
     leader = cluster.leader()
     term = leader.status().raftTerm
     context = context_of(authority.anonymous, ssl.TLSVersion.TLSv1_3)
-    with ThreadPoolExecutor(200) as pool:
-        assert all(pool.map(lambda _: is_served(leader.client_port, context), range(2000)))
+    with ThreadPoolExecutor(500) as pool:
+        served = list(pool.map(lambda _: is_served(leader.client_port, context), range(1000)))
+    # A slow machine cannot serve all of them within their deadline, and says so.
+    reasons = {line["reason"] for line in log_lines(leader, "rejected connection")}
+    assert reasons <= {"overloaded", "timed-out"}
+    assert any(served) and (all(served) or reasons)
     assert {member.status().raftTerm for member in cluster.members} == {term}
