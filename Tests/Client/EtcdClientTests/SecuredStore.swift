@@ -89,6 +89,7 @@ final class SecuredStore: Sendable {
     /// Adds the users root and ann, who may use `a/`, and returns root's client. Logins stay off.
     func addUsers() async throws -> EtcdClient {
         let root = try client(EtcdCredentials(user: "root", password: "root's"))
+        try await root.waitUntilPublished()
         for name in ["root", "ann"] {
             try await root.addUser(name, password: "\(name)'s")
             try await root.addRole(name)
@@ -133,6 +134,15 @@ final class SecuredStore: Sendable {
 func refusal<Value>(_ body: () async throws -> Value) async throws -> EtcdError {
     do { _ = try await body() } catch let error as EtcdError { return error }
     throw Complaint("the store has not refused")
+}
+
+extension EtcdClient {
+    /// gulpd takes users only after the member has published its version, which it does together with its URLs.
+    func waitUntilPublished() async throws {
+        try await eventually("the member has published itself") {
+            try await members().first?.clientURLs.isEmpty == false
+        }
+    }
 }
 
 extension Watch.Iterator {

@@ -73,6 +73,7 @@ extension WithServers {
                 try store.makeCertificate("client")
                 try await store.startWithTLS(at: "unixs://\(socket)", accepting: "client")
                 let root = try store.client(EtcdCredentials(user: "root", password: "root's"), tls: store.tls())
+                try await root.waitUntilPublished()
                 try await root.addUser("root", password: "root's")
                 try await root.grantRole("root", to: "root")
                 try await root.enableAuthentication()
