@@ -89,6 +89,7 @@ def test_ssl_records_and_gulp_join_make_a_secured_cluster(hosts: list[Host], ser
         found(host, "gulp.test")
     start(late, ROOT / "cluster/gulp-join", "--foreground", "--no-agent", founders[0].address)
     wait_until(lambda: all(READY in log(host) for host in hosts), 60, "the members and the proxy")
+    give_to_user(authority.anonymous.key)
 
     def ask(*arguments: str) -> str:
         return late.run(gulpctl, "--endpoints=https://127.0.0.1:2379", *authority.anonymous.client_flags(), *arguments).stdout

@@ -104,6 +104,7 @@ def test_a_bumped_revision_and_a_log_of_its_own_are_kept(make_cluster: MakeClust
     assert [kv.key for kv in keys(member.start().wait_ready())] == [b"a", b"b", b"leased"]
 
 
+@pytest.mark.long
 def test_an_older_etcdctl_with_its_default_member_will_do(make_cluster: MakeCluster, saved: tuple) -> None:
     member = make_cluster(1, flags=QUICK).members[0]
     snapshot(in_venv("etcdctl"), "restore", saved[0], "--data-dir", member.data)

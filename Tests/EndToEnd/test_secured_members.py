@@ -195,6 +195,7 @@ def test_founders_meet_at_a_secured_service(site: Site, make_cluster: MakeCluste
         wait_until(lambda: "members now: https://" in site.ask(service, f"discovery show {url}"), 60, "the members at the service")
 
 
+@pytest.mark.long
 def test_users_and_roles_come_along_from_a_directory_of_etcdutl(site: Site, make_cluster: MakeCluster) -> None:
     [old] = site.found(make_cluster(1, flags=QUICK, server=current_etcd(), directory="old"))
     file = site.processes.directory / "store.db"
