@@ -1,4 +1,5 @@
 import EtcdClient
+import Glibc
 import Logging
 import Synchronization
 
@@ -22,7 +23,10 @@ final class OwnClients: Sendable {
     ///
     /// Many callers take a failure for silence and try another way, so a refusal is also logged here, once.
     func withClient<Value>(of urls: [String], _ body: (EtcdClient) async throws -> Value) async throws -> Value {
-        let endpoints = urls.compactMap { try? EtcdEndpoint($0) }
+        let endpoints = urls.compactMap { try? EtcdEndpoint($0) }.filter { endpoint in
+            // A member may advertise a socket of another machine. Waiting for it would only delay the caller.
+            endpoint.isOwnMember || endpoint.socketPath.map { Glibc.access($0, F_OK) == 0 } ?? true
+        }
         var options = EtcdClientOptions()
         access.apply(to: &options, endpoints: endpoints)
         let client = try EtcdClient(endpoints: endpoints, options: options)
