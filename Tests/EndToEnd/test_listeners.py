@@ -137,11 +137,13 @@ def test_by_default_a_forged_form_is_refused_and_curl_and_scripts_are_served(mak
     port = member.client_port
     for headers in [FORM, {"Content-Type": "text/plain"}, {"Sec-Fetch-Mode": "no-cors"}]:
         assert ask(port, "/v3/kv/put", PUT, {"Origin": STRANGER, **headers}).status == 403
-    assert member.revision() == 1
+    assert member.revision() == 1 and "--cors" not in member.log
     for headers in [FORM, {"Origin": STRANGER, "Content-Type": "application/json"}]:
         answer = ask(port, "/v3/kv/put", PUT, headers)
         assert (answer.status, answer.getheader("Access-Control-Allow-Origin")) == (200, "*")
     assert web_socket_status(port, STRANGER) == 101
+    wait_until(lambda: STRANGER in member.log, 20, "the warning of the page")
+    assert member.log.count("--cors none") == 1
 
 
 def test_only_listed_origins_and_hosts_are_served(make_cluster):

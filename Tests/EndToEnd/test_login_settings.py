@@ -316,3 +316,12 @@ def test_a_snapshot_and_a_streamed_range_stop_when_their_right_is_revoked(make_c
         for stream in streams:
             with pytest.raises(grpc.RpcError, match=DENIED):
                 list(stream)
+
+
+def test_a_peer_port_that_gets_round_the_logins_is_warned_of(make_cluster: MakeCluster) -> None:
+    member = start_one(make_cluster, "open")
+    assert "--peer-trusted-ca-file" not in member.log
+    enable_logins(member)
+    wait_until(lambda: "--peer-trusted-ca-file" in member.log, 20, "the warning")
+    member.stop()
+    assert "--peer-trusted-ca-file" in member.start().wait_ready().log

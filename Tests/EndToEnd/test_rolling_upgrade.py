@@ -12,6 +12,7 @@ pytestmark = [
     pytest.mark.needs_root("the first release serves clients only as root"),
     pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release"),
 ]
+NEW_TLS_PEER = ("member", "add", "m4", "--learner", "--peer-urls=https://127.0.0.1:1")
 ROOT_LOGIN = "--user=root:a long password"
 
 
@@ -26,7 +27,7 @@ def test_nothing_is_lost_and_logins_wait_for_the_last_member(make_cluster: Calla
     with Writers(cluster) as writers:
         for member in cluster.members:
             if member is not first:
-                for command in [("user", "add", "root:a long password"), ("auth", "enable")]:
+                for command in [("user", "add", "root:a long password"), ("auth", "enable"), NEW_TLS_PEER]:
                     refusal = ask(first, *command)
                     assert refusal.returncode != 0 and "upgrade" in refusal.stderr, refusal
             before = writers.count

@@ -50,7 +50,7 @@ public final class ProxyServer: Sendable {
             return NIOLoopBound(router, eventLoop: loop)
         }.get()
         let server = try await RPCServer(
-            group: Self.group, methods: ProxyMethod.all.map(\.rpc), options: Member.serverOptions(configuration)
+            group: Self.group, methods: ProxyMethod.all.map(\.rpc), options: Member.serverOptions(configuration, logger: logger)
         ) { _ in router.value }
         metrics.setSource(calls: server.counters)
         server.serveOwnProcess(at: ownSocketName)
@@ -59,7 +59,7 @@ public final class ProxyServer: Sendable {
             clientAddresses = try await Member.listen(server, for: configuration, tls: options.listener)
             if let url = options.metricsURL {
                 let pages = try await RPCServer(
-                    group: Self.group, methods: [], options: Member.serverOptions(configuration)
+                    group: Self.group, methods: [], options: Member.serverOptions(configuration, logger: logger)
                 ) { _ in router.value.pages }
                 servers.append(pages)
                 _ = try await Member.listen(pages, [url], tls: options.listener)

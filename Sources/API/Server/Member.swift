@@ -60,7 +60,7 @@ public final class Member: Sendable {
         // The routers must exist before the first answer can come.
         routers = LoopRouters(count: group.makeIterator().reduce(0) { count, _ in count + 1 })
         server = try await RPCServer(
-            group: group, methods: APITable.methods.map(\.rpc), options: Member.serverOptions(configuration)
+            group: group, methods: APITable.methods.map(\.rpc), options: Member.serverOptions(configuration, logger: logger)
         ) { [routers] eventLoop in routers.add(on: eventLoop, member: port) }
         port.metrics.setSource(calls: server.counters)
         port.metrics.setSource(tls: tls)
@@ -117,7 +117,7 @@ public final class Member: Sendable {
         try? await group.shutdownGracefully()
     }
 
-    package static func serverOptions(_ configuration: MemberConfiguration) -> RPCServerOptions {
+    package static func serverOptions(_ configuration: MemberConfiguration, logger: Logger) -> RPCServerOptions {
         var options = RPCServerOptions()
         options.maxReceiveBytes = configuration.maxReceiveBytes
         options.maxConcurrentStreams = configuration.maxConcurrentStreams
@@ -128,7 +128,7 @@ public final class Member: Sendable {
         // A request is larger as JSON: bytes grow by a third, and small fields grow many times over.
         options.maxHTTPBodyBytes = 4 * configuration.maxReceiveBytes
         options.reusesPorts = configuration.reusesPorts
-        options.admitsHTTP = { [gate = HTTPGate(configuration)] in gate.admits($0) }
+        options.admitsHTTP = { [gate = HTTPGate(configuration, logger: logger)] in gate.admits($0) }
         return options
     }
 }

@@ -43,6 +43,12 @@ public struct BrowserPolicy: Hashable, Sendable {
         return Self.isForm(header) ? .form : .serve(allowedOrigin: "*")
     }
 
+    /// Returns the origin of a served request's page, if only `*` has let it in.
+    public func unlistedOrigin(isSecure: Bool, header: (String) -> String?) -> String? {
+        guard let origin = header("origin"), origin == "*" || !origins.contains(origin.lowercased()) else { return nil }
+        return isOwn(origin, host: header("host") ?? "", isSecure: isSecure) ? nil : origin
+    }
+
     /// Whether the origin is the address that was called, and that address cannot be a rebound name.
     private func isOwn(_ origin: String, host: String, isSecure: Bool) -> Bool {
         guard origin.lowercased() == (isSecure ? "https://" : "http://") + host.lowercased() else { return false }

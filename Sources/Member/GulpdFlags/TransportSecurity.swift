@@ -100,6 +100,22 @@ public struct TransportSecurity: Hashable, Sendable {
     }
 }
 
+extension MemberConfiguration {
+    /// Says how a client could pose as a member and so get round the logins; nil if the settings show no such way.
+    public var peerPortWarning: String? {
+        let fix: String
+        let asksForCertificates = peerTLS.authoritiesFile != nil || peerTLS.requiresClientCertificate
+        if !asksForCertificates || listenPeerURLs.contains(where: { !$0.scheme.isSecure }) {
+            fix = "it asks for no certificate; use https peer URLs with --peer-trusted-ca-file"
+        } else if peerTLS.allowedNames == .any, peerTLS.authoritiesFile == clientTLS.authoritiesFile {
+            fix = "it accepts the clients' certificates; set --peer-cert-allowed-cn, or give peers their own authority"
+        } else {
+            return nil
+        }
+        return "logins are on, but do not guard the peer port: \(fix)"
+    }
+}
+
 extension TLSProtocols {
     /// Reads the texts of the flags. An empty text stands for the default.
     init(

@@ -91,7 +91,6 @@ private func resolve(
 
     @Test(arguments: [
         (["--agent-zone=a"], "--agent-zone is for an agent; add --agent"),
-        (["--agent", "--agent-endpoints=https://h:1"], "only http is served"),
         (["--agent", "--agent-endpoints=h:1,,h:2"], "for flag -agent-endpoints"),
         (["--agent", "--agent-endpoints=h"], "for flag -agent-endpoints"),
         (["--agent", "--agent-endpoints=h:1", "--initial-cluster=a=http://h:2"], "--initial-cluster is for a member"),

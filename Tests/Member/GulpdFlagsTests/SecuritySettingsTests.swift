@@ -189,6 +189,20 @@ private func start(
     }
 }
 
+@Suite struct PeerPortWarningTests {
+    private func warning(_ flags: String...) throws -> String? {
+        let peer = ["--listen-peer-urls=https://127.0.0.1:2380", "--peer-cert-file=c", "--peer-key-file=k"]
+        return try start(peer + ["--trusted-ca-file=clients"] + flags).configuration.peerPortWarning
+    }
+
+    @Test func onlyAPortThatTellsPeersFromClientsGoesWithout() throws {
+        #expect(try warning()?.contains("--peer-trusted-ca-file") == true)
+        #expect(try warning("--peer-trusted-ca-file=clients")?.contains("--peer-cert-allowed-cn") == true)
+        #expect(try warning("--peer-trusted-ca-file=clients", "--peer-cert-allowed-cn=m1") == nil)
+        #expect(try warning("--peer-trusted-ca-file=peers") == nil)
+    }
+}
+
 @Suite struct BrowserPolicyTests {
     private func judge(
         _ flags: String, _ headers: [String: String], isSecure: Bool = false, hasCertificate: Bool = false

@@ -1,13 +1,18 @@
 import DiscoveryProtocol
 import GRPC
+import Logging
+import Synchronization
 
 /// Every HTTP request to a member or proxy passes here first. The gate answers those that the listener does not serve or
 /// that ``BrowserPolicy`` refuses, and gives the others their CORS headers.
-struct HTTPGate: Sendable {
+final class HTTPGate: Sendable {
     private let browsers: BrowserPolicy
     private let servesJSON: Bool
+    private let logger: Logger
+    private let hasWarnedOfPages = Atomic(false)
 
-    init(_ configuration: MemberConfiguration) {
+    init(_ configuration: MemberConfiguration, logger: Logger) {
+        self.logger = logger
         browsers = configuration.browsers
         servesJSON = configuration.servesJSON
     }
@@ -56,8 +61,19 @@ struct HTTPGate: Sendable {
             if let origin { exchange.addToAnswer(HTTPExchange.corsHeaders(allowing: origin)) }
             // A cache must not hand the answer for one origin to another.
             if browsers.origins != ["*"] { exchange.addToAnswer([("Vary", "Origin")]) }
+            warnOnceOfUnlistedPage(exchange)
             return nil
         }
+    }
+
+    /// The default lets every page call, as etcd's does. The owner learns of it when the first one has.
+    private func warnOnceOfUnlistedPage(_ exchange: HTTPExchange) {
+        guard let origin = browsers.unlistedOrigin(isSecure: exchange.isSecure, header: exchange.header),
+            !hasWarnedOfPages.exchange(true, ordering: .relaxed)
+        else { return }
+        logger.warning(
+            "a web page has called the store, as any page may; list the trusted origins in --cors, or set --cors none",
+            metadata: ["origin": "\(origin.prefix(200))"])
     }
 }
 

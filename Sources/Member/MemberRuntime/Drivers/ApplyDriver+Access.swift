@@ -11,8 +11,13 @@ extension ApplyDriver {
     /// Call this before any answer leaves, so that a client's next call meets its own change on every loop.
     func publishAccess() {
         let state = machine.store.auth
+        if state.isEnabled, !loginsAreOn { warnOfPeerPort() }
         loginsAreOn = state.isEnabled
         access.publish(state)
+    }
+
+    func warnOfPeerPort() {
+        if let peerPortWarning { logger.warning("\(peerPortWarning)") }
     }
 
     /// Tells the clients of watches whose right was revoked. The machine has cancelled the watches.

@@ -68,6 +68,10 @@ final class ApplyDriver: TurnWorker {
     let access: AccessBoard
     /// A copy of the store's flag, which every read tests.
     var loginsAreOn: Bool
+    /// Logged whenever logins come to be on: why they do not keep everybody out. Set it before the thread starts.
+    var peerPortWarning: String? {
+        didSet { if loginsAreOn { warnOfPeerPort() } }
+    }
     /// True while the state's files may grant more than the applied state does.
     private var hasUnflushedRights = false
 
