@@ -50,7 +50,8 @@ public final class ProxyServer: Sendable {
             return NIOLoopBound(router, eventLoop: loop)
         }.get()
         let server = try await RPCServer(
-            group: Self.group, methods: ProxyMethod.all.map(\.rpc), options: Member.serverOptions(configuration, logger: logger)
+            group: Self.group, methods: ProxyMethod.all.map(\.rpc),
+            options: Member.serverOptions(configuration, logger: logger)
         ) { _ in router.value }
         metrics.setSource(calls: server.counters)
         server.serveOwnProcess(at: ownSocketName)

@@ -60,7 +60,8 @@ public final class Member: Sendable {
         // The routers must exist before the first answer can come.
         routers = LoopRouters(count: group.makeIterator().reduce(0) { count, _ in count + 1 })
         server = try await RPCServer(
-            group: group, methods: APITable.methods.map(\.rpc), options: Member.serverOptions(configuration, logger: logger)
+            group: group, methods: APITable.methods.map(\.rpc),
+            options: Member.serverOptions(configuration, logger: logger)
         ) { [routers] eventLoop in routers.add(on: eventLoop, member: port) }
         port.metrics.setSource(calls: server.counters)
         port.metrics.setSource(tls: tls)
