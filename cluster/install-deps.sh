@@ -125,7 +125,7 @@ unpack_current_etcd() {
     [ ! -x "$folder/usr/bin/etcd" ] || return 0
     echo "unpacking Debian 13's etcd into .venv/etcd"
     # shellcheck disable=SC2016
-    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep -m1 '/debian/$') ||
+    mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
         die "apt has no source for Debian 12's main archive, whose mirror would also have Debian 13's etcd; add one and try again"
     rm -rf "$folder" "$folder.part"
     mkdir -p "$folder.part/lists/partial"
