@@ -189,7 +189,8 @@ addWing(
         .target(
             name: "GulpdFlags",
             dependencies: [
-                "HostPort", "SizeText", "GoValues", "MemberIdentity", "Release", "StandardLog", "TextFile", "TLS", yams,
+                "HostPort", "SizeText", "GoValues", "Logins", "MemberIdentity", "Release", "StandardLog", "TextFile",
+                "TLS", yams,
             ]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),

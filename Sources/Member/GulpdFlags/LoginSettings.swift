@@ -1,4 +1,5 @@
 import GoValues
+import Logins
 
 /// How a member hashes passwords and issues tokens. See docs/logins.md.
 public struct LoginSettings: Hashable, Sendable {
@@ -77,28 +78,8 @@ public struct LoginSettings: Hashable, Sendable {
 
 /// The options of `--auth-token=jwt,…`. The files have not been read yet.
 public struct JWTSettings: Hashable, Sendable {
-    /// The algorithms, by their names in RFC 7518.
-    public enum SignMethod: String, Sendable, CaseIterable {
-        case rs256 = "RS256"
-        case rs384 = "RS384"
-        case rs512 = "RS512"
-        case ps256 = "PS256"
-        case ps384 = "PS384"
-        case ps512 = "PS512"
-        case es256 = "ES256"
-        case es384 = "ES384"
-        case es512 = "ES512"
-        case hs256 = "HS256"
-        case hs384 = "HS384"
-        case hs512 = "HS512"
-        case edDSA = "EdDSA"
-
-        /// Whether one secret both signs and verifies.
-        public var isHMAC: Bool { [.hs256, .hs384, .hs512].contains(self) }
-    }
-
     /// The only algorithm that is accepted.
-    public var signMethod: SignMethod
+    public var signMethod: SigningMethod
     /// The key that signs; nil for a member that only verifies. For HMAC, the file's bytes are the secret.
     public var privateKeyFile: String?
     /// The key that verifies; nil to derive it from the private key.
@@ -108,7 +89,7 @@ public struct JWTSettings: Hashable, Sendable {
 
     /// At least one of the keys is needed.
     public init(
-        signMethod: SignMethod, privateKeyFile: String? = nil, publicKeyFile: String? = nil,
+        signMethod: SigningMethod, privateKeyFile: String? = nil, publicKeyFile: String? = nil,
         lifetime: Duration = .seconds(300)
     ) {
         self.signMethod = signMethod
@@ -120,12 +101,12 @@ public struct JWTSettings: Hashable, Sendable {
     /// Removes the options that it knows from `options`.
     fileprivate init(taking options: inout [String: String], _ settings: Settings) throws(ConfigurationError) {
         func take(_ name: String) -> String? { options.removeValue(forKey: name).flatMap { $0.isEmpty ? nil : $0 } }
-        guard let method = take("sign-method").flatMap(SignMethod.init) else {
-            let names = SignMethod.allCases.map(\.rawValue).joined(separator: ", ")
+        guard let method = take("sign-method").flatMap(SigningMethod.init) else {
+            let names = SigningMethod.allCases.map(\.rawValue).joined(separator: ", ")
             throw LoginSettings.invalid(settings, "sign-method must be one of \(names)")
         }
         self.init(signMethod: method, privateKeyFile: take("priv-key"), publicKeyFile: take("pub-key"))
-        guard privateKeyFile != nil || (publicKeyFile != nil && !method.isHMAC) else {
+        guard privateKeyFile != nil || (publicKeyFile != nil && !method.hasSharedSecret) else {
             throw LoginSettings.invalid(settings, "missing key data; add priv-key=FILE")
         }
         guard let text = take("ttl") else { return }

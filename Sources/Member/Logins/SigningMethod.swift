@@ -1,7 +1,7 @@
 internal import COpenSSL
 
 /// An algorithm that signs JWTs, under its name in RFC 7518 or RFC 8037.
-package enum SigningMethod: String, Sendable, CaseIterable {
+public enum SigningMethod: String, Sendable, CaseIterable {
     case hs256 = "HS256"
     case hs384 = "HS384"
     case hs512 = "HS512"
@@ -15,6 +15,9 @@ package enum SigningMethod: String, Sendable, CaseIterable {
     case es384 = "ES384"
     case es512 = "ES512"
     case edDSA = "EdDSA"
+
+    /// Whether one secret both signs and verifies.
+    package var hasSharedSecret: Bool { family == .hmac }
 
     enum Family: Equatable {
         case hmac, rsa, rsaPSS, ed25519

@@ -21,11 +21,8 @@ package struct Authenticator: Sendable {
         case .simple: tokens = .simple(SimpleTokens(lifetime: settings.tokenLifetime))
         case .none: tokens = .none
         case .jwt(let jwt):
-            guard let method = SigningMethod(rawValue: jwt.signMethod.rawValue) else {
-                throw SigningKeyError("sign-method \(jwt.signMethod.rawValue) is not served")
-            }
             let key = try SigningKey(
-                method, privateKey: Self.read(jwt.privateKeyFile, option: "priv-key"),
+                jwt.signMethod, privateKey: Self.read(jwt.privateKeyFile, option: "priv-key"),
                 publicKey: Self.read(jwt.publicKeyFile, option: "pub-key"))
             tokens = .web(WebTokens(key: key, lifetime: jwt.lifetime))
         }
