@@ -464,7 +464,8 @@ addWing(
         .target(
             name: "BenchKit",
             dependencies: [
-                "FreePorts", "ByteCoding", "CLinux", .product(name: "Histogram", package: "hdrhistogram-swift"),
+                "FreePorts", "ByteCoding", "CLinux", "COpenSSL",
+                .product(name: "Histogram", package: "hdrhistogram-swift"),
             ]),
         .testTarget(name: "LinearizabilityTests", dependencies: ["Linearizability"]),
         .testTarget(name: "SimulationTests", dependencies: ["Simulation"]),
