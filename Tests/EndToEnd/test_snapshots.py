@@ -14,6 +14,7 @@ from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from gateway import Gateway
 from harness import Cluster, Member, Processes, Server, free_ports, in_venv, wait_until
 from shared_data import shared_data
+from logins import Caller
 from snapshots import MakeCluster, founder_flags, keys, leases, metric, put, restore, save, snapshot
 from writers import Writers, assert_nothing_lost
 
@@ -117,7 +118,7 @@ def test_an_empty_store_is_restored_by_both(make_cluster: MakeCluster, reference
 def test_a_snapshot_of_each_etcd_is_imported(make_cluster: MakeCluster, gulpctl: str, version: str) -> None:
     file = shared_data("etcd-snapshots", f"{version}.db")
     member = make_cluster(1).members[0]
-    assert "users (2) and roles (1) were not taken" in snapshot(gulpctl, "import", file, *founder_flags(member)).stderr
+    snapshot(gulpctl, "import", file, *founder_flags(member))
     hashed, compacted, revision = member.start().wait_ready().hash_kv()
     rows = [
         f"{kv.key.decode()} {kv.create_revision} {kv.mod_revision} {kv.version} {kv.lease} {hashlib.sha256(kv.value).hexdigest()[:16]}"
@@ -126,6 +127,8 @@ def test_a_snapshot_of_each_etcd_is_imported(make_cluster: MakeCluster, gulpctl:
     held = [f"revision {revision}", *rows, f"hashkv {hashed} compacted at {compacted}"]
     held += [f"lease {lease:016x} {ttl}" for lease, (ttl, _) in leases(member).items()]
     assert held == file.with_suffix(".txt").read_text().splitlines()[:-1]
+    anybody = Caller(member)
+    assert (len(anybody.do("auth/user/list")["users"]), len(anybody.do("auth/role/list")["roles"])) == (2, 1)
 
 
 def test_status_prints_what_etcdctl_prints(gulpctl: str, saved: Path) -> None:
