@@ -55,7 +55,8 @@ def test_the_examples_run_and_every_field_is_described(server, programs, process
 def test_the_settings_and_metrics_for_operators_exist(server, three):
     flags = {"--" + name.lower().replace("_", "-") for name in re.findall(r"GULPD_([A-Z_]+)", OPERATING)}
     assert flags <= set(re.findall(r"--[a-z-]+", output(server.binary, "--help")))
-    metrics = re.findall(r"`((?:etcd|process)_\w+)`", OPERATING)
+    # test_metric_families.py checks the table of the families that are not served.
+    metrics = re.findall(r"`((?:etcd|process)_\w+)`", re.sub(r"\| family \| reason \|\n(\|.*\n)+", "", OPERATING))
     wait_until(lambda: all(f"# TYPE {name} " in three.members[0].http("/metrics")[1] for name in metrics), 60, f"all of {metrics}")
 
 
