@@ -30,22 +30,28 @@ extension EtcdMethod where Request == Etcdserverpb_AuthUserListRequest, Response
     public static var userList: Self { Self(path: "/etcdserverpb.Auth/UserList", isRepeatable: true) }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthUserDeleteRequest, Response == Etcdserverpb_AuthUserDeleteResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthUserDeleteRequest, Response == Etcdserverpb_AuthUserDeleteResponse {
     /// `Auth.UserDelete`.
     public static var userDelete: Self { Self(path: "/etcdserverpb.Auth/UserDelete", isRepeatable: false) }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthUserChangePasswordRequest, Response == Etcdserverpb_AuthUserChangePasswordResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthUserChangePasswordRequest, Response == Etcdserverpb_AuthUserChangePasswordResponse {
     /// `Auth.UserChangePassword`.
-    public static var userChangePassword: Self { Self(path: "/etcdserverpb.Auth/UserChangePassword", isRepeatable: false) }
+    public static var userChangePassword: Self {
+        Self(path: "/etcdserverpb.Auth/UserChangePassword", isRepeatable: false)
+    }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthUserGrantRoleRequest, Response == Etcdserverpb_AuthUserGrantRoleResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthUserGrantRoleRequest, Response == Etcdserverpb_AuthUserGrantRoleResponse {
     /// `Auth.UserGrantRole`.
     public static var userGrantRole: Self { Self(path: "/etcdserverpb.Auth/UserGrantRole", isRepeatable: false) }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthUserRevokeRoleRequest, Response == Etcdserverpb_AuthUserRevokeRoleResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthUserRevokeRoleRequest, Response == Etcdserverpb_AuthUserRevokeRoleResponse {
     /// `Auth.UserRevokeRole`.
     public static var userRevokeRole: Self { Self(path: "/etcdserverpb.Auth/UserRevokeRole", isRepeatable: false) }
 }
@@ -65,17 +71,25 @@ extension EtcdMethod where Request == Etcdserverpb_AuthRoleListRequest, Response
     public static var roleList: Self { Self(path: "/etcdserverpb.Auth/RoleList", isRepeatable: true) }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthRoleDeleteRequest, Response == Etcdserverpb_AuthRoleDeleteResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthRoleDeleteRequest, Response == Etcdserverpb_AuthRoleDeleteResponse {
     /// `Auth.RoleDelete`.
     public static var roleDelete: Self { Self(path: "/etcdserverpb.Auth/RoleDelete", isRepeatable: false) }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthRoleGrantPermissionRequest, Response == Etcdserverpb_AuthRoleGrantPermissionResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthRoleGrantPermissionRequest, Response == Etcdserverpb_AuthRoleGrantPermissionResponse {
     /// `Auth.RoleGrantPermission`.
-    public static var roleGrantPermission: Self { Self(path: "/etcdserverpb.Auth/RoleGrantPermission", isRepeatable: false) }
+    public static var roleGrantPermission: Self {
+        Self(path: "/etcdserverpb.Auth/RoleGrantPermission", isRepeatable: false)
+    }
 }
 
-extension EtcdMethod where Request == Etcdserverpb_AuthRoleRevokePermissionRequest, Response == Etcdserverpb_AuthRoleRevokePermissionResponse {
+extension EtcdMethod
+where Request == Etcdserverpb_AuthRoleRevokePermissionRequest, Response == Etcdserverpb_AuthRoleRevokePermissionResponse
+{
     /// `Auth.RoleRevokePermission`.
-    public static var roleRevokePermission: Self { Self(path: "/etcdserverpb.Auth/RoleRevokePermission", isRepeatable: false) }
+    public static var roleRevokePermission: Self {
+        Self(path: "/etcdserverpb.Auth/RoleRevokePermission", isRepeatable: false)
+    }
 }

@@ -43,7 +43,9 @@ actor Login {
     /// Returns the token for the next call, and logs in if there is none.
     ///
     /// - Parameter deadline: nil waits for as long as the store is unreachable.
-    nonisolated func ticket(for pick: ConnectionPool.Pick, before deadline: ContinuousClock.Instant?) async throws -> Ticket {
+    nonisolated func ticket(for pick: ConnectionPool.Pick, before deadline: ContinuousClock.Instant?) async throws
+        -> Ticket
+    {
         // A client without a user does not enter the actor.
         guard let credentials, !pick.endpoint.isOwnMember else { return Ticket(token: options.authenticationToken) }
         return try await ticket(of: credentials, before: deadline)

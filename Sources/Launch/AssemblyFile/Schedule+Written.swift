@@ -38,7 +38,8 @@ extension ScaleRule.Schedule {
     }
 
     /// A date without an offset is in the schedule's zone. A day in `until` ends at the next midnight.
-    private func stored(_ text: String, field: String) throws(SpecificationComplaint) -> (text: String, usesZone: Bool) {
+    private func stored(_ text: String, field: String) throws(SpecificationComplaint) -> (text: String, usesZone: Bool)
+    {
         if Timestamp(rfc3339: text) != nil { return (text, false) }
         let date: (span: ClosedRange<Int64>, hasZone: Bool)
         do { date = try TimeText.date(text) } catch { throw SpecificationComplaint(field: field, error.description) }

@@ -13,7 +13,8 @@ enum Clutter {
 extension PackedBundle {
     /// Suggests a `.megamignore` if the bundle holds clutter. It says nothing if the bundle has such a file.
     package func adviceOnClutter() -> String? {
-        guard let paths = try? readIndex().entries.map(\.path), !paths.contains(where: { $0.name == IgnoreRules.fileName })
+        guard let paths = try? readIndex().entries.map(\.path),
+            !paths.contains(where: { $0.name == IgnoreRules.fileName })
         else { return nil }
         let names = Set(paths.compactMap(Clutter.name)).sorted()
         guard !names.isEmpty else { return nil }

@@ -60,7 +60,8 @@ struct IgnorePattern {
         guard isFolder || !isForFolders else { return false }
         var inner = 0
         defer { steps += inner }
-        return Self.match(names, isAnchored ? path : path.suffix(1), isStar: { $0 == nil }, steps: &steps) { tokens, name in
+        return Self.match(names, isAnchored ? path : path.suffix(1), isStar: { $0 == nil }, steps: &steps) {
+            tokens, name in
             guard let tokens, let last = name.last, tokens.last?.matches(last) == true else { return false }
             return Self.match(tokens, name[...], isStar: { $0 == .star }, steps: &inner) { $0.matches($1) }
         }
@@ -139,7 +140,8 @@ struct IgnorePattern {
                 include(first, last)
                 previous = nil
             } else if byte == UInt8(ascii: "["), rest.first == UInt8(ascii: ":"),
-                case let name = rest.dropFirst().prefix(16).prefix(while: { $0 != closing }), name.last == UInt8(ascii: ":"),
+                case let name = rest.dropFirst().prefix(16).prefix(while: { $0 != closing }),
+                name.last == UInt8(ascii: ":"),
                 rest[name.endIndex...].first == closing
             {
                 guard let ends = classes[String(decoding: name.dropLast(), as: UTF8.self)].map({ Array($0.utf8) })

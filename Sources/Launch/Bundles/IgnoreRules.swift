@@ -73,7 +73,8 @@ package struct IgnoreRules {
     private func spend(_ steps: Int) throws(BundleError) {
         work.steps += steps
         guard work.steps <= work.limit else {
-            throw BundleError("the patterns of \(Self.fileName) take too long; leave the files out of the archive instead")
+            throw BundleError(
+                "the patterns of \(Self.fileName) take too long; leave the files out of the archive instead")
         }
     }
 }

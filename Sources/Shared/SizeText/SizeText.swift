@@ -66,7 +66,9 @@ public enum SizeText {
         }
         guard abs(exponent) <= 18 else { return nil }
         let power = (0..<abs(exponent)).reduce(Int128(1)) { power, _ in power * 10 }
-        let value = exponent < 0 ? Fraction(digits: Int128(number), divisor: power) : Fraction(digits: Int128(number) * power, divisor: 1)
+        let value =
+            exponent < 0
+            ? Fraction(digits: Int128(number), divisor: power) : Fraction(digits: Int128(number) * power, divisor: 1)
         guard value.digits <= Int128(Int64.max) else { return nil }
         return (value, String(decoding: rest.drop { $0 == 32 }, as: UTF8.self))
     }

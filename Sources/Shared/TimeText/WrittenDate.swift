@@ -47,14 +47,17 @@ struct WrittenDate {
         let actual = ((days + 3) % 7 + 7) % 7
         if let weekday, weekday != actual {
             let name = Self.weekdays[actual]
-            throw TimeError(text, "names the wrong weekday; that date is a \(name.prefix(1).uppercased())\(name.dropFirst())")
+            throw TimeError(
+                text, "names the wrong weekday; that date is a \(name.prefix(1).uppercased())\(name.dropFirst())")
         }
         let start = Int64(days) * TimeText.dayMilliseconds - Int64(try zoneMinutes()) * 60_000
         guard let elapsed = try millisecondsOfDay() else { return start...start + TimeText.dayMilliseconds - 1 }
         return start + elapsed...start + elapsed
     }
 
-    static func milliseconds(ofFraction digits: Substring?) -> Int64 { Int64((String(digits ?? "") + "000").prefix(3)) ?? 0 }
+    static func milliseconds(ofFraction digits: Substring?) -> Int64 {
+        Int64((String(digits ?? "") + "000").prefix(3)) ?? 0
+    }
 
     private func millisecondsOfDay() throws(TimeError) -> Int64? {
         guard let clock else { return nil }
@@ -75,7 +78,9 @@ struct WrittenDate {
         if let minutes = ZoneAbbreviation.offsetMinutes[name] { return minutes }
         guard let places = ZoneAbbreviation.ambiguous[name] else { throw TimeError(noTime: text) }
         throw TimeError(
-            text, "has the zone \(name), which may mean \(places.joined(separator: " or ")); write its offset, such as +01:00")
+            text,
+            "has the zone \(name), which may mean \(places.joined(separator: " or ")); write its offset, such as +01:00"
+        )
     }
 
     // MARK: Words

@@ -1,4 +1,4 @@
-import COpenSSL
+internal import COpenSSL
 import Logins
 
 /// The parsers of tokens. Strangers choose a whole token; only the key's holder chooses a JWT's header and claims.

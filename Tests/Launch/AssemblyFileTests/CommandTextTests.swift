@@ -30,7 +30,8 @@ private func complaint(_ text: String) -> String? {
         ("a;b", ";"), ("a b;", ";"), ("a | b", "|"), ("a b|c", "|"), ("a&&b", "&&"), ("a && b", "&&"), ("a||b", "||"),
         ("a &", "&"), ("a&", "&"), ("a --b=c&", "&"), ("a --b=c; d", ";"), ("a --b=c&&d", "&&"),
         ("a http://b/?c=1& d", "&"),
-        ("a `b`", "`"), ("a $HOME", "$HOME"), ("a x$HOME/b", #"in "x$HOME/b", $HOME"#), ("a $(b)", "$("), ("a $1", "$1"), ("a $@", "$@"),
+        ("a `b`", "`"), ("a $HOME", "$HOME"), ("a x$HOME/b", #"in "x$HOME/b", $HOME"#), ("a $(b)", "$("),
+        ("a $1", "$1"), ("a $@", "$@"),
         ("a ( b )", "("), ("a # b", "#"), ("#!/bin/sh\na", "#!"),
     ])
     func whatNeedsAShellIsRefusedWithBothWaysOut(text: String, sign: String) throws {

@@ -38,13 +38,16 @@ import Testing
     @Test(.enabled(if: FileManager.default.fileExists(atPath: "/usr/bin/git")))
     func seededPatternsLeaveOutWhatGitIgnores() throws {
         let leaves = ["ab", "a.c", "B1", ".h", "a b", "b ", "#a", "!a", "[a]", "a*", "é", "a-", "]"]
-        let paths = ["", "a/", "b/", "a/a/", "a/b/", "b/a/b/", "a/b/a/"].flatMap { folder in leaves.map { folder + $0 } }
+        let paths = ["", "a/", "b/", "a/a/", "a/b/", "b/a/b/", "a/b/a/"].flatMap { folder in leaves.map { folder + $0 }
+        }
         for path in paths { try write(path) }
         try write(".git/paths", paths.joined(separator: "\0"))
         _ = try shell("git init -q .")
         let names = [
-            "a", "b", "a", "b", "*", "**", "**", "***", "a*", "*b", "*.c", "?", "??", "a?c", "*a*", "[ab]", "[!a]*", "[^a-b]*",
-            "[a-]*", "*[]]", "[[:upper:]][[:digit:]]", "[[:nope:]]", "[a", "[b-a]", "\\[a]", "\\#a", "#a", "\\!a", "a\\*", "a b",
+            "a", "b", "a", "b", "*", "**", "**", "***", "a*", "*b", "*.c", "?", "??", "a?c", "*a*", "[ab]", "[!a]*",
+            "[^a-b]*",
+            "[a-]*", "*[]]", "[[:upper:]][[:digit:]]", "[[:nope:]]", "[a", "[b-a]", "\\[a]", "\\#a", "#a", "\\!a",
+            "a\\*", "a b",
             "b ", "b\\ ", "é", ".*", "a\\", "[\\]]", "a[/]b", "*[[:punct:]]", "", "**b",
         ]
         var random = SplitMix64(seed: 27)
@@ -71,7 +74,8 @@ import Testing
     @Test func aRefusalSuggestsTheLineThatLiftsIt() throws {
         try write("app.py")
         try write(".venv/bin/activate")
-        try FileManager.default.createSymbolicLink(atPath: "\(root)/.venv/bin/python", withDestinationPath: "/usr/bin/python3")
+        try FileManager.default.createSymbolicLink(
+            atPath: "\(root)/.venv/bin/python", withDestinationPath: "/usr/bin/python3")
         let error = #expect(throws: BundleError.self) { try packedFiles() }
         #expect(error?.description.contains("list .venv in \(root)/.megamignore") == true)
         try write(".megamignore", "\u{FEFF}.venv\r\n")
@@ -80,7 +84,8 @@ import Testing
 
     @Test func clutterIsPointedOutUntilThereIsAnIgnoreFile() throws {
         func advice(_ paths: String...) throws -> String? {
-            try PackedBundle(entries: paths.map { BundleEntry(path: $0, content: .file([], isExecutable: false)) }).adviceOnClutter()
+            try PackedBundle(entries: paths.map { BundleEntry(path: $0, content: .file([], isExecutable: false)) })
+                .adviceOnClutter()
         }
         #expect(try advice("app/__pycache__/a.pyc", ".env")?.contains(".env, __pycache__") == true)
         #expect(try advice("node_modules/a.js") == nil)

@@ -32,11 +32,14 @@ private let printed = [
 }
 
 @Test(arguments: [
-    ("2026-02-29", "no date"), ("2026-11-31T00:00:00Z", "no date"), ("2026-13-01", "no date"), ("2026-11-00", "no date"),
+    ("2026-02-29", "no date"), ("2026-11-31T00:00:00Z", "no date"), ("2026-13-01", "no date"),
+    ("2026-11-00", "no date"),
     ("2026-11-25 24:01", "no time of the day"), ("2026-11-25 13:02 PM", "no time of the day"),
     ("Thu Nov 25 13:02:03 2026", "Wednesday"), ("03/04/2026", "year first"), ("2026-11-25 13:02 IST", "Asia/Kolkata"),
-    ("2026-11-25 13:02 XYZ", "is no time"), ("2026-11-25T13:02:03 01:00", "is no time"), ("2026-11-25 13:02 +25:00", "is no time"),
-    ("13:02", "is no time"), ("15", "is no time"), ("-1s", "is no time"), ("", "is no time"), ("9999999999999w", "is no time"),
+    ("2026-11-25 13:02 XYZ", "is no time"), ("2026-11-25T13:02:03 01:00", "is no time"),
+    ("2026-11-25 13:02 +25:00", "is no time"),
+    ("13:02", "is no time"), ("15", "is no time"), ("-1s", "is no time"), ("", "is no time"),
+    ("9999999999999w", "is no time"),
 ])
 func impossibleAndAmbiguousTimesAreRefused(_ text: String, _ words: String) {
     let error = #expect(throws: TimeError.self) { try TimeText.span(text, now: moment) }

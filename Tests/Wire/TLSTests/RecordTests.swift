@@ -45,7 +45,11 @@ import Testing
             let size = [0, 1, 100, 16383, 16384, 16385, 200_000].randomElement(using: &random) ?? 0
             let bytes = ByteBuffer(repeating: UInt8(index), count: size)
             expected.writeImmutableBuffer(bytes)
-            if index % 5 == 0 { promises.append(link.client.channel.write(bytes)) } else { link.client.channel.write(bytes, promise: nil) }
+            if index % 5 == 0 {
+                promises.append(link.client.channel.write(bytes))
+            } else {
+                link.client.channel.write(bytes, promise: nil)
+            }
             guard index == 59 || Int.random(in: 0..<4, using: &random) == 0 else { continue }
             link.client.channel.flush()
             try link.carry { bytes in

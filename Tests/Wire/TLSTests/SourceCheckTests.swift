@@ -12,22 +12,29 @@ import Testing
         addressesOfName: { $0 == "alias.example" ? ["10.0.0.9", "10.0.0.2"] : [] })
 
     private func identity(_ hosts: [String]) throws -> TLSIdentity {
-        let certificates = try #require(Certificates(pem: SelfSignedCertificate.generate(hosts: hosts, years: 1).certificate))
+        let certificates = try #require(
+            Certificates(pem: SelfSignedCertificate.generate(hosts: hosts, years: 1).certificate))
         return withExtendedLifetime(certificates) { TLSIdentity(of: certificates.all[0]) }
     }
 
-    private func verdict(_ check: SourceCheck, _ identity: TLSIdentity, from address: String) async throws -> TLSError.Reason? {
+    private func verdict(_ check: SourceCheck, _ identity: TLSIdentity, from address: String) async throws -> TLSError
+        .Reason?
+    {
         let source = try SocketAddress(ipAddress: address, port: 1)
-        return await withCheckedContinuation { done in check.check(identity, from: source) { done.resume(returning: $0?.reason) } }
+        return await withCheckedContinuation { done in
+            check.check(identity, from: source) { done.resume(returning: $0?.reason) }
+        }
     }
 
-    @Test(arguments: [
-        ([], "10.0.0.1", true), (["10.0.0.1"], "10.0.0.1", true), (["10.0.0.1"], "::ffff:10.0.0.1", true),
-        (["fd00:0:0::1"], "fd00::1", true), (["10.0.0.11"], "10.0.0.1", false), (["m1.etcd.example"], "10.0.0.1", true),
-        (["*.etcd.example"], "10.0.0.1", true), (["*.tcd.example"], "10.0.0.1", false),
-        (["10.0.0.3", "alias.example"], "10.0.0.2", true), (["alias.example"], "10.0.0.1", false),
-        (["*.example"], "10.0.0.2", false),
-    ] as [([String], String, Bool)])
+    @Test(
+        arguments: [
+            ([], "10.0.0.1", true), (["10.0.0.1"], "10.0.0.1", true), (["10.0.0.1"], "::ffff:10.0.0.1", true),
+            (["fd00:0:0::1"], "fd00::1", true), (["10.0.0.11"], "10.0.0.1", false),
+            (["m1.etcd.example"], "10.0.0.1", true),
+            (["*.etcd.example"], "10.0.0.1", true), (["*.tcd.example"], "10.0.0.1", false),
+            (["10.0.0.3", "alias.example"], "10.0.0.2", true), (["alias.example"], "10.0.0.1", false),
+            (["*.example"], "10.0.0.2", false),
+        ] as [([String], String, Bool)])
     func aCertificateMustNameItsSource(hosts: [String], source: String, fits: Bool) async throws {
         let reason = try await verdict(SourceCheck(resolver: Self.resolver), identity(hosts), from: source)
         #expect(reason == (fits ? nil : .wrongAddress))

@@ -45,7 +45,9 @@ extension AssemblyFile {
             let mark = written.mark(near: $0.field)
             return AssemblyFileError(file: file, line: mark?.line, column: mark?.column, field: $0.field, text: $0.text)
         }
-        let sorted = located.sorted { ($0.line ?? 0, $0.column ?? 0, $0.text) < ($1.line ?? 0, $1.column ?? 0, $1.text) }
+        let sorted = located.sorted {
+            ($0.line ?? 0, $0.column ?? 0, $0.text) < ($1.line ?? 0, $1.column ?? 0, $1.text)
+        }
         return Array(sorted.prefix(mostWarnings))
     }
 }
@@ -72,7 +74,9 @@ struct WrittenFields {
                     return (Field(path: path, mark: key.mark, node: value), trail)
                 }
             case .sequence(let sequence):
-                waiting += sequence.enumerated().map { (Field(path: "\(field.path)[\($0)]", mark: $1.mark, node: $1), trail) }
+                waiting += sequence.enumerated().map {
+                    (Field(path: "\(field.path)[\($0)]", mark: $1.mark, node: $1), trail)
+                }
             case .scalar(let scalar):
                 texts[field.path] = scalar.string
                 let inputs = scalar.string.split(separator: "${", omittingEmptySubsequences: false).dropFirst()

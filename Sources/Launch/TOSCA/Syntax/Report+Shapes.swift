@@ -23,7 +23,8 @@ extension Report {
         for (key, value) in entries(element) {
             if known.contains(key.name) {
                 // YAML reads TOSCA's `type: null` as no value.
-                let isNullType = key.name == "type" && value.name == "null" && required == ["type"] && known.contains("constraints")
+                let isNullType =
+                    key.name == "type" && value.name == "null" && required == ["type"] && known.contains("constraints")
                 fields.values[key.name] = isNullType ? value : value.nonNull
                 if key.name == "description", value.text == nil {
                     warn(key, "should be a text, but is \(value.summary)")

@@ -110,7 +110,8 @@ extension TypeCatalog {
         for (key, value) in report.named(section, as: .map) {
             let inherited = artifacts[key.name]
             // A refinement with a file of its own is another artifact, with no checksum or repository in common.
-            let keepsFile = value.isNull || (value.isMap && value["file"]?.nonNull == nil && value.onlyEntry?.value["file"] == nil)
+            let keepsFile =
+                value.isNull || (value.isMap && value["file"]?.nonNull == nil && value.onlyEntry?.value["file"] == nil)
             var new = artifact(value, refining: keepsFile ? inherited : nil)
             if new?.type == nil { new?.type = inherited?.type }
             artifacts[key.name] = new

@@ -84,7 +84,8 @@ final class TypeCatalog {
         let use = unprefixedUses[ObjectIdentifier(first)] ?? element
         unprefixedUses[ObjectIdentifier(first)] = use
         report.warn(
-            use, "\(element.name.abridged) lacks the namespace_prefix of its import; the one type of this name is taken",
+            use,
+            "\(element.name.abridged) lacks the namespace_prefix of its import; the one type of this name is taken",
             see: [first.element])
         return first
     }

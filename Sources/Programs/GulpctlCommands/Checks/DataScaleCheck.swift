@@ -46,7 +46,9 @@ enum DataScaleCheck {
     private static func residentBytes(_ invocation: Invocation, _ moment: String) async throws -> Double {
         let endpoint = try Endpoint.list(invocation.options.endpoints)[0]
         do {
-            let page = try await MetricsScraper.read(endpoint.address, access: try invocation.options.withoutUser.access(invocation.console), timeout: invocation.options.commandTimeout)
+            let page = try await MetricsScraper.read(
+                endpoint.address, access: try invocation.options.withoutUser.access(invocation.console),
+                timeout: invocation.options.commandTimeout)
             if let bytes = MetricsScraper.value(of: "process_resident_memory_bytes", in: page), bytes > 0 {
                 return bytes
             }

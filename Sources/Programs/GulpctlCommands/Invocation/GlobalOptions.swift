@@ -50,7 +50,8 @@ struct GlobalOptions: Sendable {
         CommandFlag(
             name: "keepalive-timeout", defaultValue: .duration(.seconds(6)),
             help: "how long it may take to answer that before its connection counts as lost"),
-        CommandFlag(name: "insecure-transport", defaultValue: .bool(true), help: EtcdAccess.Flag.insecureTransport.help),
+        CommandFlag(
+            name: "insecure-transport", defaultValue: .bool(true), help: EtcdAccess.Flag.insecureTransport.help),
         .bool("insecure-skip-tls-verify", EtcdAccess.Flag.skipsVerification.help),
         CommandFlag(name: "insecure-discovery", defaultValue: .bool(true), help: "not served yet"),
         .string("cacert", "", EtcdAccess.Flag.cacert.help).path,

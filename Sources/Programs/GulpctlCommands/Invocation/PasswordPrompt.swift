@@ -13,7 +13,9 @@ enum PasswordPrompt {
 
     /// Reads a new password from standard input: twice and not empty, or as one word without a question.
     static func new(for user: String, isInteractive: Bool, _ console: any Console) throws(CommandFailure) -> String {
-        guard isInteractive else { return readLine().split(whereSeparator: \.isWhitespace).first.map(String.init) ?? "" }
+        guard isInteractive else {
+            return readLine().split(whereSeparator: \.isWhitespace).first.map(String.init) ?? ""
+        }
         let password = ask("Password of \(user): ", console)
         guard !password.isEmpty else { throw CommandFailure("empty password", .badArguments) }
         guard ask("Type password of \(user) again for confirmation: ", console) == password else {

@@ -89,7 +89,9 @@ enum UserCommands {
             .userRevokeRole, request, saying: "Role \(request.role) is revoked from user \(request.name)")
     }
 
-    private static func additionRequest(_ invocation: Invocation) throws(CommandFailure) -> Etcdserverpb_AuthUserAddRequest {
+    private static func additionRequest(_ invocation: Invocation) throws(CommandFailure)
+        -> Etcdserverpb_AuthUserAddRequest
+    {
         var request = Etcdserverpb_AuthUserAddRequest()
         request.name = invocation.argument(0)
         request.options.noPassword = invocation.flags.bool("no-password")

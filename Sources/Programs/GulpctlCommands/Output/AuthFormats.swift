@@ -100,7 +100,9 @@ extension JSONFormat {
     func bytes(_ answer: AuthAnswer) -> [UInt8] {
         var object = JSONObject()
         object.add("header", answer.header.json)
-        func add(_ name: String, _ texts: [String]) { if !texts.isEmpty { object.add(name, JSONObject.array(of: texts)) } }
+        func add(_ name: String, _ texts: [String]) {
+            if !texts.isEmpty { object.add(name, JSONObject.array(of: texts)) }
+        }
         switch answer {
         case .changed: break
         case .status(let status):
