@@ -60,10 +60,11 @@ struct IgnorePattern {
         guard isFolder || !isForFolders else { return false }
         var inner = 0
         defer { steps += inner }
-        return Self.match(names, isAnchored ? path : path.suffix(1), isStar: { $0 == nil }, steps: &steps) {
+        let isStar: ([Token]?) -> Bool = { $0 == nil }
+        return Self.match(names, isAnchored ? path : path.suffix(1), isStar: isStar, steps: &steps) {
             tokens, name in
             guard let tokens, let last = name.last, tokens.last?.matches(last) == true else { return false }
-            return Self.match(tokens, name[...], isStar: { $0 == .star }, steps: &inner) { $0.matches($1) }
+            return Self.match(tokens, name[...], isStar: { $0 == .star }, steps: &inner, fits: { $0.matches($1) })
         }
     }
 

@@ -18,16 +18,16 @@ enum MetricsScraper {
         var page: [UInt8] = []
         do {
             try await WebClient(connectTimeout: limit, tls: { try dialler.tlsClient() }).stream(
-                .GET, url, headers: [:], body: [], patience: limit, onConnection: {}
-            ) { piece in
-                switch piece {
-                case .head(200, _): break
-                case .head(let status, _):
-                    throw CommandFailure(
-                        "\(endpoint)/metrics answers \(HTTPResponseStatus(statusCode: status))", .error)
-                case .body(let bytes): page += Array(buffer: bytes)
-                }
-            }
+                .GET, url, headers: [:], body: [], patience: limit, onConnection: {},
+                receive: { piece in
+                    switch piece {
+                    case .head(200, _): break
+                    case .head(let status, _):
+                        throw CommandFailure(
+                            "\(endpoint)/metrics answers \(HTTPResponseStatus(statusCode: status))", .error)
+                    case .body(let bytes): page += Array(buffer: bytes)
+                    }
+                })
         } catch WebClient.Failure.unreachable(let reason), WebClient.Failure.unacceptable(let reason) {
             throw CommandFailure("\(endpoint)/metrics: \(reason)", .error)
         } catch WebClient.Failure.timedOut {
