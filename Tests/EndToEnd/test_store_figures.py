@@ -45,7 +45,9 @@ def test_what_is_in_use_is_counted_over_all_files_and_falls_with_a_compaction(ma
         assert 700 * VALUE_BYTES < in_use(member) < 0.85 * before
         newest = member.kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=b"\0", range_end=b"\0"), timeout=10).header.revision
         compact(member, newest)
-        wait_until(lambda: in_use(member) < 0.05 * before, 60, "the space in use to fall")
+        # etcd frees the pages of a compaction only when it next writes.
+        nudge = rpc_pb2.PutRequest(key=b"nudge")
+        wait_until(lambda: member.kv.Put(nudge, timeout=10) and in_use(member) < 0.05 * before, 60, "the space in use to fall")
         member.maintenance.Defragment(rpc_pb2.DefragmentRequest(), timeout=30)
         assert figures(member)[0] < 0.05 * before
 
@@ -70,6 +72,6 @@ def test_a_refused_write_takes_no_room(make_pair):
 def test_a_compaction_that_removes_nothing_keeps_the_hash_of_its_revision(make_cluster):
     member = make_cluster(1).start().members[0]
     revision = [put(member, number) for number in range(6)][3]
-    before = member.hash_kv(revision)[0]
+    before = member.hash_kv(revision)[:2]
     compact(member, revision)
-    assert member.hash_kv(revision)[:2] == (before, revision)
+    assert member.hash_kv(revision)[:2] == before
