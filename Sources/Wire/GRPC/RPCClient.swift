@@ -94,7 +94,8 @@ public final class RPCClient: Sendable {
                 channel.eventLoop.makeCompletedFuture { try options.prepareTransport?(channel) }
             }
             // A name may have several addresses, each tried on a channel of its own. Only the winner gets handlers.
-            let channel = try await dial(bootstrap).flatMapThrowing { channel in
+            // Nothing is read before that, or the settings of a server that speaks first would be lost.
+            let channel = try await dial(bootstrap.channelOption(.autoRead, value: false)).flatMapThrowing { channel in
                 do {
                     guard channel.isActive else { throw failure("the connection was closed at once") }
                     try options.tls?.secure(channel, host: host, offersHTTP2: true) {
@@ -102,6 +103,7 @@ public final class RPCClient: Sendable {
                     }
                     try channel.pipeline.syncOperations.addHandler(
                         ClientConnection(eventLoop: eventLoop, options: options, target: target, ready: ready))
+                    try channel.syncOptions?.setOption(.autoRead, value: true)
                 } catch {
                     channel.close(promise: nil)
                     throw error
