@@ -104,6 +104,7 @@ import Testing
 
     @Test func anEtcdMembersDirectoryIsLeftAlone() throws {
         try Files.makeDirectory(data + "/member/wal")
+        try Files.write([1], to: data + "/member/wal/0000000000000000-0000000000000000.wal")
         #expect(try refusal { _ = try open() }.kind == .unknownFormat)
         #expect(try Files.list(data + "/member") == ["wal"])
     }
