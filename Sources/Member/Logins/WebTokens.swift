@@ -72,39 +72,16 @@ package struct WebTokens: Sendable {
 
 /// Base64 with the alphabet for URLs and without padding (RFC 7515, appendix C).
 enum Base64URL {
-    private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_".utf8)
-    private static let values: [UInt32?] = (0...UInt8.max).map { alphabet.firstIndex(of: $0).map(UInt32.init) }
-
     static func text(_ bytes: [UInt8]) -> String {
-        var text: [UInt8] = []
-        var bits: UInt32 = 0
-        var count: UInt32 = 0
-        for byte in bytes {
-            bits = bits << 8 | UInt32(byte)
-            count += 8
-            while count >= 6 {
-                count -= 6
-                text.append(alphabet[Int(bits >> count & 63)])
-            }
-        }
-        if count > 0 { text.append(alphabet[Int(bits << (6 - count) & 63)]) }
-        return String(decoding: text, as: UTF8.self)
+        Data(bytes).base64EncodedString().replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
     }
 
     /// Returns nil unless `text` is the one spelling of its bytes.
     static func bytes(_ text: ArraySlice<UInt8>) -> [UInt8]? {
-        var bytes: [UInt8] = []
-        var bits: UInt32 = 0
-        var count: UInt32 = 0
-        for character in text {
-            guard let value = values[Int(character)] else { return nil }
-            bits = bits << 6 | value
-            count += 6
-            if count >= 8 {
-                count -= 8
-                bytes.append(UInt8(truncatingIfNeeded: bits >> count))
-            }
-        }
-        return count < 6 && bits & (1 << count - 1) == 0 ? bytes : nil
+        let standard = String(decoding: text, as: UTF8.self).replacing("-", with: "+").replacing("_", with: "/")
+        let padding = String(repeating: "=", count: (4 - text.count % 4) % 4)
+        guard let bytes = Data(base64Encoded: standard + padding).map(Array.init) else { return nil }
+        // Foundation also accepts the other alphabet, padding, and stray bits in the last character.
+        return Self.text(bytes).utf8.elementsEqual(text) ? bytes : nil
     }
 }

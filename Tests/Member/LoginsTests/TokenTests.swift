@@ -103,4 +103,12 @@ extension TokenCache {
         #expect(Base64URL.text(bytes) == expected.filter { $0 != "=" })
         #expect(Base64URL.bytes(Array(Base64URL.text(bytes).utf8)[...]) == bytes)
     }
+
+    /// The example is that of RFC 7515, appendix C.
+    @Test func base64HasOneSpelling() {
+        #expect(Base64URL.text([3, 236, 255, 224, 193]) == "A-z_4ME")
+        for other in ["A+z/4ME", "A-z_4ME=", "A-z_4MF", "A-z_4", "A-z_\n4ME", "A-z_4Mé"] {
+            #expect(Base64URL.bytes(Array(other.utf8)[...]) == nil, "\(other)")
+        }
+    }
 }
