@@ -44,12 +44,10 @@ struct ProxyOptions: Sendable {
     private mutating func readAccess(
         _ given: StoreAccessSettings, flagPrefix: String, member: TransportSecurity?, _ logger: Logger
     ) throws {
-        var flags: [EtcdAccess.Flag: String] = [:]
-        for flag in EtcdAccess.Flag.allCases { flags[flag] = given.values[flag.rawValue] }
         var client = EtcdClientOptions()
         do {
             let secureEndpoint = EtcdEndpoint(host: "", port: 0, usesTLS: true)
-            try EtcdAccess(flags: flags, spelling: { flagPrefix + $0.rawValue })
+            try EtcdAccess(flags: given.byFlag, spelling: { flagPrefix + $0.rawValue })
                 .apply(to: &client, endpoints: [secureEndpoint])
         } catch { throw ConfigurationError(error.message) }
         credentials = client.credentials

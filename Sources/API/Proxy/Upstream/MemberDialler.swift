@@ -14,15 +14,13 @@ struct MemberDialler: Sendable {
     ///   - member: the client side of a gulpd that may also be a member. It fills in what `given` leaves out.
     init(_ given: EtcdTLS?, member: TransportSecurity?, hasPassword: Bool, logger: Logger) throws(TLSError) {
         guard given != nil || member != nil && member != TransportSecurity() else { return }
+        let tls = (given ?? EtcdTLS()).completed(by: member ?? TransportSecurity(), hasPassword: hasPassword)
         var settings = TLSClientSettings()
-        settings.authoritiesFile = given?.authoritiesFile ?? member?.authoritiesFile
-        settings.keyPair = member?.clientKeyPair ?? member?.keyPair
-        if let certificate = given?.certificateFile, let key = given?.keyFile {
+        settings.authoritiesFile = tls.authoritiesFile
+        if let certificate = tls.certificateFile, let key = tls.keyFile {
             settings.keyPair = TLSKeyPair(certificateFile: certificate, keyFile: key)
         }
-        // No authority vouches for the certificates of auto TLS. A password goes to such a member only if a person says so.
-        let isUnverifiable = member?.isAutomatic == true && settings.authoritiesFile == nil && !hasPassword
-        settings.verifiesServer = given?.verifiesServer != false && !isUnverifiable
+        settings.verifiesServer = tls.verifiesServer
         settings.protocols = member?.protocols ?? TLSProtocols()
         client = try TLSClient(settings, logger: logger)
     }
