@@ -1,4 +1,4 @@
-"""Who may call what while logins are on. A call that later releases refuse is the last of its case."""
+"""Cases of the rights that each call needs while logins are on. A call that later releases refuse is the last of its case."""
 
 from collections.abc import Callable
 

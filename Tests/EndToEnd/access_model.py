@@ -1,4 +1,4 @@
-"""Who may do what, and what the store then holds. It follows etcd's rules and shares nothing with gulpd."""
+"""A model of the callers' rights and of the store's contents. It follows etcd's rules and shares nothing with gulpd."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -172,7 +172,7 @@ class Member:
     environment: dict = field(default_factory=dict)
     client_scheme: str = "http"
     peer_scheme: str = "http"
-    # What `channel` connects with if the client scheme is https.
+    # `channel` connects with these if the client scheme is https.
     credentials: grpc.ChannelCredentials = None
     process: subprocess.Popen = None
     _log_start: int = 0
