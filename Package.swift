@@ -152,6 +152,7 @@ addWing(
         .target(name: "GzipCoding", dependencies: ["CZlib", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire", "HostPort", "TLS"] + nio),
         .target(name: "TLS", dependencies: ["AtomicFiles", "COpenSSL", logging] + nio),
+        .target(name: "Certificates", dependencies: ["COpenSSL", "Digests"]),
         .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus"] + nio),
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
@@ -190,7 +191,7 @@ addWing(
             name: "GulpdFlags",
             dependencies: [
                 "HostPort", "SizeText", "GoValues", "Logins", "MemberIdentity", "Release", "StandardLog", "TextFile",
-                "TLS", yams,
+                "TLS", "Trust", yams,
             ]),
         .target(
             name: "StoreWire", dependencies: ["ByteCoding", "Replica", "GRPC", "EtcdAPI"] + nio, swiftSettings: hot),
@@ -233,6 +234,7 @@ addWing(
         .target(
             name: "DiscoveryService",
             dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC"] + nio),
+        .target(name: "TrustService", dependencies: ["Certificates", "EtcdClient", "HostPort", "Trust"]),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .target(
             name: "Proxy",
@@ -248,6 +250,7 @@ addWing(
     "Client",
     [
         .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI", "TLS"] + nio),
+        .target(name: "Trust", dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),

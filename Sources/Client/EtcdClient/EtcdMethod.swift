@@ -9,6 +9,13 @@ public struct EtcdMethod<Request: SwiftProtobuf.Message & Sendable, Response: Sw
     let isRepeatable: Bool
     /// Reads the header of an answer, for the methods by which the client notices a restored store.
     var header: (@Sendable (Response) -> Etcdserverpb_ResponseHeader)?
+
+    package init(path: String, isRepeatable: Bool, header: (@Sendable (Response) -> Etcdserverpb_ResponseHeader)? = nil)
+    {
+        self.path = path
+        self.isRepeatable = isRepeatable
+        self.header = header
+    }
 }
 
 extension EtcdMethod where Request == Etcdserverpb_RangeRequest, Response == Etcdserverpb_RangeResponse {

@@ -1,5 +1,6 @@
 import MemberIdentity
 import StandardLog
+import Trust
 
 /// Everything a member can be told, with etcd's defaults. `resolve` fills it from flags, environment and file; a
 /// program or a test may also build it directly, and call `check()` itself.
@@ -17,6 +18,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var dataDirectory: String
     /// Where the Raft log is kept; nil for a place under the data directory.
     public var logDirectory: String?
+    /// The machine's place in a secure cluster; nil in an open one. No flag sets it: it comes from the data directory.
+    package var trust: MachineTrust?
 
     public var listenClientURLs: [MemberURL]
     public var advertiseClientURLs: [MemberURL]
