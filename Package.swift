@@ -359,7 +359,8 @@ addWing(
         .target(
             name: "NodeKit",
             dependencies: [
-                "AgentCore", "AtomicFiles", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel", logging,
+                "AgentCore", "AtomicFiles", "Certificates", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel",
+                "Trust", logging,
             ] + nio),
         .target(
             name: "Agent",

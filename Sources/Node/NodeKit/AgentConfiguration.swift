@@ -2,6 +2,7 @@ import EtcdClient
 import Foundation
 import Glibc
 import LaunchModel
+import Trust
 
 /// How an agent presents its node, and where it keeps what it needs.
 public struct AgentConfiguration: Sendable {
@@ -13,6 +14,8 @@ public struct AgentConfiguration: Sendable {
     public var endpoints: [EtcdEndpoint]
     /// The TLS settings and the user for the store. Components get none of them.
     package var access = EtcdAccess()
+    /// This machine's place in a secure cluster; nil in an open one.
+    package var trust: MachineTrust?
     /// The endpoints that components are told; nil for those of the agent.
     package var componentEndpoints: [EtcdEndpoint]?
     /// The absolute path of the authorities that sign the store's certificates, for components; nil if it is not known.

@@ -42,6 +42,7 @@ enum AgentProgram {
                 memoryBytes: settings.memoryBytes ?? detected.memoryBytes),
             leaseTTL: .seconds(settings.leaseSeconds), version: VersionText.own)
         agent.access = try configuration.clientAccess()
+        agent.trust = configuration.trust
         let told = componentEndpoints(configuration, agent)
         agent.componentEndpoints = try told.map { endpoint in
             try endpoint.socketPath.map { EtcdEndpoint(socketPath: try absolute($0), usesTLS: endpoint.usesTLS) }
