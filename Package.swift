@@ -228,7 +228,7 @@ addWing(
             name: "Server",
             dependencies: [
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
-                "DiscoveryProtocol", "EtcdAPI", "TLS",
+                "DiscoveryProtocol", "EtcdAPI", "TLS", "Certificates", "EtcdClient", "Trust", "TrustService",
                 "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
             ] + nio, swiftSettings: hot),
         .target(

@@ -10,7 +10,7 @@ package enum APITable {
         [
             KVService.self, RangeStreamService.self, WatchService.self, LeaseService.self, ClusterService.self,
             MaintenanceService.self, AuthService.self, LoginService.self, LockService.self, GRPCHealthService.self,
-            SnapshotService.self,
+            SnapshotService.self, AuthorityService.self,
         ]
     }
 

@@ -3,6 +3,7 @@ import NIOConcurrencyHelpers
 import NIOCore
 import Replica
 import Synchronization
+import TrustService
 
 /// The routers of all event loops, in the order in which the server made them: the way back for answers.
 final class LoopRouters: LoopOutlet {
@@ -19,7 +20,7 @@ final class LoopRouters: LoopOutlet {
     private let slots = NIOLockedValueBox<[Slot]>([])
     let loopCount: Int
 
-    /// - Parameter count: how many loops there are; each gets its router by ``add(on:member:)``
+    /// - Parameter count: how many loops there are; each gets its router by ``add(on:member:authority:)``
     ///   before the first batch is delivered.
     init(count: Int) {
         precondition(count < CallID.publisherLoop, "a call's id has room for \(CallID.publisherLoop) loops")
@@ -27,9 +28,9 @@ final class LoopRouters: LoopOutlet {
     }
 
     /// Makes the router of one loop. Called on that loop.
-    func add(on eventLoop: any EventLoop, member: MemberPort) -> CallRouter {
+    func add(on eventLoop: any EventLoop, member: MemberPort, authority: TrustAuthority?) -> CallRouter {
         slots.withLockedValue { slots in
-            let router = CallRouter(PendingCalls(loop: slots.count, member: member))
+            let router = CallRouter(PendingCalls(loop: slots.count, member: member, authority: authority))
             slots.append(Slot(router: NIOLoopBound(router, eventLoop: eventLoop)))
             return router
         }

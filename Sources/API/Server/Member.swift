@@ -1,4 +1,5 @@
 import Backups
+import EtcdClient
 import GRPC
 import Logging
 import MemberIdentity
@@ -8,6 +9,7 @@ import Replica
 import Storage
 import TLS
 import Transport
+import TrustService
 
 /// A running member: from ``start(_:logger:)`` until ``stop()``, or until it is removed or fails
 /// (``whenEnded()``).
@@ -18,6 +20,10 @@ public final class Member: Sendable {
     public let clientAddresses: [SocketAddress]
 
     package let tls: MemberTLS
+    /// Nil in an open cluster.
+    package let authority: TrustAuthority?
+    /// The authority's client of this member.
+    private let ownClient: EtcdClient?
     private let group: MultiThreadedEventLoopGroup
     private let server: RPCServer
     private let routers: LoopRouters
@@ -50,6 +56,10 @@ public final class Member: Sendable {
         logger: Logger
     ) async throws {
         tls = try MemberTLS(configuration, logger: logger)
+        let ownClient = configuration.trust == nil ? nil : try EtcdClient(endpoints: [configuration.ownEndpoint])
+        let authority = configuration.trust.flatMap { trust in ownClient.map { TrustAuthority(trust, store: $0) } }
+        self.ownClient = ownClient
+        self.authority = authority
         let authenticator = try Authenticator(configuration.logins, logger: logger)
         let start = try await Bootstrap.open(configuration, durability: durability, group: group, logger: logger)
         let port = MemberPort(start, configuration, authenticator)
@@ -62,7 +72,7 @@ public final class Member: Sendable {
         server = try await RPCServer(
             group: group, methods: APITable.methods.map(\.rpc),
             options: Member.serverOptions(configuration, logger: logger)
-        ) { [routers] eventLoop in routers.add(on: eventLoop, member: port) }
+        ) { [routers] eventLoop in routers.add(on: eventLoop, member: port, authority: authority) }
         port.metrics.setSource(calls: server.counters)
         port.metrics.setSource(tls: tls)
         // All peers share one loop, so that passing a message on wakes no second loop.
@@ -112,6 +122,7 @@ public final class Member: Sendable {
     public func stop() async {
         await local.stepDown()
         await routers.finishAll(.serverStopped)
+        await ownClient?.close()
         await server.shutdown(deadline: .seconds(2))
         await backups?.stop()
         await local.stop()

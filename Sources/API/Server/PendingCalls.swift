@@ -1,5 +1,6 @@
 import GRPC
 import Replica
+import TrustService
 
 /// A call that waits for an answer from the member.
 struct PendingCall {
@@ -29,6 +30,8 @@ final class PendingCalls {
     let loop: Int
     let member: MemberPort
     let access: LoopAccess
+    /// Nil in an open cluster.
+    let authority: TrustAuthority?
     /// The leader as this loop last heard of it.
     private(set) var leadership: LeaderView
     /// True while this loop runs a write through the stages itself.
@@ -50,7 +53,8 @@ final class PendingCalls {
     /// Past this many bytes of waiting proposals the answer is `too many requests`.
     private static let maximumProposedBytes = 128 << 20
 
-    init(loop: Int, member: MemberPort) {
+    init(loop: Int, member: MemberPort, authority: TrustAuthority?) {
+        self.authority = authority
         self.loop = loop
         self.member = member
         access = LoopAccess(member)

@@ -54,11 +54,12 @@ import Testing
         await #expect(throws: RPCError.self) { _ = try await connect(cluster) }
     }
 
-    @Test func onlyTheLoginAndTheHealthServiceNeedNoRight() {
+    @Test func onlyLoggingInJoiningAndTheHealthServiceNeedNoRight() {
         let open = APITable.methods.filter { if case .nothing = $0.need { true } else { false } }
         #expect(
             Set(open.map(\.path)) == [
                 "/etcdserverpb.Auth/Authenticate", "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch",
+                "/gulp.Trust/Join", "/gulp.Trust/Renew",
             ])
     }
 }

@@ -1,6 +1,9 @@
+import Certificates
 import GRPC
 import Logins
 import Replica
+import Trust
+import TrustService
 
 /// One event loop's copy of the users and roles. It finds out who makes a call, and asks the access function.
 ///
@@ -17,6 +20,7 @@ final class LoopAccess {
     private var version: UInt64
     private var tokens: TokenCache
     private let acceptsCertificates: Bool
+    private let trust: MachineTrust?
     private let noLeases = LeaseTable()
 
     /// On a connection of this process, a token of this form narrows the caller's rights to the keys under a prefix.
@@ -24,6 +28,7 @@ final class LoopAccess {
 
     init(_ member: MemberPort) {
         board = member.access
+        trust = member.configuration.trust
         version = board.version
         state = board.current
         tokens = TokenCache(member.authenticator.tokens)
@@ -68,11 +73,33 @@ final class LoopAccess {
             return .confined(prefix: Array(token.dropFirst(Self.confinement.count)))
         }
         if let caller = call.withHeader("token", holder) ?? call.withHeader("authorization", holder) { return caller }
+        switch identity(of: call) {
+        case .machine(let machine) where machine.role == .voter: return .member
+        case .program(.admin, _): return .member
+        case .person(let name, _): return .certificate(AuthName(name))
+        case .some: return .anonymous
+        case nil: break
+        }
         // A browser shows its certificate to any page's request, and a proxy shows its own for all of its clients.
         guard acceptsCertificates, call.isGRPC, let name = call.clientIdentity?.commonName, !name.isEmpty,
             call.withHeader("grpcgateway-accept", { _ in true }) == nil
         else { return .anonymous }
         return .certificate(AuthName(name))
+    }
+
+    private func identity(of call: RPCCall) -> Certificates.Identity? {
+        guard let trust else { return nil }
+        if call.isOfOwnProcess { return .machine(trust.machine) }
+        guard let identity = Certificates.Identity(uris: call.clientIdentity?.uris ?? []), !trust.isRevoked(identity)
+        else { return nil }
+        return identity
+    }
+
+    /// The author of a call to the authority.
+    func trustCaller(of call: RPCCall) throws(GRPCStatus) -> TrustCaller {
+        let caller = identify(call)
+        let isRoot = caller == .member || (isEnabled && refusal(of: .auth(.enable), by: caller) == nil)
+        return TrustCaller(identity: identity(of: call), isRoot: isRoot)
     }
 
     private func holder(of token: UnsafeRawBufferPointer) -> Caller {
