@@ -21,17 +21,19 @@ final class EndpointSync: Sendable {
         let running = Task { [weak client] in
             // A short-lived client ends before it needs the other members.
             if client?.options.keepsGivenEndpoints == true { try? await Task.sleep(for: Self.shortestPause) }
-            // A cluster that is just starting names its members soon.
+            // The members of a cluster that is just starting announce their URLs one by one.
             var backOff = BackOff(first: first, longest: interval)
             var isSettled = false
             var hasSynced = false
             while !Task.isCancelled {
-                do {
-                    try await client?.syncEndpoints()
-                    if !hasSynced { isSettled = true }
-                    hasSynced = true
-                } catch {
-                    // The next round asks again.
+                // A client that keeps its own endpoints can begin with any member's list, also without a leader.
+                let isLinearizable = hasSynced || client?.options.keepsGivenEndpoints != true
+                if let members = try? await client?.members(isLinearizable: isLinearizable) {
+                    await client?.follow(members)
+                    if !hasSynced, members.allSatisfy({ !$0.clientURLs.isEmpty }) {
+                        isSettled = true
+                        hasSynced = true
+                    }
                 }
                 guard client != nil else { return }
                 if await wait(isSettled ? interval : backOff.next()) {

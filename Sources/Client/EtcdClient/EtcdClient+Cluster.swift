@@ -67,7 +67,11 @@ extension EtcdClient {
     /// one, where its password could be read. A client without TLS takes no endpoint that needs it.
     /// Without one that it can use everything stays as it is.
     public func syncEndpoints(timeout: Duration? = nil) async throws {
-        let urls = try await members(timeout: timeout).filter { !$0.isLearner }.flatMap(\.clientURLs)
+        await follow(try await members(timeout: timeout))
+    }
+
+    func follow(_ members: [ClusterMember]) async {
+        let urls = members.filter { !$0.isLearner }.flatMap(\.clientURLs)
         let announced = Self.usable(urls, given: givenEndpoints, hasTLSSettings: options.tls != nil)
         guard options.keepsGivenEndpoints else { return await pool.setEndpoints(announced) }
         // A member that announces no address but its own machine's is not found there from another one; somebody else may be.
