@@ -50,7 +50,7 @@ def read_options() -> argparse.Namespace:
     add("--together", type=int, choices=(1, 2, 3, 4), help="faults at a time (1 to 3, drawn for each round)")
     add("--proxies", type=int, choices=(0, 1, 2), default=1, help="hosts with a grpc-proxy (1)")
     add("--patience", type=float, default=120, metavar="SECONDS", help="how long each step of healing may take (120)")
-    add("--programs", type=Path, default=ROOT / ".build/release", metavar="FOLDER", help="gulp's programs (.build/release)")
+    add("--programs", type=Path, default=(ROOT / ".build/release").resolve(), metavar="FOLDER", help="gulp's programs (.build/release)")
     add("--member-program", type=Path, metavar="FILE", help="another build of the target, for the members alone")
     add("--out", type=Path, metavar="FOLDER", help="a new folder for the page, the logs and the evidence (below chaos-out)")
     add("--may-skip", action="store_true", help="end with 0 on a machine that makes no namespaces")

@@ -20,7 +20,7 @@ FILLER_KEY = b"\xff\xff filler"
 
 def gulpd():
     """The release build, or what GULP_SERVER names."""
-    binary = os.environ.get("GULP_SERVER") or str(ROOT / ".build/release/gulpd")
+    binary = os.environ.get("GULP_SERVER") or str((ROOT / ".build/release/gulpd").resolve())
     assert os.access(binary, os.X_OK), f"no server at {binary}; build it with: make release"
     return Server(os.path.abspath(binary), "gulpd")
 

@@ -20,6 +20,8 @@ import grpc
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 
 ROOT = Path(__file__).resolve().parents[2]
+# Each build removes this link for a moment, and the unit tests are built while other tests run.
+RELEASE = (ROOT / ".build/release").resolve()
 READY = "ready to serve client requests"
 
 
@@ -79,7 +81,7 @@ def in_venv(name):
 
 def built(name):
     """A program of ours: what its variable names ($GULPD, $GULP_GUARD), or the one beside $GULPD, or the release build."""
-    beside = Path(os.environ.get("GULPD") or ROOT / ".build/release/gulpd").absolute().parent
+    beside = Path(os.environ.get("GULPD") or RELEASE / "gulpd").absolute().parent
     path = os.environ.get(name.upper().replace("-", "_")) or str(beside / name)
     assert os.access(path, os.X_OK), f"no {name} at {path}; build it with: make release"
     return path

@@ -1,6 +1,7 @@
 """Idle programs rarely wake up."""
 
 import time
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,11 @@ MOST_PER_SECOND = 10
 
 def wakings(process):
     """How often the threads of a process went to sleep so far."""
-    lines = [line for status in Path(f"/proc/{process.pid}/task").glob("*/status") for line in status.read_text().splitlines()]
+    lines = []
+    for thread in Path(f"/proc/{process.pid}/task").iterdir():
+        # An idle thread of a pool may end at any moment.
+        with suppress(ProcessLookupError, FileNotFoundError):
+            lines += (thread / "status").read_text().splitlines()
     return sum(int(line.split()[1]) for line in lines if line.startswith("voluntary_ctxt_switches"))
 
 

@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 from hosts import Host, Network
 
 ROOT = Path(__file__).parents[2]
-PROGRAMS = ROOT / os.environ.get("PROGRAMS", ".build/release")
+PROGRAMS = (ROOT / os.environ.get("PROGRAMS", ".build/release")).resolve()
 # Made by cluster/install-deps.sh.
 PREPARED = ROOT / ".build-packages"
 DEBIAN = PREPARED / "bookworm"

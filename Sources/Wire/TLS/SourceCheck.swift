@@ -19,6 +19,7 @@ final class SourceCheck: Sendable {
     }
 
     private let resolver: Resolver
+    private let now: @Sendable () -> NIODeadline
     private let workers = Workers(label: "tls-lookup", threads: 4)
     /// A slow DNS answers after the dialler has given up. Its next attempt finds the answer here.
     private let confirmedUntil = NIOLockedValueBox<[Question: NIODeadline]>([:])
@@ -28,7 +29,10 @@ final class SourceCheck: Sendable {
     private static let maxConfirmed = 256
     private static let confirmationLifetime = TimeAmount.seconds(60)
 
-    init(resolver: Resolver) { self.resolver = resolver }
+    init(resolver: Resolver, now: @escaping @Sendable () -> NIODeadline = { .now() }) {
+        self.resolver = resolver
+        self.now = now
+    }
 
     /// Calls `completion` once, at once or on another thread, with nil if the certificate fits.
     func check(
@@ -52,7 +56,7 @@ final class SourceCheck: Sendable {
     }
 
     private func isConfirmed(_ question: Question) -> Bool {
-        confirmedUntil.withLockedValue { $0[question] }.map { $0 > .now() } ?? false
+        confirmedUntil.withLockedValue { $0[question] }.map { $0 > now() } ?? false
     }
 
     private func lookUp(_ question: Question) -> Bool {
@@ -68,7 +72,7 @@ final class SourceCheck: Sendable {
         guard fits else { return false }
         confirmedUntil.withLockedValue { confirmed in
             if confirmed.count >= Self.maxConfirmed { confirmed.removeAll() }
-            confirmed[question] = .now() + Self.confirmationLifetime
+            confirmed[question] = now() + Self.confirmationLifetime
         }
         return true
     }

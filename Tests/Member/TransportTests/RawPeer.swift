@@ -11,12 +11,14 @@ final class RawPeer: Sendable {
 
     init(_ address: PeerAddress) async throws {
         let bytes = bytes
-        // On the loop, before the other side can have closed the connection again.
-        channel = try await PeerSocket.connect(address, on: TestMember.group.next(), options: .init())
-            .flatMapThrowing { channel in
+        let loop = TestMember.group.next()
+        // Dialling on the loop adds the handler before the other side's close can be seen.
+        channel = try await loop.flatSubmit {
+            PeerSocket.connect(address, on: loop, options: .init()).flatMapThrowing { channel in
                 try channel.pipeline.syncOperations.addHandler(Collector(bytes))
                 return channel
-            }.get()
+            }
+        }.get()
     }
 
     var received: Int { bytes.withLockedValue { $0.readableBytes } }

@@ -69,10 +69,14 @@ import Testing
             lookups.withLockedValue { $0 += 1 }
             return []
         }
-        let check = SourceCheck(resolver: counting)
+        let time = NIOLockedValueBox(NIODeadline.uptimeNanoseconds(1))
+        let check = SourceCheck(resolver: counting) { time.withLockedValue { $0 } }
         let named = try identity(["alias.example"])
         for _ in 0..<3 { #expect(try await verdict(check, named, from: "10.0.0.2") == nil) }
         #expect(try await verdict(check, named, from: "10.0.0.3") == .wrongAddress)
         #expect(lookups.withLockedValue { $0 } == 2)
+        time.withLockedValue { $0 = $0 + .minutes(2) }
+        #expect(try await verdict(check, named, from: "10.0.0.2") == nil)
+        #expect(lookups.withLockedValue { $0 } == 3)
     }
 }
