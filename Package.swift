@@ -157,6 +157,7 @@ addWing(
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
         .testTarget(name: "TLSTests", dependencies: ["FuzzTargets", "SeededRandom", "TLS"] + nio + embeddedNIO),
+        .testTarget(name: "CertificatesTests", dependencies: ["Certificates"]),
         .testTarget(name: "WebClientTests", dependencies: ["WebClient"]),
         .testTarget(name: "HTTPWireTests", dependencies: ["HTTPWire"]),
         .testTarget(
@@ -235,6 +236,7 @@ addWing(
             name: "DiscoveryService",
             dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC"] + nio),
         .target(name: "TrustService", dependencies: ["Certificates", "EtcdClient", "HostPort", "Trust"]),
+        .testTarget(name: "TrustServiceTests", dependencies: ["LaunchModel", "TestSupport", "TrustService"]),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .target(
             name: "Proxy",
@@ -252,6 +254,7 @@ addWing(
         .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI", "TLS"] + nio),
         .target(name: "Trust", dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
+        .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
@@ -531,7 +534,8 @@ addWing(
             dependencies: [
                 "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpdFlags", "MemberIdentity",
                 "Raft",
-                "Release", "Replica", "Snapshots", "Storage", "Voters", "WebClient",
+                "Release", "Replica", "Snapshots", "Storage", "Voters", "WebClient", "AtomicFiles", "Certificates",
+                "TextFile", "TimeText", "Trust",
             ] + nio),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),
@@ -561,7 +565,7 @@ package.targets += [
         name: "FuzzTargets",
         dependencies: [
             "GzipCoding", "Logins", "SeededRandom", "GRPC", "Transport", "Server", "Storage", "Replica", "EtcdAPI",
-            "COpenSSL", "TLS",
+            "COpenSSL", "TLS", "Certificates", "Trust",
         ]
             + nio
             + embeddedNIO,

@@ -45,7 +45,7 @@ extension TrustAuthority {
         return try await untilCommitted {
             guard let stored = try await store.get(.key(key)).first else {
                 throw TrustRefusal.badRequest(
-                    reason: "no join URL has the id \(id); `gulpctl join-url list` shows them")
+                    reason: "no join URL has the id \(id); `gulpctl join-url` lists them")
             }
             let records = change(try stored.trustRecord())
             var writes = try records.map { try Transaction.Operation.put(TrustKeys.tickets + $0.id, record: $0) }

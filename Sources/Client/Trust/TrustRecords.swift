@@ -45,6 +45,7 @@ package struct TrustState: Hashable, Sendable, Codable {
     package private(set) var version: Int
     /// The fingerprint of the authority that signs.
     package private(set) var authority: String
+    package private(set) var trusted: [Certificate]
     package private(set) var rotation: Rotation
     package private(set) var sealingKeyID: String
     /// The start of the join URLs, without a secret; nil if they name members.
@@ -54,6 +55,7 @@ package struct TrustState: Hashable, Sendable, Codable {
         self.stage = stage
         version = keyring.version
         authority = keyring.authority.key.publicKey.id
+        trusted = keyring.trusted
         rotation = keyring.rotation
         sealingKeyID = keyring.sealingKey.id
         self.discoveryURL = discoveryURL
