@@ -25,7 +25,7 @@ import Release
 /// - `Flags/` parses arguments with the syntax and the error texts of Go's pflag. They stay bytes, because keys need not be UTF-8.
 /// - `Invocation/` is the frame in which a command runs: global flags, help, the connection, child processes and signals.
 /// - `Output/` has the formats, each a pure function from a response to the bytes that etcdctl prints, and the exit statuses.
-/// - `Commands/`, `Logins/`, `Discovery/`, `Snapshots/` and `Checks/` have the commands. `check data` is why gulpctl links RocksDB.
+/// - `Commands/`, `Logins/`, `Trust/`, `Discovery/`, `Snapshots/` and `Checks/` have the commands. `check data` is why gulpctl links RocksDB.
 package enum Gulpctl {
     /// The version that `gulpctl version` prints.
     static let version = Release.version
@@ -70,6 +70,7 @@ package enum Gulpctl {
         MemberCommands.command, EndpointCommands.command, CompactionCommand.command, DefragmentCommand.command,
         AlarmCommands.command, MoveLeaderCommand.command, MirrorCommand.command, CheckCommands.command,
         AuthCommands.command, UserCommands.command, UserRoleCommands.command,
+        JoinURLCommand.command, CredentialsCommands.command, AuthorityCommands.command,
         DiscoveryCommands.command, SnapshotCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 

@@ -17,7 +17,7 @@ enum RoleCommands {
         guard invocation.flags.arguments.count == 1 else {
             throw CommandFailure("member demote needs one member's name or id", .badArguments)
         }
-        try await withClient(invocation) { client in
+        try await invocation.withClient { client in
             let change = try await RoleChanges(client).demote(invocation.argument(0))
             let text =
                 change.member.map { "Member \($0) demoted; \(change.name) goes on as a proxy" }
@@ -42,7 +42,7 @@ enum RoleCommands {
                 "member voters takes one number from \(range.lowerBound) to \(range.upperBound), or auto", .badArguments
             )
         }
-        try await withClient(invocation) { client in
+        try await invocation.withClient { client in
             if !words.isEmpty { try await RepairRecords(client).setWantedVoters(count) }
             let status = try await VoterStatus(reading: client)
             try print(status, lines: lines(of: status), status, invocation)
@@ -55,9 +55,9 @@ enum RoleCommands {
     ///
     /// - Parameter failure: etcdctl's answer to that argument. It stands if no machine has the name.
     static func promote(_ invocation: Invocation, orFailWith failure: CommandFailure) async throws {
-        guard (try? invocation.options.outputFormat()).map(isSupported) == true else { throw failure }
+        guard invocation.hasReportFormat else { throw failure }
         do {
-            try await withClient(invocation) { client in
+            try await invocation.withClient { client in
                 let limit = invocation.flags.duration(waitTimeoutFlag.name)
                 let change = try await RoleChanges(client).promote(invocation.argument(0), within: limit)
                 let text = "Member \(change.member?.description ?? "") promoted; \(change.name) is a voter"
@@ -85,31 +85,10 @@ enum RoleCommands {
         return lines
     }
 
-    private static func isSupported(_ format: any OutputFormat) -> Bool {
-        format is SimpleFormat || format is JSONFormat
-    }
-
-    private static func withClient(_ invocation: Invocation, _ body: (EtcdClient) async throws -> Void) async throws {
-        let (format, connection) = try invocation.open()
-        // A format that cannot show the answer must fail before anything has changed.
-        guard isSupported(format) else {
-            throw CommandFailure("this command writes only the formats simple and json", .badFeature)
-        }
-        let client = try await connection.makeClient()
-        defer { Task { await client.close() } }
-        try await body(client)
-    }
-
     private static func print(
         _ document: some Encodable, lines: [String], _ status: VoterStatus, _ invocation: Invocation
     ) throws {
-        // Any client can write the names, and they must not steer the terminal.
-        func printable(_ line: String) -> String { String(line.unicodeScalars.filter { $0.value >= 0x20 }) + "\n" }
-        if try invocation.options.outputFormat() is JSONFormat {
-            invocation.console.write(try RepairRecords.encode(document) + [UInt8(ascii: "\n")])
-        } else {
-            invocation.console.write(lines.map(printable).joined())
-        }
-        if let warning = status.warningText { invocation.console.writeError(printable("WARNING: \(warning)")) }
+        try invocation.report(json: RepairRecords.encode(document), lines: lines)
+        if let warning = status.warningText { invocation.remark("WARNING: \(warning)") }
     }
 }
