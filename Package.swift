@@ -151,7 +151,7 @@ addWing(
         .target(name: "HTTPWire", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GzipCoding", dependencies: ["CZlib", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire", "HostPort", "TLS"] + nio),
-        .target(name: "TLS", dependencies: ["AtomicFiles", "COpenSSL", logging] + nio),
+        .target(name: "TLS", dependencies: ["Certificates", "AtomicFiles", "COpenSSL", logging] + nio),
         .target(name: "Certificates", dependencies: ["COpenSSL", "Digests"]),
         .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus"] + nio),
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
@@ -202,7 +202,8 @@ addWing(
         .target(
             name: "MemberRuntime",
             dependencies: [
-                "ByteCoding", "HostPort", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "GulpdFlags",
+                "Trust", "ByteCoding", "HostPort", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity",
+                "GulpdFlags",
                 "StoreWire", "TLS",
                 "Logins", "MemberMetrics", "Prometheus", "CLinux", "Snapshots", "StateTransfer", "Store", logging,
             ] + nio, swiftSettings: hot),
@@ -252,7 +253,8 @@ addWing(
     "Client",
     [
         .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI", "TLS"] + nio),
-        .target(name: "Trust", dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
+        .target(
+            name: "Trust", dependencies: ["TLS", "AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),

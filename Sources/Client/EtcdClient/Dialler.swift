@@ -42,14 +42,7 @@ package final class Dialler: Sendable {
     }
 
     private static func makeClient(_ tls: EtcdTLS) throws(EtcdError) -> TLSClient {
-        var settings = TLSClientSettings()
-        settings.authoritiesFile = tls.authoritiesFile
-        settings.verifiesServer = tls.verifiesServer
-        switch (tls.certificateFile, tls.keyFile) {
-        case (let certificate?, let key?): settings.keyPair = TLSKeyPair(certificateFile: certificate, keyFile: key)
-        case (nil, nil): break
-        default: throw EtcdError(local: .invalidArgument, "give both a certificate and its key, or neither")
-        }
+        let settings = try tls.settings(expecting: .store)
         do { return try TLSClient(settings) } catch { throw EtcdError(local: .invalidArgument, "\(error)") }
     }
 }

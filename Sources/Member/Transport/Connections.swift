@@ -150,7 +150,7 @@ enum PeerSocket {
             connected = bootstrap.connect(unixDomainSocketPath: path)
             serverName = TLSClient.host(ofSocket: path)
         }
-        guard address.isSecure else { return connected }
+        guard address.isSecure || options.dialsOnlyTLS else { return connected }
         return connected.flatMapThrowing { channel in
             do {
                 try (options.tlsClient ?? defaultTLS.get()).secure(channel, host: serverName)

@@ -99,6 +99,10 @@ public final class PeerTransport: Sendable {
         public var tlsServer: TLSServer?
         /// Dials https and unixs addresses; nil trusts the system's authorities and shows no certificate.
         public var tlsClient: TLSClient?
+        /// Dials with TLS also where a member's URL does not ask for it.
+        public var dialsOnlyTLS = false
+        /// Accepts only TLS, also on an address that does not ask for it.
+        public var acceptsOnlyTLS = false
         /// Lets a test add handlers to a dialled connection, below everything else.
         var prepareDialled: (@Sendable (Channel) throws -> Void)?
         public init() {}
@@ -151,7 +155,7 @@ public final class PeerTransport: Sendable {
     }
 
     private func listen(_ address: PeerAddress) async throws -> Channel {
-        let tls = address.isSecure ? options.tlsServer : nil
+        let tls = address.isSecure || options.acceptsOnlyTLS ? options.tlsServer : nil
         guard tls != nil || !address.isSecure else { throw WireError("no certificate is given") }
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: 256)

@@ -292,6 +292,8 @@ final class ClientConnection: HTTP2Connection {
 
     override func goAwayReceived(code: UInt32) { goneAway = true }
 
+    override func quiesce() { goneAway = true }
+
     override func connectionEnded(_ open: [HTTP2Stream]) {
         let text = "the connection to \(target) was lost"
         let error = RPCError(.unavailable, text, origin: .connectionLost)

@@ -89,6 +89,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case ChannelEvent.inputClosed? = event as? ChannelEvent { endInput() }
+        if event is ChannelShouldQuiesceEvent { beginShutdown() }
         context.fireUserInboundEventTriggered(event)
     }
 

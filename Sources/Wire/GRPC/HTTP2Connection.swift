@@ -175,6 +175,14 @@ class HTTP2Connection: ChannelInboundHandler {
         context.fireChannelInactive()
     }
 
+    final func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is ChannelShouldQuiesceEvent { quiesce() }
+        context.fireUserInboundEventTriggered(event)
+    }
+
+    /// The connection will be closed soon, so new calls must go to another.
+    func quiesce() {}
+
     final func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard let session, !isDeaf else { return }
         input = unwrapInboundIn(data)

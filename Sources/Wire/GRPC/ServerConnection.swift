@@ -428,6 +428,8 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         closeSoon()
     }
 
+    override func quiesce() { beginShutdown() }
+
     override func connectionEnded(_ open: [HTTP2Stream]) {
         heading = nil
         spares = []

@@ -1,4 +1,5 @@
 import COpenSSL
+import Certificates
 import Glibc
 
 /// Calls `body` with a BIO that reads `bytes`.
@@ -72,6 +73,9 @@ final class LoadedKeyPair: @unchecked Sendable {
             return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &date) == 1 ? Int64(timegm(&date)) : 0
         }.min() ?? 0
     }
+
+    /// The identity that the certificate claims.
+    var holder: Identity? { chain.all.first.flatMap { Identity(uris: TLSIdentity(of: $0).uris) } }
 
     func install(in context: OpaquePointer) -> Bool {
         SSL_CTX_use_certificate(context, chain.all.first) == 1 && SSL_CTX_use_PrivateKey(context, key) == 1

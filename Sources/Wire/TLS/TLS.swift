@@ -9,6 +9,7 @@
 /// - Every handshake uses the files as they are then. A key pair or a bundle of authorities that cannot be used leaves
 ///   the last good one in place. A revocation list that cannot be read refuses everybody.
 /// - Sessions are never resumed, so every connection is judged in full.
+/// - With an ``IdentityRule``, a connection ends within seconds if its holder is revoked or its authority is dropped.
 /// - No byte reaches the handlers above before the other side has passed all checks. ``TLSEstablished`` comes first.
 /// - A server computes its handshakes, reads its files and asks the DNS on threads of its own, never on an event loop.
 /// - Writes reach the channel at once, except for less than one record. So the channel's writability stays true.

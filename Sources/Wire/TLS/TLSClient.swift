@@ -1,3 +1,4 @@
+import Certificates
 import Logging
 import NIOCore
 
@@ -5,6 +6,7 @@ import NIOCore
 public final class TLSClient: Sendable {
     public let settings: TLSClientSettings
     private let source: ContextSource
+    private let connections: OpenConnections?
 
     /// - Parameter logger: gets a line for each changed file.
     /// - Throws: if a file or a setting cannot be used.
@@ -32,9 +34,15 @@ public final class TLSClient: Sendable {
         let rules = TLSRules(
             isServer: false, keyPair: settings.keyPair, verifiesPeer: settings.verifiesServer,
             authoritiesFile: settings.authoritiesFile, revocationsFile: settings.revocationsFile,
-            allowedNames: settings.allowedNames, protocols: settings.protocols, isLenient: isLenient)
-        source = try ContextSource(rules, logger: logger)
+            allowedNames: settings.allowedNames, protocols: settings.protocols, isLenient: isLenient,
+            identityRule: settings.verifiesServer ? settings.identityRule : nil)
+        let source = try ContextSource(rules, logger: logger)
+        self.source = source
+        connections = rules.identityRule.map { OpenConnections($0, source: source, logger: logger) }
     }
+
+    /// The identity in this client's certificate, if it is from a secure cluster. It reads the files, so it may block.
+    package var ownIdentity: Identity? { try? source.current().ownIdentity }
 
     /// When the certificate of the latest handshake expires, in seconds since 1970; nil without a key pair.
     public var certificateExpiry: Int64? { source.expiry }
@@ -50,7 +58,8 @@ public final class TLSClient: Sendable {
     ) throws {
         let session = try TLSSession(source.current(), offersHTTP2: offersHTTP2)
         try session.expect(host: settings.serverName ?? host)
-        try channel.pipeline.syncOperations.addHandler(TLSHandler(.client(session, onFailure: onFailure)))
+        let handler = TLSHandler(.client(session, onFailure: onFailure), connections: connections)
+        try channel.pipeline.syncOperations.addHandler(handler)
     }
 
     /// The name that etcd expects of a server on a local socket: the file's name, without a `:PORT` at its end.

@@ -1,4 +1,5 @@
 import COpenSSL
+import Certificates
 
 /// The settings of either side, in one form.
 struct TLSRules: Sendable {
@@ -12,6 +13,8 @@ struct TLSRules: Sendable {
     /// Follows OpenSSL's habits, as curl does, and not Go's: a certificate without DNS names is valid for its common
     /// name, and our own chain is completed from the authorities.
     var isLenient = false
+    var allowsAnonymousPeers = false
+    var identityRule: IdentityRule?
 }
 
 /// OpenSSL's context for one version of the files.
@@ -21,6 +24,12 @@ final class TLSContext: @unchecked Sendable {
     let pointer: OpaquePointer
     let rules: TLSRules
     let revocations: Revocations
+    /// The identity in this side's own certificate.
+    let ownIdentity: Identity?
+    /// The rule that applies with this key pair.
+    let identityRule: IdentityRule?
+    /// The fingerprints of the trusted authorities' keys.
+    let anchors: Set<[UInt8]>
 
     /// More names than this would not fit into a handshake.
     private static let maxAnnouncedAuthorities = 64
@@ -35,6 +44,14 @@ final class TLSContext: @unchecked Sendable {
         self.pointer = pointer
         self.rules = rules
         self.revocations = revocations
+        ownIdentity = keyPair?.holder
+        // The system's authorities know nothing of a cluster, so a rule would let their certificates pass for any host.
+        let lacksIdentity = ownIdentity == nil || authorities == nil
+        identityRule = rules.identityRule?.holders == .store && lacksIdentity ? nil : rules.identityRule
+        anchors = Set(authorities?.all.map(keyFingerprint) ?? [])
+        guard identityRule == nil || authorities != nil else {
+            throw TLSError(.unusableSettings, "identities need the file of the cluster's authorities")
+        }
 
         // A resumed session skips the checks, and so would outlive a revocation or a change of authority.
         SSL_CTX_set_options(pointer, COpenSSL_OP_NO_TICKET | COpenSSL_OP_NO_RENEGOTIATION)
@@ -71,7 +88,8 @@ final class TLSContext: @unchecked Sendable {
     }
 
     private func trust(_ authorities: Certificates?) throws(TLSError) {
-        SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nil)
+        let demand = rules.allowsAnonymousPeers ? 0 : SSL_VERIFY_FAIL_IF_NO_PEER_CERT
+        SSL_CTX_set_verify(pointer, SSL_VERIFY_PEER | demand, nil)
         SSL_CTX_set_cert_verify_callback(
             pointer,
             { store, _ in

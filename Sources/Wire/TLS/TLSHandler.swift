@@ -18,6 +18,7 @@ final class TLSHandler: ChannelDuplexHandler {
     private enum Phase { case handshake, open, ended }
 
     private let role: Role
+    private let connections: OpenConnections?
     private var phase = Phase.handshake
     private var context: ChannelHandlerContext?
     /// Nil while a server's worker has it, and before a server has received anything.
@@ -42,7 +43,10 @@ final class TLSHandler: ChannelDuplexHandler {
     /// How long a rejected client has to read the alert. Closing with unread bytes would reset the connection.
     private static let linger = TimeAmount.seconds(1)
 
-    init(_ role: Role) { self.role = role }
+    init(_ role: Role, connections: OpenConnections?) {
+        self.role = role
+        self.connections = connections
+    }
 
     // MARK: Channel
 
@@ -220,6 +224,7 @@ final class TLSHandler: ChannelDuplexHandler {
         sendRecords(context)
         flush(context: context)
         guard phase == .open else { return }
+        if let identity = session.identity { connections?.add(context.channel, of: identity) }
         context.fireUserInboundEventTriggered(TLSEstablished(identity: session.identity))
         if session.incoming.readableBytes > 0 {
             decrypt(session, context)

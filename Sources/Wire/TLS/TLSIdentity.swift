@@ -1,4 +1,5 @@
 import COpenSSL
+import Certificates
 import NIOCore
 
 /// The names in a verified certificate. It is read once for each connection, and is one pointer to pass around.
@@ -18,8 +19,15 @@ public final class TLSIdentity: Sendable {
     public let dnsNames: [String]
     public let ipAddresses: [String]
     public let uris: [String]
+    /// The identity in a secure cluster. It is nil unless an ``IdentityRule`` has judged the certificate, because any
+    /// other authority could write such a URI too.
+    package let holder: Identity?
+    /// The fingerprint of the trusted authority at the end of the chain.
+    let anchor: [UInt8]
 
-    init(of certificate: OpaquePointer) {
+    /// - Parameter anchor: the cluster's authority that has signed it; nil outside a secure cluster.
+    init(of certificate: OpaquePointer, anchor: OpaquePointer? = nil) {
+        self.anchor = anchor.map(keyFingerprint) ?? []
         let name = X509_get_subject_name(certificate)
         subject = (0..<max(0, X509_NAME_entry_count(name))).compactMap { Self.field(X509_NAME_get_entry(name, $0)) }
         commonName = subject.last { $0.name == "CN" }?.value ?? ""
@@ -38,6 +46,7 @@ public final class TLSIdentity: Sendable {
         }
         dnsNames = values(of: GEN_DNS).map { String(decoding: $0, as: UTF8.self) }
         uris = values(of: GEN_URI).map { String(decoding: $0, as: UTF8.self) }
+        holder = anchor == nil ? nil : Identity(uris: uris)
         ipAddresses = values(of: GEN_IPADD).compactMap {
             try? SocketAddress(packedIPAddress: ByteBuffer(bytes: $0), port: 0).ipAddress
         }
@@ -65,6 +74,14 @@ public final class TLSIdentity: Sendable {
 /// The elements of one of OpenSSL's stacks, which still owns them.
 func elements(of stack: OpaquePointer?) -> [OpaquePointer] {
     (0..<max(0, OPENSSL_sk_num(stack))).compactMap { OpaquePointer(OPENSSL_sk_value(stack, $0)) }
+}
+
+/// The SHA-256 of a certificate's public key.
+func keyFingerprint(of certificate: OpaquePointer) -> [UInt8] {
+    var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
+    var count: UInt32 = 0
+    X509_pubkey_digest(certificate, EVP_sha256(), &digest, &count)
+    return Array(digest.prefix(Int(count)))
 }
 
 func hexadecimal(_ integer: UnsafePointer<ASN1_INTEGER>?) -> String {

@@ -9,6 +9,8 @@ public final class TLSServer: Sendable {
 
     public let settings: TLSServerSettings
 
+    /// Nil without an ``IdentityRule``.
+    private let connections: OpenConnections?
     private let source: ContextSource
     private let sourceCheck: SourceCheck?
     /// A handshake costs a millisecond. On an event loop, a thousand of them would hold up the peers' heartbeats.
@@ -46,8 +48,11 @@ public final class TLSServer: Sendable {
         let rules = TLSRules(
             isServer: true, keyPair: settings.keyPair, verifiesPeer: settings.verifiesClients,
             authoritiesFile: settings.authoritiesFile, revocationsFile: settings.revocationsFile,
-            allowedNames: settings.allowedNames, protocols: settings.protocols)
-        source = try ContextSource(rules, logger: logger)
+            allowedNames: settings.allowedNames, protocols: settings.protocols,
+            allowsAnonymousPeers: settings.allowsAnonymousClients, identityRule: settings.identityRule)
+        let source = try ContextSource(rules, logger: logger)
+        self.source = source
+        connections = settings.identityRule.map { OpenConnections($0, source: source, logger: logger) }
     }
 
     /// When the certificate of the latest handshake expires, in seconds since 1970.
@@ -65,7 +70,7 @@ public final class TLSServer: Sendable {
         _ channel: any Channel, offersHTTP2: Bool = false,
         position: ChannelPipeline.SynchronousOperations.Position = .last
     ) throws {
-        let handler = TLSHandler(.server(self, offersHTTP2: offersHTTP2))
+        let handler = TLSHandler(.server(self, offersHTTP2: offersHTTP2), connections: connections)
         try channel.pipeline.syncOperations.addHandler(handler, position: position)
     }
 

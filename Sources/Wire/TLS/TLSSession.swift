@@ -55,8 +55,9 @@ final class TLSSession: @unchecked Sendable {
 
     // MARK: The handshake
 
-    /// Sets the name or address that the server's certificate must carry.
+    /// Sets the name or address that the server's certificate must carry, unless its identity is checked.
     func expect(host: String) throws(TLSError) {
+        guard context.identityRule == nil else { return }
         // The zone of an IPv6 address and the dot of an absolute name are not in certificates.
         var name = String(host.prefix { $0 != "%" })
         if name.hasSuffix(".") { name.removeLast() }

@@ -59,10 +59,13 @@ public struct TLSServerSettings: Sendable, Hashable {
     public var checksSourceAddress = false
     public var protocols = TLSProtocols()
     public var handshakeTimeout = TimeAmount.seconds(10)
+    /// Lets clients in that show no certificate. A certificate that is shown must still pass all checks.
+    package var allowsAnonymousClients = false
+    package var identityRule: IdentityRule?
 
     public init(keyPair: TLSKeyPair) { self.keyPair = keyPair }
 
-    /// Whether clients must show a certificate.
+    /// Whether clients are asked for a certificate.
     public var verifiesClients: Bool { requiresClientCertificate || authoritiesFile != nil }
 }
 
@@ -80,6 +83,8 @@ public struct TLSClientSettings: Sendable, Hashable {
     public var revocationsFile: String?
     public var allowedNames = TLSAllowedNames.any
     public var protocols = TLSProtocols()
+    /// With a rule, the server's identity is checked, and not its host name.
+    package var identityRule: IdentityRule?
 
     public init() {}
 }

@@ -1,7 +1,7 @@
 import COpenSSL
 
 extension TLSContext {
-    /// Judges the chain that the other side has shown: OpenSSL's checks, then the revocations and the allowed names.
+    /// Judges the chain that the other side has shown: OpenSSL's checks, then the revocations, the identity and the names.
     ///
     /// A failure also sets the store's error, from which OpenSSL chooses the alert for the other side.
     func verify(_ store: OpaquePointer) throws(TLSError) -> TLSIdentity {
@@ -18,8 +18,14 @@ extension TLSContext {
             X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED)
             throw refusal(.revoked, "serial number \(serialNumber) is revoked")
         }
-        let identity = TLSIdentity(of: leaf)
-        if let objection = objection(toNamesOf: leaf, identity) {
+        let anchor = identityRule == nil ? nil : elements(of: X509_STORE_CTX_get0_chain(store)).last
+        let identity = TLSIdentity(of: leaf, anchor: anchor)
+        if let holder = identity.holder, identityRule?.isRevoked(holder) == true {
+            X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED)
+            throw refusal(.revoked, "\(holder) is revoked")
+        }
+        let wrongHolder = identityRule?.objection(to: identity.holder, own: ownIdentity)
+        if let objection = wrongHolder ?? objection(toNamesOf: leaf, identity) {
             X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED)
             throw refusal(.wrongName, objection)
         }

@@ -2,6 +2,7 @@ import Logging
 import MemberIdentity
 import TLS
 import Transport
+import Trust
 
 /// A member's TLS, made from its settings: the files are read and checked, and auto TLS has its certificates.
 package struct MemberTLS: Sendable {
@@ -16,8 +17,7 @@ package struct MemberTLS: Sendable {
     package init(_ configuration: MemberConfiguration, logger: Logger) throws {
         var options = try configuration.peerOptions(logger: logger)
         clients = try configuration.clientListener(logger: logger)
-        peers = try configuration.listener(
-            "peer", configuration.peerTLS, on: configuration.listenPeerURLs, logger: logger)
+        peers = try configuration.peerListener(logger: logger)
         options.tlsServer = peers
         options.reusesPorts = configuration.reusesPorts
         peerOptions = options
@@ -27,12 +27,24 @@ package struct MemberTLS: Sendable {
 extension MemberConfiguration {
     /// The TLS of the client URLs, for a member or its proxy; nil if none of them is secure.
     package func clientListener(logger: Logger) throws -> TLSServer? {
-        try listener("client", clientTLS, on: allClientURLs, logger: logger)
+        if let trust { return try TLSServer(trust.clientPortSettings, logger: logger.naming(listener: "client")) }
+        return try listener("client", clientTLS, on: allClientURLs, logger: logger)
+    }
+
+    fileprivate func peerListener(logger: Logger) throws -> TLSServer? {
+        guard let trust else { return try listener("peer", peerTLS, on: listenPeerURLs, logger: logger) }
+        return try TLSServer(trust.serverSettings(admitting: .voters), logger: logger.naming(listener: "peer"))
     }
 
     /// The options with which peers are dialled.
     package func peerOptions(logger: Logger? = nil) throws -> PeerTransport.Options {
         var options = PeerTransport.Options()
+        if let trust {
+            options.tlsClient = try TLSClient(trust.clientSettings(expecting: .voters), logger: logger)
+            options.dialsOnlyTLS = trust.stage >= .encrypted
+            options.acceptsOnlyTLS = trust.stage >= .closed
+            return options
+        }
         // A member without peer TLS never sets OpenSSL up.
         guard peerTLS != TransportSecurity(checksSourceAddress: peerTLS.checksSourceAddress) else { return options }
         let judgesPeers =
@@ -69,9 +81,15 @@ extension MemberConfiguration {
         settings.allowedNames = security.allowedNames
         settings.checksSourceAddress = security.checksSourceAddress
         settings.protocols = security.protocols
-        var logger = logger
+        return try TLSServer(settings, logger: logger.naming(listener: side))
+    }
+}
+
+extension Logger {
+    fileprivate func naming(listener side: String) -> Logger {
+        var logger = self
         logger[metadataKey: "listener"] = "\(side)"
-        return try TLSServer(settings, logger: logger)
+        return logger
     }
 }
 

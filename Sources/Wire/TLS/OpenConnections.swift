@@ -1,0 +1,78 @@
+import Logging
+import NIOConcurrencyHelpers
+import NIOCore
+
+/// Ends the open connections of a server or client that its ``IdentityRule`` and its authorities would no longer accept.
+///
+/// A revoked holder's connection is closed at once. A connection whose authority was dropped usually belongs to a holder
+/// that has a good certificate by now. So it gets `ChannelShouldQuiesceEvent`, and some time to finish its calls.
+final class OpenConnections: Sendable {
+    private struct Connection {
+        let channel: any Channel
+        let identity: TLSIdentity
+        var isQuiescing = false
+    }
+
+    private struct State {
+        var connections: [ObjectIdentifier: Connection] = [:]
+        var isWatching = false
+    }
+
+    private static let interval = Duration.seconds(1)
+    private static let timeToFinish = TimeAmount.seconds(3)
+
+    private let rule: IdentityRule
+    private let source: ContextSource
+    private let logger: Logger?
+    private let state = NIOLockedValueBox(State())
+
+    init(_ rule: IdentityRule, source: ContextSource, logger: Logger?) {
+        self.rule = rule
+        self.source = source
+        self.logger = logger
+    }
+
+    /// Watches the channel until it closes.
+    func add(_ channel: any Channel, of identity: TLSIdentity) {
+        guard identity.holder != nil else { return }
+        let key = ObjectIdentifier(channel)
+        let wasWatching = state.withLockedValue { state in
+            defer { state.isWatching = true }
+            state.connections[key] = Connection(channel: channel, identity: identity)
+            return state.isWatching
+        }
+        channel.closeFuture.whenComplete { _ in self.state.withLockedValue { $0.connections[key] = nil } }
+        guard !wasWatching else { return }
+        Task.detached {
+            repeat { try? await Task.sleep(for: Self.interval) } while self.review()
+        }
+    }
+
+    /// Returns false if no connection is left to watch.
+    private func review() -> Bool {
+        let connections = state.withLockedValue { state in
+            state.isWatching = !state.connections.isEmpty
+            return state.connections
+        }
+        guard !connections.isEmpty else { return false }
+        let anchors = try? source.current().anchors
+        for (key, connection) in connections {
+            let channel = connection.channel
+            if rule.isRevoked(connection.identity.holder) {
+                report(connection, "it is revoked")
+                channel.close(promise: nil)
+            } else if !connection.isQuiescing, anchors?.contains(connection.identity.anchor) == false {
+                state.withLockedValue { $0.connections[key]?.isQuiescing = true }
+                report(connection, "its certificate's authority is no longer trusted")
+                channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+                channel.eventLoop.scheduleTask(in: Self.timeToFinish) { channel.close(promise: nil) }
+            }
+        }
+        return true
+    }
+
+    private func report(_ connection: Connection, _ reason: String) {
+        let holder = connection.identity.holder?.description ?? ""
+        logger?.info("closing a connection", metadata: ["identity": "\(holder)", "reason": "\(reason)"])
+    }
+}
