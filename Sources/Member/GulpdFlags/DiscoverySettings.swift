@@ -1,4 +1,5 @@
 import MemberIdentity
+import Trust
 
 /// How a gulpd without data finds the other founders, and whether it hands out tokens itself.
 public struct DiscoverySettings: Hashable, Sendable {
@@ -19,6 +20,8 @@ public struct DiscoverySettings: Hashable, Sendable {
     public var source: Source?
     /// Members or proxies of a running cluster, which make the source unnecessary.
     public var join: [JoinAddress] = []
+    /// The URL of a secure cluster, from `--discovery` or `--join`. ``source`` or ``join`` has its part before the secret.
+    package var joinURL: JoinURL?
     /// Whether `--initial-cluster` was given. A gulpd without data then goes by that list, and not by ``join``.
     public var hasListOfFounders = false
     public var fallback = Fallback.proxy
@@ -52,7 +55,7 @@ public struct DiscoverySettings: Hashable, Sendable {
         ),
         Flag(
             "join", .text, "",
-            "HOST[:PORT],… of any member or proxy. Without data, gulpd becomes a proxy of that cluster."),
+            "HOST[:PORT],… of any member or proxy, or a join URL. Without data, gulpd becomes a proxy of that cluster."),
         Flag(
             "discovery-fallback", .choice(["proxy", "exit"]), "proxy",
             "'proxy' or 'exit', if the cluster is full already."),
@@ -93,7 +96,7 @@ public struct DiscoverySettings: Hashable, Sendable {
 
     init(_ settings: Settings) throws(ConfigurationError) {
         try Self.checkCombination(settings)
-        for text in settings.text("join").split(separator: ",") { join.append(try JoinAddress(text)) }
+        let discoveryURL = try readPlaces(settings)
         hasListOfFounders = settings["initial-cluster"]?.text.isEmpty == false
         fallback = try settings.choice("discovery-fallback")
         maxVoters = try settings.integer("max-voters")
@@ -122,13 +125,48 @@ public struct DiscoverySettings: Hashable, Sendable {
         keepaliveTimeNanoseconds = try time("discovery-keepalive-time")
         keepaliveTimeoutNanoseconds = try time("discovery-keepalive-timeout")
 
-        if case let url = settings.text("discovery"), !url.isEmpty {
-            source = .url(url)
+        if let discoveryURL {
+            source = .url(discoveryURL)
         } else if case let token = settings.text("discovery-token"), !token.isEmpty {
             source = .store(token: token, endpoints: try endpoints(settings))
         } else if case let domain = settings.text("discovery-srv"), !domain.isEmpty {
             source = .dns(domain: domain, suffix: settings.text("discovery-srv-name"))
         }
+    }
+
+    /// Reads `--join` and `--discovery`, and returns the discovery URL without a secret.
+    private mutating func readPlaces(_ settings: Settings) throws(ConfigurationError) -> String? {
+        var discoveryURL: String?
+        for flag in ["discovery", "join"] {
+            let text = settings.text(flag)
+            guard !text.isEmpty else { continue }
+            var base: JoinURL.Base =
+                flag == "join" ? .members(text.split(separator: ",").map(String.init)) : .discovery(text)
+            if JoinURL.isMeant(by: text) { base = try readJoinURL(text, of: flag, settings).base }
+            switch base {
+            case .members(let addresses): for address in addresses { join.append(try JoinAddress(address)) }
+            case .discovery(let url):
+                guard discoveryURL == nil else { throw Self.twoURLs }
+                discoveryURL = url
+            }
+        }
+        return discoveryURL
+    }
+
+    private static let twoURLs = ConfigurationError("--discovery and --join both have a URL; remove one of the two")
+
+    private mutating func readJoinURL(
+        _ text: String, of flag: String, _ settings: Settings
+    ) throws(ConfigurationError) -> JoinURL {
+        guard joinURL == nil else { throw Self.twoURLs }
+        let others = ["initial-cluster", "discovery-endpoints", "discovery-srv", "agent-endpoints"]
+        if let other = others.first(where: { !settings.text($0).isEmpty && settings[$0] != nil }) {
+            throw ConfigurationError("a secure cluster's URL is all that a machine needs to join; remove --\(other)")
+        }
+        let url: JoinURL
+        do { url = try JoinURL(text) } catch { throw ConfigurationError("\(settings.spelling(flag)): \(error)") }
+        joinURL = url
+        return url
     }
 
     private static func checkCombination(_ settings: Settings) throws(ConfigurationError) {

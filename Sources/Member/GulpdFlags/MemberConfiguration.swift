@@ -157,10 +157,20 @@ public struct MemberConfiguration: Hashable, Sendable {
             try url.checkReachable()
         }
         try checkFurtherListeners()
-        try clientTLS.checkListening(on: allClientURLs, as: .client)
-        try peerTLS.checkListening(on: listenPeerURLs, as: .peer)
+        try checkCertificates()
         try checkTimes()
         try checkAgentAddress()
+    }
+
+    private func checkCertificates() throws(ConfigurationError) {
+        if discovery.joinURL != nil, trust == nil { return try refuseOwnCredentials() }
+        do {
+            try clientTLS.checkListening(on: allClientURLs, as: .client)
+            try peerTLS.checkListening(on: listenPeerURLs, as: .peer)
+        } catch {
+            // A machine of a secure cluster has its certificate in the data directory.
+            guard TrustDirectory(dataDirectory: dataDirectory).isAdmitted else { throw error }
+        }
     }
 
     private func checkFurtherListeners() throws(ConfigurationError) {
