@@ -16,8 +16,12 @@ public struct Capability: Hashable, Sendable {
     public static let pins = Capability(name: "pins", program: .agent)
     /// The engine passes an image's pin on to the agents.
     public static let pinsInEngine = Capability(name: "pins", program: .engine)
+    /// The agent heeds ``Assignment/permissions``.
+    public static let permissions = Capability(name: "permissions", program: .agent)
+    /// The engine heeds ``OrganisationRules``.
+    public static let organisations = Capability(name: "organisations", program: .engine)
 
-    private static let all = [trials, healthHeaders, preflights, pins, pinsInEngine]
+    private static let all = [trials, healthHeaders, preflights, pins, pinsInEngine, permissions, organisations]
 
     /// The names that a program of this release lists.
     public static func names(of program: Program) -> [String] { all.filter { $0.program == program }.map(\.name) }

@@ -71,6 +71,11 @@ public struct Assignment: Record {
     public var boundVersion: Int?
     /// The secret inputs that the component uses. The agent keeps them out of its own log.
     public var secretValues: [String]?
+    /// The assembly's organisation; nil in an open cluster.
+    public var organisation: String?
+    /// The permissions of that organisation; nil in an open cluster. The engine keeps them up to date. A change
+    /// restarts nothing, and counts from the next start. An agent of a secure cluster reads nil as none.
+    public var permissions: Permissions?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {
@@ -151,6 +156,8 @@ public struct Report: Record {
     public var unhealthy: String?
     /// nil if no run of this revision has crashed, or an earlier release wrote the report.
     public var crashes: Crashes?
+    /// The run began while the cluster was open, so it has neither a user nor credentials of its own.
+    public var isOpenRun: Bool?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

@@ -1,6 +1,6 @@
 /// The organisation that an assembly belongs to. It is written with the launch, and deleted with the assembly.
 ///
-/// Its key is no ``ParsedKey``, because engines and agents have no use for it.
+/// Its key is no ``ParsedKey``, because that enum is released and gets no more cases.
 public struct Ownership: Record {
     /// The organisation of an assembly that has no such record.
     public static let standard = "default"

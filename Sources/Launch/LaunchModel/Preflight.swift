@@ -81,6 +81,9 @@ public struct Preflight: Record {
     public var component: ComponentSpecification
     /// The fixed ports that must be free now. The ports of runs that end first are left out.
     public var ports: [Int]
+    /// See ``Assignment/organisation`` and ``Assignment/permissions``.
+    public var organisation: String?
+    public var permissions: Permissions?
     /// nil until the agent has something to report.
     public var result: Result?
 

@@ -100,6 +100,7 @@ extension Cause {
         case moveOrdered = "move-ordered"
         case moveOrderedWithoutData = "move-ordered-without-data"
         case bindingChanged = "binding-changed"
+        case clusterSecured = "cluster-secured"
         case mayRebind = "may-rebind"
         case findsVolumes = "finds-volumes"
         case unfitNode = "unfit-node"
@@ -113,6 +114,7 @@ extension Cause {
         case stopsOnDisconnect = "stops-on-disconnect"
         case harmsSpread = "harms-spread"
         case noSecondNode = "no-second-node"
+        case noQuotaForSecondRun = "no-quota-for-second-run"
 
         // Waits
         case waitsForComponent = "waits-for-component"
@@ -154,9 +156,20 @@ extension Cause {
         case noPlaceInTime = "no-place-in-time"
         case placedWithOthers = "placed-with-others"
 
+        // An organisation's rules. `name` is the permission, and `capacity` the quota.
+        case permissionMissing = "permission-missing"
+        case permissionRevoked = "permission-revoked"
+        case cpuQuota = "cpu-quota"
+        case memoryQuota = "memory-quota"
+        case instanceQuota = "instance-quota"
+        case resourceUndeclared = "resource-undeclared"
+        case needsSecondRun = "needs-second-run"
+        case unreadableRules = "unreadable-rules"
+
         // A node's obstacles. `count` is the number of nodes that have it.
         case nodeLost = "node-lost"
         case nodeUnreadable = "node-unreadable"
+        case nodeNotAdmitted = "node-not-admitted"
         case nodeDraining = "node-draining"
         case nodeHasInstance = "node-has-instance"
         case nodeRuledOut = "node-ruled-out"

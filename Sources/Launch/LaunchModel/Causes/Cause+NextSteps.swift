@@ -18,6 +18,13 @@ extension Cause {
         }
     }
 
+    private func freeOrRaise(_ amount: String) -> [NextStep] {
+        [
+            NextStep(.freeQuota, organisation: organisation),
+            NextStep(.raiseQuota, name: amount, organisation: organisation),
+        ]
+    }
+
     private var ownSteps: [NextStep] {
         let logs = lastLines?.isEmpty == true ? [] : [NextStep(.readLogs, instance: instance)]
         let update = NextStep(.update, assembly: instance?.assembly)
@@ -45,6 +52,7 @@ extension Cause {
         case .noNodeFits: total == 0 ? [] : [NextStep(.addNode)]
         case .nodeLost: [NextStep(.restoreNode)]
         case .nodeUnreadable: [NextStep(.restartAgent)]
+        case .nodeNotAdmitted: [NextStep(.admitNode)]
         case .nodeDraining: [NextStep(.endDrain)]
         case .nodeRuledOut: [NextStep(.changePolicy, name: policy)]
         case .nodeLacksTopology: [NextStep(.labelNodes, name: policy)]
@@ -56,6 +64,12 @@ extension Cause {
         case .notEnoughCpu: [NextStep(.lowerCpu)]
         case .notEnoughMemory: [NextStep(.lowerMemory)]
         case .portTaken: [NextStep(.useAutomaticPort, port: port)]
+        case .permissionMissing: [NextStep(.grantPermission, name: name, organisation: organisation)]
+        case .cpuQuota: freeOrRaise("cores")
+        case .memoryQuota: freeOrRaise("memory")
+        case .instanceQuota: freeOrRaise("instances")
+        case .resourceUndeclared: [NextStep(.declareResource, name: field)]
+        case .unreadableRules: [NextStep(.resetRules, organisation: organisation)]
         default: []
         }
     }

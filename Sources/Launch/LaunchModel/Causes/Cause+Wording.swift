@@ -123,6 +123,7 @@ extension Cause {
         case .moveOrdered: "it was ordered to move"
         case .moveOrderedWithoutData: "it was ordered to move without its data"
         case .bindingChanged: "a binding has changed"
+        case .clusterSecured: "the cluster has become secure, so it gets a user and credentials of its own"
         case .mayRebind: "it restarts if the addresses or outputs of \(part) change"
         case .findsVolumes: "it finds its volumes there"
         case .unfitNode: "\(place) \(reason)"
@@ -136,6 +137,7 @@ extension Cause {
         case .stopsOnDisconnect: "it has on-disconnect: stop, so the old run stops first"
         case .harmsSpread: "any other node would harm its spread, so the old run stops first"
         case .noSecondNode: "no other node can take it, so the old run stops first"
+        case .noQuotaForSecondRun: "the quota leaves no capacity for a second run, so the old run stops first"
 
         // Waits
         case .waitsForComponent: "\(node == nil ? who : subject) waits for \(component ?? list)"
@@ -177,9 +179,20 @@ extension Cause {
         case .noPlaceInTime: "\(who) has no place after \(duration)\(because)"
         case .placedWithOthers: "a launch places all instances or none, and \(reason)"
 
+        // An organisation's rules
+        case .permissionMissing: "\(qualifiedField) needs the permission \(named), which \(owner) lacks"
+        case .permissionRevoked: "\(subject) gets no new run\(because)"
+        case .cpuQuota: quota { "\($0) millicore\($0 == 1 ? "" : "s")" }
+        case .memoryQuota: quota { $0.isMultiple(of: 1 << 20) ? "\($0 >> 20) MiB of memory" : "\($0) bytes of memory" }
+        case .instanceQuota: quota { "\($0) instance\($0 == 1 ? "" : "s")" }
+        case .resourceUndeclared: "\(qualifiedField) is missing, and \(owner) has a quota on it"
+        case .needsSecondRun: "max-unavailable 0 needs a second run beside the old one, and \(reason)"
+        case .unreadableRules: "the permissions and the quota of \(owner) cannot be read\(details)"
+
         // A node's obstacles
         case .nodeLost: "\(be) lost"
         case .nodeUnreadable: isPlural ? "have records that cannot be read" : "has a record that cannot be read"
+        case .nodeNotAdmitted: "\(be) not admitted by the cluster's authority"
         case .nodeDraining: "\(be) drained"
         case .nodeHasInstance: "\(have) it already"
         case .nodeRuledOut: "\(be) ruled out by policy \(rule) (\(named) by \(detail ?? ""))"
@@ -258,6 +271,14 @@ extension Cause {
     private var duration: String {
         let milliseconds = milliseconds ?? 0
         return milliseconds.isMultiple(of: 1_000) ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms"
+    }
+
+    private var owner: String { organisation.map { "the organisation \($0)" } ?? "its organisation" }
+    private var qualifiedField: String { "components.\(part).\(field ?? "")" }
+
+    private func quota(_ amount: (Int64) -> String) -> String {
+        "\(instance?.description ?? name ?? "it") needs \(amount(needed ?? 0)) more, but \(owner) uses "
+            + "\(amount(used ?? 0)) and has a quota of \(amount(capacity ?? 0))"
     }
 
     private var facts: [String] { (causes ?? []).map(\.fact) }

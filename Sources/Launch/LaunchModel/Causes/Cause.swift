@@ -14,6 +14,9 @@ public struct Cause: Record {
     public var holder: InstanceID?
     public var component: String?
     public var policy: String?
+    public var organisation: String?
+    /// A field of the component, by its name in the file.
+    public var field: String?
     /// The name of an assembly, an engine, a port, an action or a state, as the kind says.
     public var name: String?
     /// Several nodes or components, as the kind says.
@@ -26,6 +29,9 @@ public struct Cause: Record {
     /// The unused and the whole amount of a resource: millicores or bytes.
     public var free: Int64?
     public var capacity: Int64?
+    /// The amount of a quota that is in use, and the further amount that was refused.
+    public var used: Int64?
+    public var needed: Int64?
     /// The resources that the instance requires.
     public var needs: Resources?
     public var port: Int?
@@ -122,6 +128,8 @@ public struct Cause: Record {
         holder = try read(.holder)
         component = try read(.component)
         policy = try read(.policy)
+        organisation = try read(.organisation)
+        field = try read(.field)
         name = try read(.name)
         names = try read(.names)
         revision = try read(.revision)
@@ -130,6 +138,8 @@ public struct Cause: Record {
         total = try read(.total)
         free = try read(.free)
         capacity = try read(.capacity)
+        used = try read(.used)
+        needed = try read(.needed)
         needs = try read(.needs)
         port = try read(.port)
         milliseconds = try read(.milliseconds)

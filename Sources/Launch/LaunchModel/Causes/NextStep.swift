@@ -23,11 +23,17 @@ public struct NextStep: Record {
         case forgetNode = "forget-node"
         case adoptNode = "adopt-node"
         case startAgent = "start-agent"
+        case grantPermission = "grant-permission"
+        case freeQuota = "free-quota"
+        case raiseQuota = "raise-quota"
+        case declareResource = "declare-resource"
+        case resetRules = "reset-rules"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
         case restoreNode = "restore-node"
         case restartAgent = "restart-agent"
+        case admitNode = "admit-node"
         case endDrain = "end-drain"
         case changePolicy = "change-policy"
         case labelNodes = "label-nodes"
@@ -49,13 +55,14 @@ public struct NextStep: Record {
     public var assembly: String?
     public var instance: InstanceID?
     public var node: String?
-    /// The name of a component, a policy or a port, as the action says.
+    /// The name of a component, a policy, a port, a permission, a quota or a field, as the action says.
     public var name: String?
     public var port: Int?
+    public var organisation: String?
 
     public init(
         _ action: Action, assembly: String? = nil, instance: InstanceID? = nil, node: String? = nil,
-        name: String? = nil, port: Int? = nil
+        name: String? = nil, port: Int? = nil, organisation: String? = nil
     ) {
         self.action = action
         self.assembly = assembly ?? instance?.assembly
@@ -63,12 +70,14 @@ public struct NextStep: Record {
         self.node = node
         self.name = name
         self.port = port
+        self.organisation = organisation
     }
 
     /// The advice for a terminal.
     public var text: String {
         let (assembly, subject) = (assembly ?? "NAME", instance?.description ?? "INSTANCE")
         let name = name ?? ""
+        let organisation = organisation ?? "ORGANISATION"
         return switch action {
         case .other: "see a newer megam"
         case .wait: "wait"
@@ -97,6 +106,14 @@ public struct NextStep: Record {
         case .forgetNode: "megam nodes forget \(node ?? "NODE") gives a node up permanently"
         case .adoptNode: "stop its agent, point it at its own store, or megam nodes adopt \(node ?? "NODE")"
         case .startAgent: "start gulpd with --agent on a machine"
+        case .grantPermission:
+            // A user's name comes from the file, and an admin will paste this command.
+            "an admin grants it with megam organisations grant \(organisation) \(Self.isPlain(name) ? name : "PERMISSION")"
+        case .freeQuota: "scale down or destroy something (megam organisations show \(organisation) lists the usage)"
+        case .raiseQuota: "an admin raises the quota with megam organisations set-quota \(organisation) --\(name) N"
+        case .declareResource: "set \(name) in the file"
+        case .resetRules: "an admin replaces them with megam organisations set-quota \(organisation)"
+        case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .restoreNode: "bring \(node ?? "the lost ones") back"
         case .restartAgent: "restart gulpd on those that cannot be read"
@@ -114,6 +131,10 @@ public struct NextStep: Record {
         }
     }
 
+    private static func isPlain(_ word: String) -> Bool {
+        word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-:".contains($0)) }
+    }
+
     /// Joins advice into a sentence. The ways to make a node fit come first, and are alternatives.
     public static func describe(_ steps: [NextStep]) -> String {
         let fixes = steps.filter(\.makesNodeFit).map(\.text)
@@ -125,7 +146,7 @@ public struct NextStep: Record {
     private var makesNodeFit: Bool {
         switch action {
         case .addNode, .restoreNode, .restartAgent, .endDrain, .changePolicy, .labelNodes, .changeZone, .changeLabels,
-            .changeUser, .upgradeAgent, .addContainerEngine, .lowerCpu, .lowerMemory, .useAutomaticPort:
+            .changeUser, .upgradeAgent, .addContainerEngine, .lowerCpu, .lowerMemory, .useAutomaticPort, .admitNode:
             true
         default: false
         }

@@ -1,0 +1,25 @@
+/// An organisation's permissions and quota, as an admin has set them. Without this record it has neither.
+public struct OrganisationRules: Record {
+    /// They count only in a secure cluster. An admin may grant them before the cluster becomes secure.
+    public var permissions: Permissions
+    public var quota: Quota
+
+    public init(permissions: Permissions = Permissions(), quota: Quota = Quota()) {
+        self.permissions = permissions
+        self.quota = quota
+    }
+
+    /// Returns the organisation whose ``Keys/rules(of:)`` this is; nil for any other key.
+    public static func organisation(ofKey key: String) -> String? {
+        guard key.hasPrefix(Keys.organisations) else { return nil }
+        let name = String(key.dropFirst(Keys.organisations.count))
+        return Names.complaint(about: name) == nil ? name : nil
+    }
+}
+
+extension Keys {
+    /// Prefix of the rules of all organisations.
+    public static let organisations = "/megam/organisations/"
+    /// ``OrganisationRules``.
+    public static func rules(of organisation: String) -> String { organisations + organisation }
+}

@@ -1,0 +1,80 @@
+/// The most that an organisation's instances may reserve together. A missing field sets no limit.
+public struct Quota: Record {
+    /// Thousandths of a core.
+    public var millicores: Int64?
+    public var memoryBytes: Int64?
+    public var instances: Int64?
+
+    public init(millicores: Int64? = nil, memoryBytes: Int64? = nil, instances: Int64? = nil) {
+        self.millicores = millicores
+        self.memoryBytes = memoryBytes
+        self.instances = instances
+    }
+
+    /// Returns why an organisation may not have `more` beside `used`; nil if it may.
+    ///
+    /// Only an amount that grows is judged, so an organisation above a lowered quota can still replace its runs.
+    public func refusal(of more: Usage, beside used: Usage, organisation: String) -> Cause? {
+        let amounts: [(kind: Cause.Kind, limit: Int64?, amount: KeyPath<Usage, Int64>)] = [
+            (.instanceQuota, instances, \.instances), (.cpuQuota, millicores, \.millicores),
+            (.memoryQuota, memoryBytes, \.memoryBytes),
+        ]
+        let total = used + more
+        for (kind, limit, amount) in amounts {
+            guard let limit, more[keyPath: amount] > 0, total[keyPath: amount] > limit else { continue }
+            var cause = Cause(kind, capacity: limit)
+            cause.organisation = organisation
+            cause.used = used[keyPath: amount]
+            cause.needed = more[keyPath: amount]
+            return cause
+        }
+        return nil
+    }
+
+    /// Returns a cause if the component does not declare a resource that this quota limits.
+    public func undeclaredResource(of component: ComponentSpecification, organisation: String) -> Cause? {
+        let resources = component.requirements.resources
+        var cause = Cause(.resourceUndeclared, component: component.name)
+        cause.organisation = organisation
+        if millicores != nil, resources.millicores <= 0 {
+            cause.field = "requirements.cores"
+        } else if memoryBytes != nil, resources.memoryBytes <= 0 {
+            cause.field = "requirements.memory"
+        }
+        return cause.field == nil ? nil : cause
+    }
+}
+
+/// The amounts that count against a ``Quota``. They stay between zero and the largest number.
+public struct Usage: Record {
+    /// Thousandths of a core.
+    public var millicores: Int64
+    public var memoryBytes: Int64
+    public var instances: Int64
+
+    public init(millicores: Int64 = 0, memoryBytes: Int64 = 0, instances: Int64 = 0) {
+        self.millicores = max(0, millicores)
+        self.memoryBytes = max(0, memoryBytes)
+        self.instances = max(0, instances)
+    }
+
+    /// The usage of one instance with these requirements.
+    public init(ofInstance resources: Resources) {
+        self.init(millicores: resources.millicores, memoryBytes: resources.memoryBytes, instances: 1)
+    }
+
+    public static func + (a: Usage, b: Usage) -> Usage {
+        a.combined(with: b) { $0.addingReportingOverflow($1).overflow ? .max : $0 + $1 }
+    }
+
+    public static func += (a: inout Usage, b: Usage) { a = a + b }
+
+    /// Returns by how much each amount exceeds that of `other`.
+    public func beyond(_ other: Usage) -> Usage { combined(with: other) { max(0, $0) - max(0, $1) } }
+
+    private func combined(with other: Usage, by combine: (Int64, Int64) -> Int64) -> Usage {
+        Usage(
+            millicores: combine(millicores, other.millicores), memoryBytes: combine(memoryBytes, other.memoryBytes),
+            instances: combine(instances, other.instances))
+    }
+}
