@@ -236,7 +236,7 @@ addWing(
         .target(
             name: "DiscoveryService",
             dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC"] + nio),
-        .target(name: "TrustService", dependencies: ["Certificates", "EtcdClient", "HostPort", "Trust"]),
+        .target(name: "TrustService", dependencies: ["Certificates", "EtcdClient", "HostPort", "Sealing", "Trust"]),
         .testTarget(name: "TrustServiceTests", dependencies: ["LaunchModel", "TestSupport", "TrustService"]),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .target(
@@ -255,6 +255,7 @@ addWing(
         .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI", "TLS"] + nio),
         .target(
             name: "Trust", dependencies: ["TLS", "AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
+        .target(name: "Sealing", dependencies: ["Certificates", "EtcdAPI", "EtcdClient", "Trust"]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),

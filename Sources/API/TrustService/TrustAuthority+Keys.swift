@@ -10,6 +10,8 @@ package struct CurrentKeys: Sendable {
     /// It fails if the keyring or the state has changed since the read.
     let isUnchanged: [Transaction.Compare]
     let revision: Int64
+    /// The `mod_revision` of the state.
+    let stateRevision: Int64
 }
 
 extension TrustAuthority {
@@ -29,7 +31,7 @@ extension TrustAuthority {
         return CurrentKeys(
             keyring: keyring, state: state,
             isUnchanged: [.modRevision(.key(TrustKeys.state), .equal, stored.modRevision)],
-            revision: read.header.revision)
+            revision: read.header.revision, stateRevision: stored.modRevision)
     }
 
     /// Gives the store what this voter has and it lacks. Call it whenever the member has become ready.

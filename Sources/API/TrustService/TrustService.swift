@@ -19,10 +19,13 @@ package struct TrustCaller: Sendable {
     package let identity: Identity?
     /// Whether the access function lets it change users and roles.
     package let isRoot: Bool
+    /// Whether the roles of a user let it read a whole range.
+    package let mayRead: @Sendable (KeyRange) -> Bool
 
-    package init(identity: Identity?, isRoot: Bool) {
+    package init(identity: Identity?, isRoot: Bool, mayRead: @escaping @Sendable (KeyRange) -> Bool = { _ in false }) {
         self.identity = identity
         self.isRoot = isRoot
+        self.mayRead = mayRead
     }
 }
 
@@ -71,6 +74,8 @@ package final class TrustAuthority: Sendable {
         if let identity = caller.identity, trust.isRevoked(identity) { return false }
         switch (method, caller.identity) {
         case (.componentCertificate, .machine): return true
+        // The answer has only the keys that the caller may have.
+        case (.scopeKeys, _): return true
         case (.revoke, .program(.engine, _)), (.revoke, .program(.gateway, _)): return true
         default: return caller.isRoot
         }
@@ -90,6 +95,7 @@ package final class TrustAuthority: Sendable {
         case .personCertificate: try await serve(issue(toPerson:))
         case .tickets: try await serve(tickets)
         case .revoke: try await serve { try await revoke($0, caller) }
+        case .scopeKeys: try await serve { try await scopeKeys($0, caller) }
         case .changeKeys: try await serve(changeKeys)
         case .exportKeys: try await serve { (_: ExportKeysCall) in try await current().keyring.sealingKeys }
         }

@@ -8,6 +8,13 @@ extension EtcdClient {
     public func get(
         _ range: KeyRange, options: GetOptions = GetOptions(), timeout: Duration? = nil
     ) async throws -> GetResponse {
+        try await opened(getAsStored(range, options: options, timeout: timeout), timeout: timeout)
+    }
+
+    /// Reads without opening sealed values.
+    package func getAsStored(_ range: KeyRange, options: GetOptions, timeout: Duration? = nil) async throws
+        -> GetResponse
+    {
         GetResponse(
             try await call(
                 .range, Etcdserverpb_RangeRequest(range, options), timeout: timeout,
@@ -28,7 +35,7 @@ extension EtcdClient {
         let request = Etcdserverpb_PutRequest(
             key: key.etcdBytes, value: value.etcdBytes, lease: lease, keepsLease: keepsLease,
             wantsPrevious: wantsPrevious)
-        return PutResponse(try await call(.put, request, timeout: timeout))
+        return try await opened(PutResponse(send(request, timeout: timeout)), timeout: timeout, isOfWrite: true)
     }
 
     /// Writes a key with the value it has: a new revision, under another lease or none. An error if there is no such key.
@@ -38,7 +45,7 @@ extension EtcdClient {
     ) async throws -> PutResponse {
         let request = Etcdserverpb_PutRequest(
             key: key.etcdBytes, value: nil, lease: lease, keepsLease: false, wantsPrevious: wantsPrevious)
-        return PutResponse(try await call(.put, request, timeout: timeout))
+        return try await opened(PutResponse(call(.put, request, timeout: timeout)), timeout: timeout, isOfWrite: true)
     }
 
     /// Deletes a key or a range, in one revision.
@@ -47,7 +54,8 @@ extension EtcdClient {
         _ range: KeyRange, wantsPrevious: Bool = false, timeout: Duration? = nil
     ) async throws -> DeleteResponse {
         let request = Etcdserverpb_DeleteRangeRequest(range, wantsPrevious: wantsPrevious)
-        return DeleteResponse(try await call(.deleteRange, request, timeout: timeout))
+        let response = DeleteResponse(try await call(.deleteRange, request, timeout: timeout))
+        return try await opened(response, timeout: timeout, isOfWrite: true)
     }
 
     /// Forgets all that was overwritten or deleted before `revision`.

@@ -45,6 +45,10 @@ public struct EtcdClientOptions: Sendable {
     /// The client is an agent or an engine. gulpd then grants it a lease also when the store is full, as it takes its writes under `/megam/`.
     public var isOfPlatform = false
 
+    /// Seals and opens the values that may hold secrets. `sealSecrets()` of module Sealing sets it. ``EtcdClient/call(_:_:timeout:mayRepeat:needsLeader:at:)``
+    /// bypasses it.
+    package var sealer: (any ValueSealer)?
+
     public init() {}
 
     /// Options for a program that must keep working while any member is reachable, whichever endpoints it was given.

@@ -129,7 +129,7 @@ public struct Transaction: Sendable {
         }
     }
 
-    var message: Etcdserverpb_TxnRequest {
+    package var message: Etcdserverpb_TxnRequest {
         var request = Etcdserverpb_TxnRequest()
         request.compare = compares.map(\.message)
         request.success = success.map(\.message)
@@ -187,8 +187,14 @@ extension EtcdClient {
         let isReadOnly = (transaction.success + transaction.failure).allSatisfy { operation in
             if case .requestRange = operation.message.request { true } else { false }
         }
-        let response = try await call(
-            .transaction, transaction.message, timeout: timeout, mayRepeat: mayRepeat || isReadOnly)
-        return TransactionResult(response)
+        let request = transaction.message
+        let repeats = mayRepeat || isReadOnly
+        let response =
+            if let sealer = options.sealer, sealer.concerns(request) {
+                try await sealer.commit(request, by: self, timeout: timeout, mayRepeat: repeats)
+            } else {
+                try await call(.transaction, request, timeout: timeout, mayRepeat: repeats)
+            }
+        return try await opened(TransactionResult(response), timeout: timeout, isOfWrite: !isReadOnly)
     }
 }

@@ -73,18 +73,29 @@ public struct Watch: AsyncSequence, Sendable {
     public struct Iterator: AsyncIteratorProtocol {
         let handle: WatchHandle
 
-        public mutating func next() async throws -> WatchUpdate? { try await handle.feed.next() }
+        public mutating func next() async throws -> WatchUpdate? {
+            let update = try await handle.feed.next()
+            guard let client = handle.opener, case .events(let events)? = update else { return update }
+            do { return .events(try await client.opened(events, of: handle.feed)) } catch {
+                // These events are lost, so no later one may follow.
+                handle.end()
+                throw error
+            }
+        }
     }
 }
 
 /// Ends the watch when nobody can read it any longer.
 final class WatchHandle: Sendable {
     let feed: WatchFeed
+    /// The client, if it opens sealed values.
+    let opener: EtcdClient?
     private let number: UInt64
     private let multiplexer: WatchMultiplexer
 
-    init(feed: WatchFeed, number: UInt64, multiplexer: WatchMultiplexer) {
+    init(feed: WatchFeed, number: UInt64, multiplexer: WatchMultiplexer, opener: EtcdClient?) {
         self.feed = feed
+        self.opener = opener
         self.number = number
         self.multiplexer = multiplexer
     }
@@ -213,7 +224,8 @@ extension EtcdClient {
         // The caller has its revision from the cluster that answered last.
         let clusterID = revision == 0 ? nil : identity.clusterID
         Task { [request] in await multiplexer.add(number, request, feed, clusterID: clusterID) }
-        return Watch(handle: WatchHandle(feed: feed, number: number, multiplexer: multiplexer))
+        let opener = self.options.sealer == nil ? nil : self
+        return Watch(handle: WatchHandle(feed: feed, number: number, multiplexer: multiplexer, opener: opener))
     }
 }
 

@@ -13,6 +13,8 @@ package enum TrustMethod: String, Sendable, CaseIterable {
     case revoke = "Revoke"
     case changeKeys = "ChangeKeys"
     case exportKeys = "ExportKeys"
+    /// Module Sealing has its call.
+    case scopeKeys = "ScopeKeys"
 
     package var path: String { "/gulp.Trust/" + rawValue }
 

@@ -1,0 +1,88 @@
+import Certificates
+import EtcdClient
+
+/// The keys of the store whose values one derived key seals.
+package struct Scope: Hashable, Sendable, Codable {
+    /// The raw values are part of the derivation, so they never change.
+    package enum Kind: String, Sendable, Codable, CaseIterable {
+        /// A node's assignments, preflights and reports.
+        case node
+        /// An assembly's specification, revisions, files, state, events, former secrets and CAMP origin.
+        case assembly
+        /// One stored secret and its record. The name is `ASSEMBLY/SECRET`.
+        case secret
+        /// The records that the hosts of an assembly's TOSCA scripts exchange.
+        case lifecycle
+        case requests
+        /// CAMP's plans and their contents.
+        case plans
+        /// The analytics' record, which has its token.
+        case analytics
+        /// The gateway's catalogue, which is stored in its database.
+        case catalogue
+    }
+
+    /// No valid name is this long. A longer one is cut, which keeps the calls for keys small.
+    private static let maxNameBytes = 256
+
+    package let kind: Kind
+    /// Empty for a kind that has only one scope.
+    package let name: String
+
+    package init(_ kind: Kind, _ name: String = "") {
+        self.kind = kind
+        self.name = name
+    }
+
+    /// Returns nil for a key whose value is stored as it is. `LaunchModel` defines the keys, and a test compares the two.
+    package init?(key: some Collection<UInt8>) {
+        let slash = UInt8(ascii: "/")
+        guard key.first == slash else { return nil }
+        let parts = key.dropFirst().split(separator: slash, maxSplits: 3, omittingEmptySubsequences: false)
+            .map { String(decoding: $0.prefix(Self.maxNameBytes), as: UTF8.self) }
+        guard parts.count >= 3 else { return nil }
+        let rest = parts.count == 4 ? parts[3] : ""
+        switch (parts[0], parts[1], parts[2]) {
+        case ("megam", "agents", let node) where rest.hasPrefix("assignments/") || rest.hasPrefix("preflights/"):
+            self.init(.node, node)
+        case ("megam", "reports", let node): self.init(.node, node)
+        case ("megam", "assemblies", let assembly) where Self.sealedRecords.contains(rest.prefix { $0 != "/" }):
+            self.init(.assembly, assembly)
+        case ("megam", "secrets", let assembly) where parts.count == 4,
+            ("app", let assembly, "secrets") where parts.count == 4:
+            self.init(.secret, "\(assembly)/\(rest)")
+        case ("app", let assembly, "lifecycle") where parts.count == 4: self.init(.lifecycle, assembly)
+        case ("megam", "requests", _): self.init(.requests)
+        case ("megam", "analytics", "record"): self.init(.analytics)
+        case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
+        default: return nil
+        }
+    }
+
+    /// States, events and requests quote commands and the last lines of logs.
+    private static let sealedRecords: Set<Substring> = [
+        "spec", "revisions", "sources", "former-secrets", "camp", "state", "events",
+    ]
+
+    /// A user who may read all of these ranges gets the scope's key. Nil if no right of the store gives it.
+    package var ranges: [KeyRange]? {
+        switch kind {
+        case .node: [.prefix("/megam/agents/\(name)/"), .prefix("/megam/reports/\(name)/")]
+        case .assembly: [.prefix("/megam/assemblies/\(name)/")]
+        case .secret: [.key("/megam/secrets/\(name)")]
+        case .lifecycle: [.prefix("/app/\(name)/lifecycle/")]
+        case .requests: [.prefix("/megam/requests/")]
+        case .plans: [.prefix("/camp/plans/"), .prefix("/camp/contents/")]
+        case .analytics: [.key("/megam/analytics/record")]
+        case .catalogue: nil
+        }
+    }
+
+    /// Derives this scope's key from the key of its kind.
+    package func key(fromKindKey key: SecretKey) -> SecretKey { key.derived(for: "scope " + name) }
+}
+
+extension Scope.Kind {
+    /// Derives the key from which those of all scopes of this kind follow.
+    package func key(fromSealingKey key: SecretKey) -> SecretKey { key.derived(for: "values of " + rawValue) }
+}
