@@ -98,6 +98,7 @@ addWing(
         .systemLibrary(name: "CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
         .systemLibrary(name: "CFileSync"),
         .systemLibrary(name: "CLinux"),
+        .systemLibrary(name: "CXattr"),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
         .systemLibrary(name: "CResolver"),
         .target(name: "ServiceRecords", dependencies: ["CResolver", "HostPort"]),
@@ -256,6 +257,15 @@ addWing(
         .target(
             name: "Trust", dependencies: ["TLS", "AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
         .target(name: "Sealing", dependencies: ["Certificates", "EtcdAPI", "EtcdClient", "Trust"]),
+        .target(
+            name: "LocalCredentials",
+            dependencies: [
+                "AtomicFiles", "Certificates", "CXattr", "EtcdClient", "ServiceRecords", "StandardLog", "TLS", "Trust",
+                logging,
+            ]),
+        .testTarget(
+            name: "LocalCredentialsTests",
+            dependencies: ["Certificates", "EtcdClient", "LocalCredentials", "Trust", logging]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
@@ -315,7 +325,7 @@ addWing(
             dependencies: [
                 "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
                 "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "StoredSecrets",
-                "Voters",
+                "Trust", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry", "SecretHiding"]),
@@ -501,9 +511,13 @@ addWing(
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
         .executableTarget(
             name: "megamd",
-            dependencies: ["Engine", "MegamdFlags", "PolicyManager", "StandardLog", "StatusPages", argumentParser],
+            dependencies: [
+                "Engine", "LocalCredentials", "MegamdFlags", "PolicyManager", "StandardLog", "StatusPages",
+                argumentParser,
+            ],
             linkerSettings: staticSwift),
-        .target(name: "MegamdFlags", dependencies: ["Engine", "GoValues", "StoreFlags", argumentParser]),
+        .target(
+            name: "MegamdFlags", dependencies: ["Engine", "GoValues", "LocalCredentials", "StoreFlags", argumentParser]),
         .target(name: "StoreFlags", dependencies: ["EtcdClient", argumentParser]),
         .executableTarget(
             name: "megam-gateway",
@@ -511,7 +525,8 @@ addWing(
                 "CAMP", "HostPort", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
-                "AnalyticsClient", "SearchRoutes", "StoreFlags",
+                "AnalyticsClient", "SearchRoutes", "StoreFlags", "AtomicFiles", "Certificates", "LocalCredentials",
+                "Trust",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "megam", dependencies: ["MegamCommands"], linkerSettings: staticSwift),
@@ -522,14 +537,14 @@ addWing(
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC",
                 "GatewayClient", "LaunchModel", "MessageQueues", "Operations", "Policy", "REST", "Release", "Retry",
-                "StoreFlags", "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
+                "LocalCredentials", "StoreFlags", "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
             ] + nio),
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
                 "HostPort", "TimeText", "HealthExport", "LaunchModel",
                 "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
-                "StandardLog", "StoreFlags", argumentParser, logging,
+                "LocalCredentials", "StandardLog", "StoreFlags", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
         .target(
@@ -538,7 +553,7 @@ addWing(
                 "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpdFlags", "MemberIdentity",
                 "Raft",
                 "Release", "Replica", "Snapshots", "Storage", "Voters", "WebClient", "AtomicFiles", "Certificates",
-                "TextFile", "TimeText", "Trust",
+                "TextFile", "TimeText", "Trust", "LocalCredentials",
             ] + nio),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),

@@ -77,6 +77,7 @@ package final class TrustAuthority: Sendable {
         // The answer has only the keys that the caller may have.
         case (.scopeKeys, _): return true
         case (.revoke, .program(.engine, _)), (.revoke, .program(.gateway, _)): return true
+        case (.webCertificate, .program(.gateway, _)): return true
         default: return caller.isRoot
         }
     }
@@ -93,6 +94,7 @@ package final class TrustAuthority: Sendable {
         case .renew: try await serve(renew)
         case .componentCertificate: try await serve { try await issue(toComponent: $0, caller) }
         case .personCertificate: try await serve(issue(toPerson:))
+        case .webCertificate: try await serve(issue(toWebServer:))
         case .tickets: try await serve(tickets)
         case .revoke: try await serve { try await revoke($0, caller) }
         case .scopeKeys: try await serve { try await scopeKeys($0, caller) }

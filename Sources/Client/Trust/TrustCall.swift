@@ -9,6 +9,7 @@ package enum TrustMethod: String, Sendable, CaseIterable {
     case renew = "Renew"
     case componentCertificate = "ComponentCertificate"
     case personCertificate = "PersonCertificate"
+    case webCertificate = "WebCertificate"
     case tickets = "Tickets"
     case revoke = "Revoke"
     case changeKeys = "ChangeKeys"
@@ -100,6 +101,20 @@ package struct PersonCertificateCall: TrustCall {
         self.name = name
         self.key = key
         self.lifetimeSeconds = lifetimeSeconds
+    }
+}
+
+/// The gateway or root asks for the certificate of a web server, which has no rights in the cluster.
+package struct WebCertificateCall: TrustCall {
+    package typealias Answer = Issued
+    package static var method: TrustMethod { .webCertificate }
+
+    package let hosts: [String]
+    package let key: PublicKey
+
+    package init(hosts: [String], key: PublicKey) {
+        self.hosts = hosts
+        self.key = key
     }
 }
 

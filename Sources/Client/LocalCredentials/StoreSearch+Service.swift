@@ -1,0 +1,82 @@
+import Foundation
+import Logging
+import StandardLog
+import Trust
+
+/// Follows the credentials in a program that runs for good.
+///
+/// New connections read renewed certificates by themselves. A new stage or endpoint changes how clients and ports are
+/// made, so the program then starts again, in the same process.
+extension StoreSearch {
+    private static let checkInterval = Duration.seconds(2)
+
+    /// Waits for the credentials, and runs the service until it ends or the task is cancelled.
+    package func serve(logger: Logger, _ service: @escaping @Sendable (StoreChoice) async throws -> Void) async throws {
+        guard let choice = try await waitForChoice(logger) else { return }
+        if choice.isLocal, let file = choice.access.tls?.certificateFile {
+            logger.info("using this machine's credentials", metadata: ["file": "\(file)"])
+        }
+        let isOutdated = try await withThrowingTaskGroup(of: Bool.self) { group in
+            group.addTask {
+                try await service(choice)
+                return false
+            }
+            group.addTask { await waitForChange(from: choice) }
+            let isOutdated = try await group.next() == true
+            if isOutdated { logger.info("this machine's credentials have changed; starting again") }
+            group.cancelAll()
+            do { try await group.waitForAll() } catch is CancellationError {}
+            return isOutdated
+        }
+        if isOutdated, !Task.isCancelled { try Self.startAgain() }
+    }
+
+    /// Returns nil if the task is cancelled.
+    private func waitForChoice(_ logger: Logger) async throws -> StoreChoice? {
+        var reported: CredentialsProblem?
+        while true {
+            do { return try await choose() } catch {
+                guard error.isTransient else { throw error }
+                if error != reported { logger.warning("waiting for credentials", metadata: ["reason": "\(error)"]) }
+                reported = error
+            }
+            guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { return nil }
+        }
+    }
+
+    /// Returns false if the task is cancelled.
+    private func waitForChange(from held: StoreChoice) async -> Bool {
+        while (try? await Task.sleep(for: Self.checkInterval)) != nil {
+            do {
+                // A running program never goes back to plain connections, whatever happens to the files.
+                let found = try await choose()
+                guard let stage = found.stage, found.isLocal || !held.isLocal else { continue }
+                // The last stage changes nothing for programs.
+                let hasAdvanced = held.stage.map { $0 < min(stage, .closed) } ?? true
+                if hasAdvanced || found.isLocal != held.isLocal || found.endpoints != held.endpoints { return true }
+            } catch {
+                // The ports have closed to a program without credentials. Its next start says what to do.
+                if !held.isLocal, !error.isTransient { return true }
+            }
+        }
+        return false
+    }
+
+    private static func startAgain() throws {
+        // An upgrade may have replaced the program's file.
+        let link = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        let path = link.replacingOccurrences(of: " (deleted)", with: "", options: [.anchored, .backwards])
+        // An inherited descriptor would keep its lock or its port.
+        for name in try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd") {
+            if let descriptor = CInt(name), descriptor > 2 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+        }
+        StandardLog.flush()
+        // The threads of Swift's tasks block signals, and the program ignores these two in favour of its handlers.
+        var none = sigset_t()
+        sigemptyset(&none)
+        for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }
+        pthread_sigmask(SIG_SETMASK, &none, nil)
+        execv(path, CommandLine.unsafeArgv)
+        throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .ENOEXEC)
+    }
+}
