@@ -243,7 +243,8 @@ addWing(
         .target(
             name: "Proxy",
             dependencies: [
-                "Server", "DiscoveryService", "EtcdClient", "EtcdAPI", "GRPC", "Prometheus", "Retry", "StatusPages",
+                "Certificates", "Trust", "Server", "DiscoveryService", "EtcdClient", "EtcdAPI", "GRPC", "Prometheus",
+                "Retry", "StatusPages",
                 "TLS", "WebClient", logging,
             ] + nio),
         .testTarget(name: "ProxyTests", dependencies: ["Proxy", "SeededRandom"] + nio),
@@ -505,7 +506,8 @@ addWing(
         .target(
             name: "MemberProcess",
             dependencies: [
-                "Snapshots", "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog", "Storage",
+                "Trust", "Snapshots", "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog",
+                "Storage",
                 "CSystemd", logging,
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),

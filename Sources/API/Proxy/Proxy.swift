@@ -13,6 +13,7 @@
 /// - A watch gets each event once and in order, also when the member changes (``WatchCoalescer``).
 /// - A call has the rights of its own token and no others. The member judges each call and each watch, and the
 ///   proxy's own login and certificate serve only its own calls (``OwnIdentity``).
+/// - In a secure cluster, the identity in a caller's certificate becomes its token (``CallerRule``).
 ///
 /// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the way in from other threads.
 /// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them.

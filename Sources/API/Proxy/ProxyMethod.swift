@@ -5,7 +5,11 @@ struct ProxyMethod: Sendable {
     /// The methods that the proxy does more with than to pass them on.
     enum Role { case range, watch, keepAlive, memberList, status, other }
 
+    /// The callers that a secure cluster lets make a call.
+    enum Audience { case identified, peopleLoggingIn, anybody }
+
     let rpc: RPCMethod
+    let audience: Audience
     let role: Role
     /// Whether a second attempt does no harm. A method that is not named below counts as a write.
     let isRepeatable: Bool
@@ -16,6 +20,7 @@ struct ProxyMethod: Sendable {
         let name = rpc.path.split(separator: ".").last.map(String.init) ?? ""
         self.rpc = rpc
         role = Self.roles[name] ?? .other
+        audience = Self.audiences[name] ?? .identified
         isRepeatable = Self.repeatable.contains(name)
         isLong = rpc.serverStreaming || Self.long.contains(name)
     }
@@ -44,6 +49,11 @@ struct ProxyMethod: Sendable {
     private static let roles: [String: Role] = [
         "KV/Range": .range, "Watch/Watch": .watch, "Lease/LeaseKeepAlive": .keepAlive,
         "Cluster/MemberList": .memberList, "Maintenance/Status": .status,
+    ]
+    /// `Join` and `Renew` carry their own proof and their answers are signed, so the proxy can neither use nor forge them.
+    private static let audiences: [String: Audience] = [
+        "Trust/Join": .anybody, "Trust/Renew": .anybody, "Health/Check": .anybody,
+        "Auth/Authenticate": .peopleLoggingIn,
     ]
     private static let repeatable: Set = [
         "KV/Range", "Lease/LeaseKeepAlive", "Lease/LeaseTimeToLive", "Lease/LeaseLeases", "Cluster/MemberList",

@@ -2,6 +2,7 @@ import EtcdClient
 import Logging
 import MemberIdentity
 import TLS
+import Trust
 
 /// The ways in which `gulpd grpc-proxy start` can differ from a gulpd that serves as a proxy.
 struct ProxyOptions: Sendable {
@@ -16,6 +17,7 @@ struct ProxyOptions: Sendable {
     /// Serves the secure URLs.
     var listener: TLSServer?
     var dialler = MemberDialler()
+    var callers = CallerRule()
     /// The login for the proxy's own calls.
     var credentials: EtcdCredentials?
 
@@ -24,7 +26,12 @@ struct ProxyOptions: Sendable {
     /// The options of a gulpd that serves as a proxy, which has a member's flags.
     init(_ configuration: MemberConfiguration, logger: Logger) throws {
         listener = try configuration.clientListener(logger: logger)
-        try readAccess(configuration.storeAccess, flagPrefix: "--store-", member: configuration.clientTLS, logger)
+        guard let trust = configuration.trust, trust.stage >= .encrypted else {
+            try readAccess(configuration.storeAccess, flagPrefix: "--store-", member: configuration.clientTLS, logger)
+            return
+        }
+        dialler = try MemberDialler(trust, logger: logger)
+        callers = CallerRule(machine: trust.machine, stage: trust.stage)
     }
 
     init(_ command: ProxyCommand, logger: Logger) throws {

@@ -1,7 +1,10 @@
 import EtcdAPI
 import EtcdClient
+import Foundation
 import GRPC
 import NIOCore
+import TLS
+import Trust
 
 /// A part of the proxy that has figures for `/metrics`.
 protocol MetricsSource {
@@ -13,10 +16,12 @@ final class ProxyPages: RPCLoopService {
     private static let plainText = "text/plain; charset=utf-8"
 
     private let upstream: Upstream
+    private let callers: CallerRule
     private let metrics: Metrics
     private let sources: [any MetricsSource]
 
-    init(_ upstream: Upstream, _ metrics: Metrics, sources: [any MetricsSource]) {
+    init(_ upstream: Upstream, _ metrics: Metrics, callers: CallerRule, sources: [any MetricsSource]) {
+        self.callers = callers
         self.upstream = upstream
         self.metrics = metrics
         self.sources = sources
@@ -39,6 +44,8 @@ final class ProxyPages: RPCLoopService {
         }
         if let probe {
             proceed(probe, exchange, excluded: query.all("exclude"), asksMember: !path.hasPrefix("/livez"))
+        } else if !callers.showsPages(to: exchange.clientIdentity?.holder) {
+            exchange.respond(403, Self.plainText, "this page needs a certificate from `gulpctl credentials new`\n")
         } else if path == "/version" {
             exchange.respond(
                 200, "application/json",
@@ -85,7 +92,10 @@ final class ProxyPages: RPCLoopService {
     private func read(_ check: HealthProbe.Check, _ completion: @escaping (GRPCStatus?) -> Void) {
         var request = CachedReads.revisionRequest
         request.serializable = check == .serializableRead
-        upstream.ask(.range, ByteBuffer(encoding: request), CallMetadata(requiresLeader: !request.serializable)) {
+        // Every machine of a secure cluster may read this key.
+        if callers.ownToken != nil { request.key = Data(TrustKeys.state.utf8) }
+        let metadata = CallMetadata(requiresLeader: !request.serializable, token: callers.ownToken)
+        upstream.ask(.range, ByteBuffer(encoding: request), metadata) {
             // A member that asks for a login has done the read.
             guard case .failure(let status) = $0, EtcdError(status.code, status.message).loginReason != .userNameEmpty
             else {

@@ -11,18 +11,24 @@ final class ProxyRouter: JSONGateway {
     private let configuration: MemberConfiguration
     /// Where the discovery routes reach this proxy, as a client without a login.
     private let ownEndpoint: String
+    private let callers: CallerRule
     private let upstream: Upstream
     private let reads: CachedReads
     private let watches: WatchRelay
     private let keepAlives: KeepAlives
     private let directory: ProxyDirectory?
     private var forwarded: [RPCCall: UpstreamCall] = [:]
+    /// The calls that need no identity, until the member has answered them.
+    private var openCalls: Set<RPCCall> = []
     private var loopCalls: RPCLoopCalls?
     private var timer: Scheduled<Void>?
     private var isStopping = false
 
     /// Bytes of a stream that may wait for its client before the member is made to wait.
     private static let largestBacklog = 1 << 20
+    /// In a secure cluster, strangers must not use up the room that ``Upstream`` has for the node's own calls.
+    private static let mostOpenCalls = 128
+    private static let largestOpenRequest = 128 << 10
 
     init(
         _ configuration: MemberConfiguration, _ options: ProxyOptions, _ monitor: MemberMonitor, _ metrics: Metrics,
@@ -33,13 +39,14 @@ final class ProxyRouter: JSONGateway {
         self.monitor = monitor
         maxReceiveBytes = configuration.maxReceiveBytes
         directory = options.directory
+        callers = options.callers
         upstream = Upstream(
             monitor, namespace: options.namespace,
             patience: .milliseconds(Int64(configuration.requestTimeoutMilliseconds)))
         reads = CachedReads(upstream)
         watches = WatchRelay(upstream, fragmentBytes: maxReceiveBytes)
         keepAlives = KeepAlives(upstream)
-        pages = ProxyPages(upstream, metrics, sources: [monitor, reads, watches, keepAlives])
+        pages = ProxyPages(upstream, metrics, callers: callers, sources: [monitor, reads, watches, keepAlives])
     }
 
     func start(endpoints: [String]) {
@@ -88,7 +95,8 @@ final class ProxyRouter: JSONGateway {
         if isGateway(path) { return handleGateway(exchange, path: path) }
         // The member's routes know no namespace.
         let relay = upstream.namespace == nil ? monitor.discoveryRelay : nil
-        if handleDiscovery(exchange, path: path, configuration, as: .proxy(ownEndpoint, forward: relay)) { return }
+        let role = DiscoveryHost.Role.proxy(ownEndpoint, forward: relay)
+        if callers.servesDiscovery, handleDiscovery(exchange, path: path, configuration, as: role) { return }
         pages.handleHTTP(exchange)
     }
 
@@ -109,7 +117,7 @@ final class ProxyRouter: JSONGateway {
     private func route(_ message: ByteBuffer, of call: RPCCall) throws(GRPCStatus) {
         if isStopping { throw .serverStopped }
         let method = ProxyMethod.all[call.method]
-        let metadata = try CallMetadata(call)
+        let metadata = try CallMetadata(call, to: method, by: callers)
         if metadata.requiresLeader, monitor.isLeaderless(.now()) { throw .noLeader }
         switch method.role {
         case .watch: return try watches.handle(message, of: call, metadata)
@@ -122,12 +130,18 @@ final class ProxyRouter: JSONGateway {
             }
         case .other: break
         }
+        if callers.ownToken != nil, method.audience != .identified, !metadata.hasCredentials {
+            guard message.readableBytes <= Self.largestOpenRequest else { throw .requestTooLarge }
+            guard openCalls.count < Self.mostOpenCalls else { throw .tooManyRequests }
+            openCalls.insert(call)
+        }
         forward(message, of: call, method, metadata)
     }
 
     private func forward(_ message: ByteBuffer, of call: RPCCall, _ method: ProxyMethod, _ metadata: CallMetadata) {
         let relayed = UpstreamCall(method, message, metadata) { [self] result in
             forwarded[call] = nil
+            if !openCalls.isEmpty { openCalls.remove(call) }
             if method.rpc.serverStreaming, case .success = result { call.finish(.ok) } else { call.respond(result) }
         }
         if method.rpc.serverStreaming {

@@ -2,6 +2,7 @@ import EtcdClient
 import GulpdFlags
 import MemberIdentity
 import Proxy
+import Trust
 
 extension MemberConfiguration {
     /// Returns the TLS settings and the user of gulpd's own clients, from the `--store-` flags.
@@ -15,7 +16,10 @@ extension MemberConfiguration {
                 flags: storeAccess.byFlag, spelling: { "--store-\($0.rawValue)" },
                 environment: runsMember ? [:] : SystemText.environment)
         } catch { throw ConfigurationError(error.message) }
-        if runsMember, listenClientURLs.contains(where: \.scheme.isSecure) {
+        if let trust, trust.stage >= .encrypted {
+            access.tls = trust.clientTLS
+            access.credentials = nil
+        } else if runsMember, listenClientURLs.contains(where: \.scheme.isSecure) {
             access.tls = (access.tls ?? EtcdTLS()).completed(by: clientTLS, hasPassword: access.credentials != nil)
         }
         return access

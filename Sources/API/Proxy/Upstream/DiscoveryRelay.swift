@@ -10,9 +10,11 @@ extension MemberMonitor {
     /// Nil if the member has no such routes.
     var discoveryRelay: DiscoveryHost.Forward? {
         guard let link, link.isGulpd else { return nil }
-        let base = link.endpoint.url
+        let url = link.endpoint.url
+        let isUpgraded = probe.dialler.usesTLS(for: link.endpoint) && url.hasPrefix("http:")
+        let base = isUpgraded ? "https" + url.dropFirst("http".count) : url
         let web = WebClient(connectTimeout: OwnIdentity.timeout) { [dialler = probe.dialler] in
-            try dialler.tlsClient()
+            try dialler.tlsClientForStrangers()
         }
         return { method, target, body in
             guard let url = WebURL(base + target) else { throw WebClient.Failure.unacceptable("it is no URL") }

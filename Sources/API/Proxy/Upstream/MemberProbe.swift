@@ -78,7 +78,7 @@ struct MemberProbe: Sendable {
 
     private func connect(to endpoint: EtcdEndpoint) async throws -> RPCClient {
         var options = transport
-        if endpoint.usesTLS { options.tls = try dialler.tlsClient() }
+        if dialler.usesTLS(for: endpoint) { options.tls = try dialler.tlsClient() }
         if let path = endpoint.socketPath {
             return try await RPCClient.connect(group: loop, socketPath: path, timeout: Self.timeout, options: options)
         }

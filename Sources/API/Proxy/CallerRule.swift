@@ -1,0 +1,77 @@
+import Certificates
+import GRPC
+import Trust
+
+/// Decides whose calls a proxy passes on, and under which token. The voter then judges what that caller may do.
+struct CallerRule: Sendable {
+    /// The start of the token by which a proxy names a caller whose certificate it has verified.
+    static let delegation = "gulp-for:"
+
+    /// Nil in an open cluster, and until a cluster that is being secured dials TLS.
+    private let machine: Machine?
+    /// Whether rights follow from identities.
+    private let isClosed: Bool
+
+    /// The rule of a proxy that has no identity in a secure cluster.
+    init() {
+        machine = nil
+        isClosed = false
+    }
+
+    init(machine: Machine, stage: Stage) {
+        self.machine = stage >= .encrypted ? machine : nil
+        isClosed = stage >= .closed
+    }
+
+    /// The token for the reads that the proxy makes for its health pages.
+    var ownToken: String? { machine.map { Self.delegation + Identity.machine($0).uri } }
+
+    /// A worker passes on nothing for strangers but their requests for a certificate.
+    var servesDiscovery: Bool { !isClosed || machine?.role == .voter }
+
+    /// Returns the token with which a call goes to the voter.
+    ///
+    /// - Parameters:
+    ///   - given: the caller's own token, which takes precedence over its certificate.
+    ///   - certified: the identity in the caller's certificate, with the URI that it was read from.
+    func token(given: String?, certified: (holder: Identity, uri: String)?, for method: ProxyMethod)
+        throws(GRPCStatus) -> String?
+    {
+        // Every proxy refuses this, because it may have been given a machine's certificate, which a voter believes.
+        if let given, given.utf8.contains(UInt8(ascii: ":")), given.contains(Self.delegation) {
+            throw .delegationByClient
+        }
+        guard let machine else { return given }
+        if method.audience == .anybody { return nil }
+        let isWorker = machine.role == .worker
+        if let given {
+            guard !isWorker || !isClosed || RunToken(text: given)?.identity.machine == machine else {
+                throw .strangerOnWorker
+            }
+            return given
+        }
+        if let certified, !isWorker || certified.holder.machine == machine { return Self.delegation + certified.uri }
+        guard isClosed else { return nil }
+        if certified != nil || isWorker && method.audience == .peopleLoggingIn { throw .strangerOnWorker }
+        guard method.audience == .peopleLoggingIn else { throw .anonymousCaller }
+        return nil
+    }
+
+    /// Whether the caller may read `/metrics` and `/version`.
+    func showsPages(to holder: Identity?) -> Bool {
+        guard isClosed else { return true }
+        switch holder {
+        case .machine(let other): return other.role == .voter || other == machine
+        case .program, .person: return true
+        case .component, nil: return false
+        }
+    }
+}
+
+/// Clients know these refusals by etcd's texts.
+extension GRPCStatus {
+    static let delegationByClient = GRPCStatus(.unauthenticated, "etcdserver: invalid auth token")
+    static let anonymousCaller = GRPCStatus(.invalidArgument, "etcdserver: user name is empty")
+    static let strangerOnWorker = GRPCStatus(
+        .permissionDenied, "gulpd proxy: a worker serves only its own node and components; use the address of a voter")
+}
