@@ -15,6 +15,8 @@ public struct NodeRecord: Record {
     public var onlyUser: [String]?
     /// The names of the agent's ``Feature``s; nil for the first release.
     public var features: [String]?
+    /// In a secure cluster, the gaps that the agent found at its start; nil if there are none.
+    public var isolationGaps: [IsolationGap]?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],
@@ -138,6 +140,8 @@ public struct Report: Record {
     public var lastEnd: End?
     /// Why it failed or waits, and what to do.
     public var reason: String?
+    /// The reason as values, if the agent refuses to start the instance.
+    public var refusals: [Cause]?
     /// The component's outputs: the lines `NAME=VALUE` of its file MEGAM_OUTPUTS.
     public var outputs: [String: String]
     /// How often in a row it has ended by itself soon after its start; nil: not yet, or an earlier release.

@@ -30,6 +30,8 @@ public struct AgentSettings: Hashable, Sendable {
     public var keep: Duration?
     /// `unix:///PATH` or `tcp://HOST:PORT` of the container engine; nil: the agent runs no containers.
     public var containerEngine: String?
+    /// The addresses that a secure cluster closes to components; nil for the default.
+    public var metadataAddresses: [String]?
 
     public init(
         endpoints: [String]? = nil, dataDirectory: String? = nil,
@@ -67,6 +69,10 @@ public struct AgentSettings: Hashable, Sendable {
         Flag(
             "agent-container-engine", .text, "",
             "This machine's Docker or podman, as unix:///run/docker.sock or tcp://HOST:PORT. Default: no containers."),
+        Flag(
+            "agent-metadata-addresses", .text, "",
+            "IP addresses that components of a secure cluster may not call, with commas, or none. Default: those of the clouds' "
+                + "metadata services, and none for a node on loopback."),
         Flag("agent-zone", .text, "", "The zone this machine is in."),
         Flag("agent-labels", .text, "", "Labels of this machine, KEY=VALUE separated by commas."),
         Flag("agent-cores", .text, "", "Cores that components may take, such as 1.5. Default: all."),
@@ -113,6 +119,7 @@ public struct AgentSettings: Hashable, Sendable {
         try readAddresses(settings)
         try readLabels(settings)
         try readContainerEngine(settings)
+        try readMetadataAddresses(settings)
         try readCapacity(settings)
         try readPorts(settings)
         try readKeep(settings)
@@ -168,6 +175,16 @@ public struct AgentSettings: Hashable, Sendable {
             throw settings.invalid(flag, "write unix:///PATH, or tcp://HOST:PORT of an engine without TLS")
         }
         containerEngine = address
+    }
+
+    private mutating func readMetadataAddresses(_ settings: Settings) throws(ConfigurationError) {
+        let flag = "agent-metadata-addresses"
+        guard let text = settings.given(flag) else { return }
+        let list = text == "none" ? [] : text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        guard list.allSatisfy(IPNetwork.isAddress) else {
+            throw settings.invalid(flag, "write IP addresses separated by commas, or none")
+        }
+        metadataAddresses = list
     }
 
     private mutating func readLabels(_ settings: Settings) throws(ConfigurationError) {

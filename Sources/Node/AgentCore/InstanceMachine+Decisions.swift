@@ -6,6 +6,9 @@ extension InstanceMachine {
     mutating func settle(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate) -> [Effect] {
         var effects = advance(now, authority, volumes, fate)
         effects += settleChecks(now)
+        // A start sets the flag, so a run without it was adopted from the open cluster.
+        let isOpenRun = record?.isOpenRun ?? true
+        record?.isOpenRun = authority.isolates && state.run != nil ? isOpenRun : nil
         // Do not save into a directory that is being deleted: a later agent would start the instance from that record.
         if let record, disk != .directory(saved: record), !state.hasBegunClearing {
             disk = .directory(saved: record)
@@ -214,6 +217,12 @@ extension InstanceMachine {
         token: Int64, _ assignment: Assignment, _ now: Now, _ authority: Authority, _ volumes: Volumes
     ) -> [Effect] {
         guard authority.standing == .sole else { return state.dropPreparation() }
+        let refusals = authority.isolates ? refusals(of: assignment) : []
+        if let first = refusals.first {
+            record?.enter(.waiting, now, reason: first.sentence)
+            record?.refusals = Array(refusals.prefix(Self.mostRefusals))
+            return state.dropPreparation()
+        }
         let component = assignment.component
         var deadline: BootTime?
         switch component.onDisconnect {
@@ -237,7 +246,7 @@ extension InstanceMachine {
         let key = RunKey(instance, token: token, attempt: record.attempt + 1)
         if case .prepared(let preparation) = state {
             guard hasPinned(preparation, volumes) else { return [] }
-        } else if component.needsPreparation {
+        } else if component.needsPreparation || authority.isolates {
             return prepare(key, component, volumes, now)
         } else {
             record.ports = nil
@@ -246,6 +255,7 @@ extension InstanceMachine {
         record.isPreparing = nil
         record.volumes = component.volumes?.map(\.name) ?? []
         record.wasUsed = true
+        record.isOpenRun = authority.isolates ? false : nil
         record.starts += 1
         record.pid = nil
         record.startedAt = nil

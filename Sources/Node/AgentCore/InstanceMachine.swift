@@ -9,6 +9,8 @@ struct Authority: Hashable, Sendable {
     var trustsFiles = false
     /// No run starts unless this agent is the node's only one.
     var standing = Standing.sole
+    /// In a secure cluster a run needs its organisation's permissions, and a preparation for its user and credentials.
+    var isolates = false
 }
 
 /// Decides for one instance when its runs start and end, and what is reported.
@@ -48,6 +50,8 @@ struct InstanceMachine: Sendable {
 
     /// A run with a deadline starts only if it has at least this much time.
     static let shortestLife: Duration = .seconds(1)
+    /// A report names at most this many missing permissions.
+    static let mostRefusals = 8
 
     init(_ instance: InstanceID) { self.instance = instance }
 

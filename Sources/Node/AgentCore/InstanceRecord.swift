@@ -29,6 +29,9 @@ package struct InstanceRecord: Record {
     var startedAt: Timestamp?
     var lastEnd: Report.End?
     var reason: String?
+    var refusals: [LaunchModel.Cause]?
+    /// Whether the live run began in the open cluster; nil without a run, and while the cluster is open.
+    var isOpenRun: Bool?
     var outputs: [String: String] = [:]
     /// When the next attempt is due, while ``state`` is `waiting`.
     var retryAt: Timestamp?
@@ -91,6 +94,8 @@ package struct InstanceRecord: Record {
         report.ports = ports
         report.unhealthy = unhealthy
         report.crashes = crashes
+        report.refusals = refusals
+        report.isOpenRun = isOpenRun
         return report
     }
 
@@ -106,6 +111,7 @@ package struct InstanceRecord: Record {
         self.state = state
         // A reason may quote a very long command, so shorten it.
         self.reason = reason.map { $0.count <= 1_000 ? $0 : $0.prefix(1_000) + "…" }
+        refusals = nil
         retryAt = nil
         unhealthy = nil
         hasFailedForGood = nil

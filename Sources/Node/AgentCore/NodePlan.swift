@@ -25,7 +25,9 @@ package struct NodePlan: Sendable {
     /// - Parameters:
     ///   - keep: how long a directory stays that an update or a scale-down has left.
     ///   - standing: as the last agent has saved it.
-    package init(_ now: Now, keep: Duration, standing: Standing = .sole) {
+    ///   - isolates: whether runs begin as those of a secure cluster do.
+    package init(_ now: Now, keep: Duration, standing: Standing = .sole, isolates: Bool = false) {
+        authority.isolates = isolates
         authority.standing = standing
         trustsFilesFrom = now.boot + Self.patience
         leftovers = Leftovers(keep: keep)
@@ -61,6 +63,9 @@ package struct NodePlan: Sendable {
     package var runsUp: [RunKey] {
         machines.values.filter { $0.state.upSince != nil }.compactMap(\.state.run?.key).sorted()
     }
+
+    /// The runs that are being started, are up or are being stopped.
+    package var openRuns: [RunKey] { machines.values.compactMap(\.state.run?.key) }
 
     package var liveRuns: [LiveRun] { machines.values.compactMap(\.liveRun) }
 

@@ -10,10 +10,13 @@ package struct Preparation: Hashable, Sendable {
     package var volumes: [VolumeKey]
     /// The volumes that may be created. Any other must be on the disk.
     package var newVolumes: [VolumeKey]
+    /// Those of the assignment.
+    package var organisation: String?
+    package var permissions: Permissions?
 }
 
 extension ComponentSpecification {
-    /// A plain process starts without a preparation.
+    /// In an open cluster a plain process starts without a preparation.
     package var needsPreparation: Bool { newerField != nil }
 }
 
@@ -32,10 +35,17 @@ extension InstanceMachine {
         record?.isPreparing = true
         let preparation = Preparation(
             key: key, component: component, ports: record?.ports ?? [:], volumes: keys,
-            newVolumes: store.isConfirmed ? keys.filter(volumes.isUnknown) : [])
+            newVolumes: store.isConfirmed ? keys.filter(volumes.isUnknown) : [],
+            organisation: record?.assignment?.organisation, permissions: record?.assignment?.permissions)
         // A volume that is made again must reach the store again before a run uses it.
         if !preparation.newVolumes.isEmpty { record?.volumes = [] }
         return [state.prepare(preparation)]
+    }
+
+    /// Returns why a run of the assignment may not start in a secure cluster; nothing if it may.
+    func refusals(of assignment: Assignment) -> [LaunchModel.Cause] {
+        assignment.component.missingPermissions(
+            assembly: instance.assembly, organisation: assignment.organisation, granted: assignment.permissions ?? [])
     }
 
     /// Whether the store has the records of a prepared run's volumes, by which the engine keeps the instance here.
@@ -50,6 +60,7 @@ extension InstanceMachine {
             return false
         }
         return assignment.component.runsLike(preparation.component)
+            && assignment.organisation == preparation.organisation && assignment.permissions == preparation.permissions
     }
 
     private func volumeKeys(of component: ComponentSpecification) -> [VolumeKey] {

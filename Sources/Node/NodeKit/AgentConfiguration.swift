@@ -28,6 +28,8 @@ public struct AgentConfiguration: Sendable {
     public var ownExecutable = "gulpd"
     /// `unix:///PATH` or `tcp://HOST:PORT` of the container engine; nil: the node runs no containers.
     public var containerEngine: String?
+    /// The addresses that a secure cluster closes to components; nil for the well-known ones of clouds.
+    package var metadataAddresses: [String]?
     /// Where the agent's own service (logs) listens; port 0 takes a free one.
     public var listenHost: String
     public var listenPort: Int

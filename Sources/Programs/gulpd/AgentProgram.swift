@@ -52,6 +52,7 @@ enum AgentProgram {
         if let tls = agent.access.tls, tls.authoritiesFile != tls.keyFile {
             agent.storeAuthorities = try tls.authoritiesFile.map(absolute)
         }
+        agent.metadataAddresses = settings.metadataAddresses
         agent.portRange = settings.ports ?? agent.portRange
         agent.keep = settings.keep ?? agent.keep
         return agent
@@ -90,6 +91,11 @@ enum AgentProgram {
             var options = EtcdClientOptions()
             agent.access.apply(to: &options, endpoints: agent.endpoints)
             return agent.endpoints.map { $0.resolved(hasTLSSettings: options.tls != nil) }
+        }
+        if let trust = configuration.trust, trust.stage >= .encrypted {
+            // The agent picks those that the machine's certificate names when a run starts.
+            return configuration.localEndpoints
+                + configuration.advertiseClientURLs.compactMap { try? EtcdEndpoint($0.text) }
         }
         let plain = configuration.localEndpoints.filter { !$0.usesTLS && $0.socketPath == nil }
         // A certificate names the advertised host, and often not loopback.
