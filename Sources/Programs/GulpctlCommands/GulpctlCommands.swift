@@ -74,6 +74,11 @@ package enum Gulpctl {
         DiscoveryCommands.command, SnapshotCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 
+    /// These must not wait for this machine's credentials.
+    private static let commandsWithoutStore = [
+        "discovery new", "discovery show", "version", "completion", "check data", "snapshot restore", "snapshot status", "snapshot import",
+    ]
+
     private static func dispatch(
         _ arguments: [[UInt8]], _ environment: [String: String], _ console: any Console,
         _ connect: @escaping Invocation.Connect
@@ -102,7 +107,8 @@ package enum Gulpctl {
         }
         let flags = try parse(rest, command.flags + GlobalOptions.flags, of: "gulpctl \(command.name)")
         if flags.bool("help") { return console.write(Help.text(of: command)) }
-        let options = try GlobalOptions(flags, environment)
+        var options = try GlobalOptions(flags, environment)
+        if !commandsWithoutStore.contains(command.name) { await options.findLocalStore() }
         try await command.run(
             Invocation(
                 flags: flags, options: options, environment: environment, console: console, connect: connect))

@@ -46,7 +46,7 @@ public enum MegamCommands {
                 try command.run()
                 return .done
             }
-            let session = try Session(command.global, environment, console)
+            let session = try await Session(command.global, environment, console)
             let result: Result<Void, any Error>
             do { result = .success(try await command.run(in: session)) } catch { result = .failure(error) }
             await session.directStore?.client.close()

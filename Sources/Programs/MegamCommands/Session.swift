@@ -3,6 +3,7 @@ import ClusterAccess
 import EtcdClient
 import Foundation
 import GatewayClient
+import LocalCredentials
 import Operations
 import StoreFlags
 import Synchronization
@@ -24,31 +25,48 @@ struct Session: Sendable {
     /// Whether the store was named by a loopback address.
     let isStoreLocal: Bool
 
-    init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) throws {
-        destination = try Destination(options, environment)
-        switch destination {
+    init(_ options: GlobalOptions, _ environment: [String: String], _ console: any Console) async throws {
+        switch try Destination(options, environment) {
         case .gateway(let gateway):
             try options.requireNoStoreFlags()
+            destination = .gateway(gateway)
             cluster = gateway.cluster { console.complain(printable($0)) }
             isStoreLocal = false
-        case .store(let endpoints):
+        case .store(let named):
+            let store = try await Self.chooseStore(named, options, environment, console)
+            destination = .store(endpoints: (store.isLocal ? nil : named) ?? store.endpoints.map(\.description))
             var clientOptions = EtcdClientOptions.followingMembers
             clientOptions.requestTimeout = options.timeout
             clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
-            let access = try options.store.access(environment: environment, prefix: "MEGAM_STORE_") {
-                // Standard input may carry a secret or a message for the command.
-                isatty(STDIN_FILENO) == 1 ? try? console.ask("Password", isSecret: true) : nil
-            }
-            access.apply(to: &clientOptions, endpoints: endpoints.compactMap { try? EtcdEndpoint($0) })
+            store.access.apply(to: &clientOptions, endpoints: store.endpoints)
             do {
-                let client = try EtcdClient(endpoints: endpoints, options: clientOptions)
+                let client = try EtcdClient(endpoints: store.endpoints, options: clientOptions)
                 cluster = LaunchStore(client: client, caller: Self.caller) { console.complain("warning: \($0)") }
             } catch { throw CommandFailure(.usage, error.message) }
-            isStoreLocal = endpoints.contains { (try? EtcdEndpoint($0))?.isLoopback == true }
+            isStoreLocal = store.endpoints.contains(where: \.isLoopback)
         }
         self.console = console
         format = options.output
         timeout = options.timeout
+    }
+
+    /// Completes the flags with this machine's credentials.
+    private static func chooseStore(
+        _ named: [String]?, _ options: GlobalOptions, _ environment: [String: String], _ console: any Console
+    ) async throws -> StoreChoice {
+        let access = try options.store.access(environment: environment, prefix: "MEGAM_STORE_") {
+            // Standard input may carry a secret or a message for the command.
+            isatty(STDIN_FILENO) == 1 ? try? console.ask("Password", isSecret: true) : nil
+        }
+        do {
+            let endpoints = try named?.map { try EtcdEndpoint($0) }
+            return try await StoreSearch(for: .admin, endpoints: endpoints, access: access, environment: environment)
+                .choose(within: options.timeout)
+        } catch let error as EtcdError {
+            throw CommandFailure(.usage, error.message)
+        } catch let problem as CredentialsProblem {
+            throw CommandFailure(.storeUnreachable, "\(problem); `megam login URL` uses a gateway instead")
+        }
     }
 
     var gateway: GatewayClient? { if case .gateway(let gateway) = destination { gateway } else { nil } }

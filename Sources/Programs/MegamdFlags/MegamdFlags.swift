@@ -3,6 +3,7 @@ import Engine
 import EtcdClient
 import Foundation
 import GoValues
+import LocalCredentials
 import StoreFlags
 
 /// The engine as a process, until SIGTERM or SIGINT. Its exit code is 0 after a signal, 1 when it could not go on, and 2
@@ -19,8 +20,10 @@ package struct Megamd: ParsableCommand {
     @Option(help: ArgumentHelp("Name of this engine.", valueName: "name"))
     var name = ProcessInfo.processInfo.hostName
 
-    @Option(help: ArgumentHelp("The store's members, separated by commas.", valueName: "host:port,…"))
-    var endpoints = "127.0.0.1:2379"
+    @Option(
+        help: ArgumentHelp(
+            "The store's members, separated by commas. (default: this machine's gulpd)", valueName: "host:port,…"))
+    var endpoints: String?
 
     @Option(
         help: ArgumentHelp(
@@ -58,7 +61,7 @@ package struct Megamd: ParsableCommand {
             throw ValidationError("--name must be a name that can be printed")
         }
         var parsed: [EtcdEndpoint] = []
-        for text in endpoints.split(separator: ",") {
+        for text in (endpoints ?? "127.0.0.1:2379").split(separator: ",") {
             do { parsed.append(try EtcdEndpoint(text.trimmingCharacters(in: .whitespaces))) } catch {
                 throw ValidationError("--endpoints: \(error.message)")
             }
@@ -73,6 +76,13 @@ package struct Megamd: ParsableCommand {
             configuration.stableFor = try duration(source, text, .zero ... .seconds(3_600))
         }
         return configuration
+    }
+
+    /// Returns the search for this machine's credentials, which complete the configuration.
+    package func storeSearch(for configuration: EngineConfiguration) -> StoreSearch {
+        StoreSearch(
+            for: .engine, endpoints: endpoints == nil ? nil : configuration.endpoints, access: configuration.access,
+            environment: ProcessInfo.processInfo.environment)
     }
 
     package func metricsAddress() throws -> EtcdEndpoint? {

@@ -4,6 +4,7 @@ import AssemblyFile
 import EtcdClient
 import Foundation
 import HostPort
+import LocalCredentials
 import Logging
 import REST
 import StoreFlags
@@ -25,8 +26,10 @@ struct Flags: ParsableCommand {
     @Option(help: .init("The address by which others reach it. (default: that of --listen)", valueName: "host:port"))
     var advertise: String?
 
-    @Option(help: .init("The store's members, separated by commas.", valueName: "host:port,…"))
-    var endpoints = "127.0.0.1:2379"
+    @Option(
+        help: .init(
+            "The store's members, separated by commas. (default: this machine's gulpd)", valueName: "host:port,…"))
+    var endpoints: String?
 
     @Option(help: .init("The directory of the archive.", valueName: "directory"))
     var dataDir = "megam-analytics.data"
@@ -55,8 +58,7 @@ struct Flags: ParsableCommand {
 /// The checked values of the flags.
 struct Settings {
     let listen: HostAndPort
-    let endpoints: [EtcdEndpoint]
-    let access: EtcdAccess
+    let store: StoreSearch
     let retention: Retention
     let searchTime: Duration
     let logLevel: Logger.Level
@@ -66,10 +68,12 @@ struct Settings {
     init(_ flags: Flags) throws {
         listen = try readFlag("listen", flags.listen, "HOST:PORT", HostAndPort.init)
         advertised = try readFlag("advertise", flags.advertise ?? flags.listen, "HOST:PORT", HostAndPort.init)
-        endpoints = try flags.endpoints.components(separatedBy: ",").map {
+        let endpoints = try flags.endpoints?.components(separatedBy: ",").map {
             try readFlag("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
         }
-        access = try flags.store.access(environment: ProcessInfo.processInfo.environment, prefix: "MEGAM_ANALYTICS_")
+        let environment = ProcessInfo.processInfo.environment
+        let access = try flags.store.access(environment: environment, prefix: "MEGAM_ANALYTICS_")
+        store = StoreSearch(for: .analytics, endpoints: endpoints, access: access, environment: environment)
         _ = try readFlag("data-dir", flags.dataDir, "a directory") { $0.first }
         let bytes = try readFlag("keep-size", flags.keepSize, "a size of at least 16MiB, as 4GiB") {
             (try? Quantity.bytes($0)).flatMap { $0 >= Retention.leastBytes ? $0 : nil }

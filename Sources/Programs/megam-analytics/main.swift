@@ -3,6 +3,7 @@ import ArgumentParser
 import EtcdClient
 import Foundation
 import HealthExport
+import LocalCredentials
 import Logging
 import Prometheus
 import REST
@@ -11,7 +12,15 @@ import StandardLog
 
 // The exit code is 0 after SIGTERM or SIGINT, 1 when it could not go on, and 2 for flags that cannot be used.
 
-func serve(_ flags: Flags, _ settings: Settings, _ store: EtcdClient, _ logger: Logger) async throws {
+func connect(_ choice: StoreChoice, _ logger: Logger) throws -> EtcdClient {
+    var options = EtcdClientOptions.ofPlatform(followsMembers: true)
+    options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
+    choice.access.apply(to: &options, endpoints: choice.endpoints)
+    return try EtcdClient(endpoints: choice.endpoints, options: options)
+}
+
+func serve(_ flags: Flags, _ settings: Settings, _ choice: StoreChoice, _ logger: Logger) async throws {
+    let store = try connect(choice, logger)
     let analytics = try Analytics(store: store, directory: flags.dataDir, retention: settings.retention, logger: logger)
     let requests = RequestMetrics()
     let metrics = Route.metrics { page in
@@ -44,16 +53,15 @@ do {
     let flags = try Flags.parse()
     let settings = try Settings(flags)
     let logger = StandardLog.logger(label: "megam-analytics", level: settings.logLevel)
-    var options = EtcdClientOptions.ofPlatform(followsMembers: true)
-    options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
-    settings.access.apply(to: &options, endpoints: settings.endpoints)
-    let store = try EtcdClient(endpoints: settings.endpoints, options: options)
     if flags.retire {
+        let store = try connect(await settings.store.choose(within: .seconds(10)), logger)
         if try await Analytics.retire(from: store) { exit(ServiceProcess.show("the cluster has no analytics now\n")) }
         StandardLog.print("megam-analytics: one still runs; stop it first, and wait 10 s if it was killed")
         exit(1)
     }
-    try await runUntilSignal(logger: logger) { try await serve(flags, settings, store, logger) }
+    try await runUntilSignal(logger: logger) {
+        try await settings.store.serve(logger: logger) { try await serve(flags, settings, $0, logger) }
+    }
     exit(0)
 } catch {
     switch Flags.exitCode(for: error) {

@@ -6,7 +6,7 @@ struct Flags: ParsableArguments {
     @Option(help: .init("The address to serve on. (default: \(Settings.defaultListen))", valueName: "host:port"))
     var listen: String?
 
-    @Option(help: .init("The store's members. (default: \(Settings.defaultEndpoints))", valueName: "host:port,…"))
+    @Option(help: .init("The store's members. (default: this machine's gulpd)", valueName: "host:port,…"))
     var endpoints: String?
 
     @Option(
@@ -23,6 +23,11 @@ struct Flags: ParsableArguments {
 
     @Option(help: .init("The certificate's key (PEM).", valueName: "file"))
     var keyFile: String?
+
+    @Option(
+        help: .init(
+            "Serves HTTPS with a certificate for these hosts from a secure cluster's authority.", valueName: "host,…"))
+    var clusterCertificate: [String] = []
 
     @Flag(help: "Serves plain HTTP beyond loopback, where others can read the passwords.")
     var insecureHTTP = false

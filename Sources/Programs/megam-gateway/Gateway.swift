@@ -4,18 +4,34 @@ import CAMP
 import EtcdClient
 import LaunchModel
 import LaunchRoutes
+import LocalCredentials
 import Logging
 import Page
 import REST
 import SearchRoutes
 
-/// Puts the gateway together. It starts also while the store or the database is unreachable.
-func assemble(_ settings: Settings, _ logger: Logger) async throws -> Parts {
-    var parts = Parts()
+/// Serves until the task is cancelled.
+func serve(_ settings: Settings, _ store: StoreChoice, _ logger: Logger) async throws {
     var options = EtcdClientOptions.followingMembers
     options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
-    try settings.storeAccess().apply(to: &options, endpoints: settings.endpoints)
-    let client = try EtcdClient(endpoints: settings.endpoints, options: options)
+    store.access.apply(to: &options, endpoints: store.endpoints)
+    let client = try EtcdClient(endpoints: store.endpoints, options: options)
+    guard !settings.certifiedHosts.isEmpty else {
+        return try await assemble(settings, client, logger).serve(settings, logger)
+    }
+    let certificate = try ClusterCertificate(hosts: settings.certifiedHosts, store: client, logger: logger)
+    defer { certificate.remove() }
+    let first = try await certificate.waitForFirst()
+    var secured = settings
+    secured.server.identity = (certificate.file, certificate.file)
+    var parts = try await assemble(secured, client, logger)
+    parts.tasks.append { await certificate.keepRenewing(first) }
+    try await parts.serve(secured, logger)
+}
+
+/// Puts the gateway together. It starts also while the store or the database is unreachable.
+private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logger) async throws -> Parts {
+    var parts = Parts()
 
     // People and their credentials.
     let accounts = try await settings.openAccounts(logger)

@@ -1,4 +1,5 @@
 import ArgumentParser
+import LocalCredentials
 import RESTServer
 import StandardLog
 
@@ -20,6 +21,9 @@ struct MegamGateway: AsyncParsableCommand {
         let settings = try Settings(flags)
         try settings.requireProtectedPasswords()
         let logger = StandardLog.logger(label: "megam-gateway", level: settings.logLevel)
-        try await runUntilSignal(logger: logger) { try await assemble(settings, logger).serve(settings, logger) }
+        let search = try settings.storeSearch()
+        try await runUntilSignal(logger: logger) {
+            try await search.serve(logger: logger) { try await serve(settings, $0, logger) }
+        }
     }
 }

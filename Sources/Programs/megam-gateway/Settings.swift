@@ -1,8 +1,10 @@
 import ArgumentParser
+import Certificates
 import EtcdClient
 import Foundation
 import GoValues
 import HostPort
+import LocalCredentials
 import Logging
 import REST
 import RESTServer
@@ -11,14 +13,16 @@ import StoreFlags
 /// The checked values of the flags, of their variables in the environment, or the defaults.
 struct Settings: Sendable {
     static let defaultListen = "127.0.0.1:9000"
-    static let defaultEndpoints = "127.0.0.1:2379"
     static let defaultDatabase = "megam-gateway.db"
 
     var server: RESTServer.Configuration
-    let endpoints: [EtcdEndpoint]
+    /// The hosts of `--cluster-certificate`; empty without it.
+    let certifiedHosts: [String]
     let database: String
     let pageDirectory: String?
     let logLevel: Logger.Level
+    /// Empty if none are named.
+    private let endpoints: [EtcdEndpoint]
     private let allowsPlainHTTP: Bool
     private let store: StoreFlags<EtcdctlNames>
 
@@ -38,9 +42,12 @@ struct Settings: Sendable {
         case (nil, nil): break
         default: throw ValidationError("give both --cert-file and --key-file, or neither")
         }
-        endpoints = try Given("endpoints", flags.endpoints).list(or: Self.defaultEndpoints, "HOST:PORT") {
-            try? EtcdEndpoint($0)
+        certifiedHosts = try Given("cluster-certificate", flags.clusterCertificate)
+            .list("host names or IP addresses, without ports or wildcards") { CertifiedHost($0)?.text }
+        if server.identity != nil, !certifiedHosts.isEmpty {
+            throw ValidationError("give either --cluster-certificate or --cert-file, not both")
         }
+        endpoints = try Given("endpoints", flags.endpoints).list("HOST:PORT") { try? EtcdEndpoint($0) }
         store = flags.store
         database = Given("database", flags.database).text ?? Self.defaultDatabase
         pageDirectory = Given("page-dir", flags.pageDir).text
@@ -51,23 +58,27 @@ struct Settings: Sendable {
     }
 
     /// Reads the TLS settings and the user for the store. The commands that use only the database do not need their files.
-    func storeAccess() throws -> EtcdAccess {
-        try store.access(environment: ProcessInfo.processInfo.environment, prefix: "MEGAM_GATEWAY_")
+    func storeSearch() throws -> StoreSearch {
+        let environment = ProcessInfo.processInfo.environment
+        return StoreSearch(
+            for: .gateway, endpoints: endpoints.isEmpty ? nil : endpoints,
+            access: try store.access(environment: environment, prefix: "MEGAM_GATEWAY_"), environment: environment)
     }
 
     /// The URL for links that are made without a request.
     var url: String {
         var address = server.listen
+        if let host = certifiedHosts.first { return server.publicURL ?? "https://\(HostAndPort(host: host, port: address.port))" }
         if ["0.0.0.0", "::"].contains(address.host) { address.host = ProcessInfo.processInfo.hostName }
         return server.publicURL ?? "\(server.scheme)://\(address)"
     }
 
     func requireProtectedPasswords() throws {
-        if server.listen.isLoopback || url.hasPrefix("https:") || allowsPlainHTTP { return }
+        if server.listen.isLoopback || url.hasPrefix("https:") || !certifiedHosts.isEmpty || allowsPlainHTTP { return }
         throw ValidationError(
             """
-            on \(server.listen) passwords would cross the network in plain HTTP; give --cert-file and --key-file, or \
-            --public-url https://… if a balancer does TLS, or --insecure-http
+            on \(server.listen) passwords would cross the network in plain HTTP; give --cert-file and --key-file, \
+            --cluster-certificate HOST in a secure cluster, --public-url https://… if a balancer does TLS, or --insecure-http
             """)
     }
 
@@ -102,8 +113,8 @@ private struct Given {
         try read(text ?? fallback, form, parse)
     }
 
-    func list<T>(or fallback: String? = nil, _ form: String, _ parse: (String) -> T?) throws -> [T] {
-        let items = (text ?? fallback)?.components(separatedBy: ",") ?? []
+    func list<T>(_ form: String, _ parse: (String) -> T?) throws -> [T] {
+        let items = text?.components(separatedBy: ",") ?? []
         return try items.map { try read($0.trimmingCharacters(in: .whitespaces), form, parse) }
     }
 

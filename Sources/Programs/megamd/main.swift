@@ -3,6 +3,7 @@ import Dispatch
 import Engine
 import EtcdClient
 import Foundation
+import LocalCredentials
 import Logging
 import MegamdFlags
 import PolicyManager
@@ -13,19 +14,48 @@ import StatusPages
     import Glibc
 #endif
 
-/// Runs the engine until a signal.
-func run(_ configuration: EngineConfiguration, _ level: Logger.Level, metricsAddress: EtcdEndpoint?) async -> Int32 {
-    let logger = StandardLog.logger(label: "megamd", level: level)
+/// The port of `--metrics-listen` cannot be opened.
+struct ListenFailure: Error, CustomStringConvertible {
+    let description: String
+}
+
+/// Runs the engine until the task is cancelled.
+func runEngine(_ configuration: EngineConfiguration, _ logger: Logger, metricsAddress: EtcdEndpoint?) async throws {
     let engine = Engine(configuration: configuration, logger: logger) { await PolicyManager.run($0, logger: logger) }
     if let address = metricsAddress {
         let pages = StatusPages(
             trouble: { engine.hasLease ? nil : "the store gives this engine no lease" }, metrics: engine.metrics)
         do { try await pages.listen(host: address.host, port: address.port) } catch {
-            StandardLog.print("megamd: --metrics-listen: cannot listen on \(address): \(error); choose another address")
-            return 1
+            throw ListenFailure(
+                description: "--metrics-listen: cannot listen on \(address): \(error); choose another address")
         }
     }
-    let running = Task { try await engine.run() }
+    logger.info(
+        "starting",
+        metadata: [
+            "name": "\(configuration.name)",
+            "endpoints": "\(configuration.endpoints.map(\.description).joined(separator: ","))",
+            "lease-ttl": "\(configuration.leaseTTL)",
+        ])
+    try await engine.run()
+}
+
+/// Runs the engine until a signal.
+func run(
+    _ given: EngineConfiguration, _ search: StoreSearch, _ level: Logger.Level, metricsAddress: EtcdEndpoint?
+) async -> Int32 {
+    let logger = StandardLog.logger(label: "megamd", level: level)
+    // The log's first line says that signals are handled, so the engine starts after the handlers.
+    let (handlers, handlersAreSet) = AsyncStream.makeStream(of: Void.self)
+    let running = Task {
+        for await _ in handlers {}
+        try await search.serve(logger: logger) { store in
+            var configuration = given
+            configuration.endpoints = store.endpoints
+            configuration.access = store.access
+            try await runEngine(configuration, logger, metricsAddress: metricsAddress)
+        }
+    }
     let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in
         // The default action would end the process before the source is told.
         signal(number, SIG_IGN)
@@ -38,13 +68,7 @@ func run(_ configuration: EngineConfiguration, _ level: Logger.Level, metricsAdd
         return source
     }
     defer { for source in signals { source.cancel() } }
-    logger.info(
-        "starting",
-        metadata: [
-            "name": "\(configuration.name)",
-            "endpoints": "\(configuration.endpoints.map(\.description).joined(separator: ","))",
-            "lease-ttl": "\(configuration.leaseTTL)",
-        ])
+    handlersAreSet.finish()
     do {
         try await running.value
         return 0
@@ -56,11 +80,13 @@ func run(_ configuration: EngineConfiguration, _ level: Logger.Level, metricsAdd
 
 ServiceProcess.prepare()
 let configuration: EngineConfiguration
+let search: StoreSearch
 let level: Logger.Level
 let metricsAddress: EtcdEndpoint?
 do {
     let command = try Megamd.parse()
     configuration = try command.engineConfiguration()
+    search = command.storeSearch(for: configuration)
     metricsAddress = try command.metricsAddress()
     level =
         switch command.logLevel {
@@ -76,4 +102,4 @@ do {
     StandardLog.print(text)
     exit(2)
 }
-exit(await run(configuration, level, metricsAddress: metricsAddress))
+exit(await run(configuration, search, level, metricsAddress: metricsAddress))

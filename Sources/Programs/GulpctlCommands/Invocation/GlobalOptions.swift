@@ -1,6 +1,7 @@
 import EtcdClient
 import Foundation
 import GoValues
+import LocalCredentials
 
 /// The flags that every command takes, from the command line or from the environment.
 ///
@@ -23,6 +24,10 @@ struct GlobalOptions: Sendable {
     /// How long a server may be silent, and how long it may then take to say that it lives.
     var keepaliveTime: Duration
     var keepaliveTimeout: Duration
+    /// The endpoints that a flag or a variable names.
+    private var namedEndpoints: [String]?
+    /// This machine's credentials, or the reason why the command cannot use them.
+    private(set) var localStore: Result<StoreChoice, CredentialsProblem>?
     /// Flags that were set and ask for what is not served.
     private var refused: [String] = []
     /// The flags' texts as the command line and the environment set them, for `--debug` to show.
@@ -77,6 +82,8 @@ struct GlobalOptions: Sendable {
             if case .duration(let value)? = values[name] { value } else { .zero }
         }
         if case .list(let list)? = values["endpoints"] { endpoints = list }
+        let variables = ["GULPCTL_ENDPOINTS", "ETCDCTL_ENDPOINTS"].compactMap { environment[$0] }
+        if parsed.isGiven("endpoints") || variables.contains(where: { !$0.isEmpty }) { namedEndpoints = endpoints }
         dialTimeout = duration("dial-timeout")
         commandTimeout = duration("command-timeout")
         writeOut = text("write-out")
@@ -94,13 +101,32 @@ struct GlobalOptions: Sendable {
         }
     }
 
-    /// Reads the flags of TLS and logins, and asks for a missing password.
+    /// Looks for this machine's credentials, as they are now. Mistakes in the flags are reported when a command connects.
+    mutating func findLocalStore() async {
+        let named = namedEndpoints.map { (try? Endpoint.list($0).map(\.address)) ?? [] }
+        guard named != [], let given = try? givenAccess(askPassword: { "" }) else { return }
+        let search = StoreSearch(for: .admin, endpoints: named, access: given, environment: accessVariables)
+        do {
+            let choice = try await search.choose(within: commandTimeout)
+            localStore = .success(choice)
+            if choice.isLocal { endpoints = choice.endpoints.map(\.url) }
+        } catch { localStore = .failure(error) }
+    }
+
+    /// Reads the flags of TLS and logins, asks for a missing password, and adds this machine's credentials.
     func access(_ console: any Console) throws(CommandFailure) -> EtcdAccess {
+        if case .failure(let problem) = localStore { throw CommandFailure("\(problem)", .badConnection) }
         let prompt = accessPrefix.isEmpty ? "Password: " : "Destination Password: "
+        var access = try givenAccess { PasswordPrompt.login(prompt, console) }
+        if case .success(let choice) = localStore, choice.isLocal { access.tls = choice.access.tls }
+        return access
+    }
+
+    private func givenAccess(askPassword: @escaping () -> String?) throws(CommandFailure) -> EtcdAccess {
         do {
             return try EtcdAccess(
                 flags: accessFlags, spelling: { "--\(accessPrefix)\($0.rawValue)" }, environment: accessVariables,
-                prefixes: ["GULPCTL_", "ETCDCTL_"], askPassword: { PasswordPrompt.login(prompt, console) })
+                prefixes: ["GULPCTL_", "ETCDCTL_"], askPassword: askPassword)
         } catch { throw CommandFailure(error.message, .badArguments) }
     }
 
@@ -120,6 +146,7 @@ struct GlobalOptions: Sendable {
         options.endpoints = [endpoint]
         options.accessFlags = Self.accessFlags(parsed, prefix: prefix)
         options.accessVariables = [:]
+        options.localStore = nil
         options.accessPrefix = prefix
         return options
     }

@@ -3,7 +3,8 @@ import GatewayClient
 
 /// The place that a command speaks to.
 enum Destination {
-    case store(endpoints: [String])
+    /// The endpoints are nil for the store on this host.
+    case store(endpoints: [String]?)
     case gateway(GatewayClient)
 
     /// Takes the first of `--endpoints`, `MEGAM_ENDPOINTS`, `MEGAM_GATEWAY`, the saved login and the store on this host.
@@ -16,7 +17,7 @@ enum Destination {
         var saved = named != nil && key != nil ? nil : try LoginFile(environment)?.read()
         guard let url = named ?? saved?.gateway else {
             if key != nil { throw CommandFailure(.usage, "MEGAM_KEY is set without a gateway; set MEGAM_GATEWAY too") }
-            self = .store(endpoints: ["127.0.0.1:2379"])
+            self = .store(endpoints: nil)
             return
         }
         let address = try GatewayAddress(url, from: named == nil ? "the saved login" : "MEGAM_GATEWAY")

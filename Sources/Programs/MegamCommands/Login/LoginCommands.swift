@@ -130,7 +130,7 @@ struct WhoamiCommand: StoreCommand {
     func run(in session: Session) async throws {
         switch session.destination {
         case .store(let endpoints):
-            let (user, store) = (Session.caller, endpoints.joined(separator: ","))
+            let (user, store) = (Session.caller, (endpoints ?? []).joined(separator: ","))
             try session.print(["user": user, "endpoints": store]) { "\(user) (unverified) at the store \(store)\n" }
         case .gateway(let gateway):
             let identity = try await Identity(at: gateway)
