@@ -78,6 +78,7 @@ struct RemoteCluster: Cluster {
         var list = NodeList(Inventory())
         (list.nodes, list.brake, list.refusals) = (page.items, page.brake, page.refusals)
         list.store = page.store
+        list.security = page.security
         return list
     }
 

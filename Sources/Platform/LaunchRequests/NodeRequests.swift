@@ -19,16 +19,18 @@ public struct NodePage: Codable, Sendable {
     public var brake: EngineStatus.Brake?
     public var refusals: [String: NodeRefusal]
     public var store: VoterStatus?
+    public var security: ClusterSecurity?
 
     public init(
         items: [NodeList.Node], next: String? = nil, brake: EngineStatus.Brake? = nil, refusals: [String: NodeRefusal],
-        store: VoterStatus? = nil
+        store: VoterStatus? = nil, security: ClusterSecurity? = nil
     ) {
         self.items = items
         self.next = next
         self.brake = brake
         self.refusals = refusals
         self.store = store
+        self.security = security
     }
 }
 

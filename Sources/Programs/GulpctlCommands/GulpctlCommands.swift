@@ -76,7 +76,8 @@ package enum Gulpctl {
 
     /// These must not wait for this machine's credentials.
     private static let commandsWithoutStore = [
-        "discovery new", "discovery show", "version", "completion", "check data", "snapshot restore", "snapshot status", "snapshot import",
+        "discovery new", "discovery show", "version", "completion", "check data", "snapshot restore", "snapshot status",
+        "snapshot import",
     ]
 
     private static func dispatch(

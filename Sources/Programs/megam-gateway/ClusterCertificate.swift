@@ -40,7 +40,9 @@ struct ClusterCertificate: Sendable {
             } catch let refusal as TrustRefusal where !refusal.isTransient {
                 throw Failure(description: "--cluster-certificate: \(refusal)")
             } catch  where error is EtcdError || error is TrustRefusal {
-                if !hasWarned { logger.warning("waiting for a certificate for HTTPS", metadata: ["reason": "\(error)"]) }
+                if !hasWarned {
+                    logger.warning("waiting for a certificate for HTTPS", metadata: ["reason": "\(error)"])
+                }
                 hasWarned = true
             }
             try await Task.sleep(for: .seconds(1))
@@ -59,7 +61,9 @@ struct ClusterCertificate: Sendable {
                 held = try await renew()
                 hasWarned = false
             } catch {
-                if !hasWarned { logger.warning("cannot renew the certificate for HTTPS", metadata: ["error": "\(error)"]) }
+                if !hasWarned {
+                    logger.warning("cannot renew the certificate for HTTPS", metadata: ["error": "\(error)"])
+                }
                 hasWarned = true
             }
         }
@@ -76,8 +80,10 @@ struct ClusterCertificate: Sendable {
     /// Makes the folder, also after a cleaner of temporary files has removed it. Another user's folder is refused.
     private func makeFolder() throws {
         var status = stat()
-        guard mkdir(folder, 0o700) == 0 || errno == EEXIST, lstat(folder, &status) == 0, status.st_uid == geteuid() else {
-            throw Failure(description: "--cluster-certificate: cannot make \(folder); name a writable directory by TMPDIR")
+        guard mkdir(folder, 0o700) == 0 || errno == EEXIST, lstat(folder, &status) == 0, status.st_uid == geteuid()
+        else {
+            throw Failure(
+                description: "--cluster-certificate: cannot make \(folder); name a writable directory by TMPDIR")
         }
     }
 }

@@ -68,7 +68,9 @@ struct Settings: Sendable {
     /// The URL for links that are made without a request.
     var url: String {
         var address = server.listen
-        if let host = certifiedHosts.first { return server.publicURL ?? "https://\(HostAndPort(host: host, port: address.port))" }
+        if let host = certifiedHosts.first {
+            return server.publicURL ?? "https://\(HostAndPort(host: host, port: address.port))"
+        }
         if ["0.0.0.0", "::"].contains(address.host) { address.host = ProcessInfo.processInfo.hostName }
         return server.publicURL ?? "\(server.scheme)://\(address)"
     }

@@ -64,7 +64,9 @@ extension LaunchStore {
     }
 
     /// Deletes the record and the drain of a node that is down. The records of its volumes stay.
+    /// In a secure cluster it also revokes the machine.
     public func forget(node: String) async throws {
+        if try await isAdmitted(node) { return try await forgetAdmitted(node) }
         let result = try await client.change(
             Transaction.if(.exists(Keys.node(node)), .isAbsent(Keys.alive(node)))
                 .then(.delete(.key(Keys.node(node))), .delete(.key(Keys.drain(node))))

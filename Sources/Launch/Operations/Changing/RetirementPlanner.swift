@@ -26,6 +26,8 @@ struct RetirementPlanner {
     let records: RepairRecords.Contents
     let members: [ClusterMember]
     let abandonsVolumes: Bool
+    /// Whether the authority of a secure cluster has a record of the machine. It may have no other.
+    var isAdmitted = false
 
     var member: ClusterMember? { members.first { $0.name == node } }
 
@@ -55,7 +57,7 @@ struct RetirementPlanner {
         let record = inventory.nodes[node]?.value
         let retirement = records.exclusions.retired[node]
         let isProxy = records.standbys.contains { $0.name == node } || records.exclusions.demoted[node] != nil
-        if member == nil, !isProxy, retirement == nil { try inventory.requireNode(node) }
+        if member == nil, !isProxy, retirement == nil, !isAdmitted { try inventory.requireNode(node) }
         if record != nil || retirement == nil { try checkVolumes() }
         if member?.isLearner == false, members.count(where: { !$0.isLearner }) == 1, !hasSuccessor {
             throw OperationError(

@@ -29,6 +29,7 @@ public struct Retiring: Codable, Sendable {
 
 extension LaunchStore {
     /// Takes a machine's retirement as far as it can go without waiting. Call it again until the stage is `retired`.
+    /// In a secure cluster the machine is then revoked.
     ///
     /// - Parameter abandonsVolumes: the person's word that unused volumes may stay behind on the machine.
     public func retire(node: String, abandonsVolumes: Bool) async throws -> Retiring {
@@ -40,7 +41,7 @@ extension LaunchStore {
             let records = try await RepairRecords(client).read()
             let planner = RetirementPlanner(
                 node: node, inventory: inventory, records: records, members: try await client.members(),
-                abandonsVolumes: abandonsVolumes)
+                abandonsVolumes: abandonsVolumes, isAdmitted: try await isAdmitted(node))
             switch try planner.nextStep() {
             case .drain: _ = try await drain(node)
             case .mark: try await markRetired(planner)
@@ -96,6 +97,8 @@ extension LaunchStore {
         var staying: [Draining.Stay] = []
         if stage == .draining { staying = try await foresee(drainOf: planner.node, planner.inventory).1 }
         if stage == .retired { try await RepairRecords(client).revokeOffers(of: planner.node) }
+        // This comes last: the machine needs its identity to hand over its instances and its seat, and the caller may run on it.
+        if stage == .retired, planner.isAdmitted { try await revoke(planner.node) }
         return Retiring(
             node: planner.node, stage: stage, instances: planner.instances, staying: staying,
             abandonedVolumes: planner.volumes.map(\.directory),

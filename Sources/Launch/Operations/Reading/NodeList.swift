@@ -23,6 +23,8 @@ public struct NodeList: Codable, Sendable {
     public var refusals: [String: NodeRefusal]
     /// The store's voters and their self-repair; nil if they were not read.
     public var store: VoterStatus?
+    /// Nil if the caller may not read it.
+    public var security: ClusterSecurity?
 
     /// Adds the store's status, and gives each node its role in it.
     public mutating func include(_ status: VoterStatus) {
@@ -40,6 +42,7 @@ extension LaunchStore {
         ]
         var list = NodeList(try await inventory(ranges))
         list.include(try await VoterStatus(reading: client))
+        list.security = try? await ClusterSecurity(reading: client)
         return list
     }
 }

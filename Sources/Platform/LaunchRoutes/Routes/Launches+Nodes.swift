@@ -25,7 +25,9 @@ extension Launches {
             .json(.get, one, "Shows a node, and your instances on it.", parameters: [Self.node], handler: showNode),
             .json(.post, "\(one)/drain", "Drains a node.", access: .admin, parameters: [Self.node], handler: drain),
             order(.delete, "\(one)/drain", "Ends the drain of a node.") { try await $0.endDrain(of: $1) },
-            order(.delete, one, "Forgets a node that is permanently down.") { try await $0.forget(node: $1) },
+            order(.delete, one, "Forgets a node that is permanently down. A secure cluster revokes it.") {
+                try await $0.forget(node: $1)
+            },
             order(.post, "\(one)/adopt", "Adopts a node of another cluster, or takes a retired one back.") {
                 try await $0.adopt(node: $1)
             },
@@ -54,7 +56,7 @@ extension Launches {
         // A refusal tells of another cluster's data, and only an admin can act on it.
         return NodePage(
             items: page.items, next: page.next, brake: list.brake, refusals: call.caller.isAdmin ? list.refusals : [:],
-            store: list.store)
+            store: list.store, security: try? await ClusterSecurity(reading: client))
     }
 
     private func showNode(_ call: Call) async throws -> NodeDetail {

@@ -20,7 +20,7 @@ struct NodesListCommand: StoreCommand {
     func run(in session: Session) async throws {
         let list = try await session.cluster.nodes()
         try session.print(list) {
-            var table = Table("NAME", "STATE", "ZONE", "ADDRESS", "CORES", "MEMORY", "INSTANCES", "STORE")
+            var table = Table("NAME", "STATE", "ZONE", "ADDRESS", "CORES", "MEMORY", "INSTANCES", "STORE", "ADMITTED")
             for node in list.nodes {
                 let (used, capacity) = (node.used, node.record.capacity)
                 let state = (node.up ? "up" : "down") + (node.drain == nil ? "" : ",drained")
@@ -28,10 +28,15 @@ struct NodesListCommand: StoreCommand {
                     node.record.name, state, node.record.zone ?? "-", node.record.address,
                     "\(Words.cores(used.millicores))/\(Words.cores(capacity.millicores))",
                     "\(Words.bytes(used.memoryBytes))/\(Words.bytes(capacity.memoryBytes))", "\(node.instances)",
-                    node.storeRole?.rawValue ?? "-")
+                    node.storeRole?.rawValue ?? "-", list.security?.admitted[node.record.name]?.rawValue ?? "-")
             }
             if list.nodes.allSatisfy({ $0.storeRole == nil }) { table.remove(column: "STORE") }
+            if list.security?.admitted.isEmpty != false { table.remove(column: "ADMITTED") }
             return table.text(within: session.console.width)
+        }
+        // Scripts of open clusters take any line on standard error for a warning.
+        if let state = list.security?.state, session.format == .table, state != .open || session.console.isTerminal {
+            session.console.complain(state.note)
         }
         for note in list.store?.notes ?? [] { session.console.complain(printable(note)) }
         for (node, refusal) in list.refusals.sorted(by: { $0.key < $1.key }) {
@@ -49,7 +54,12 @@ struct NodesListCommand: StoreCommand {
 struct NodesForgetCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "forget", abstract: "Forget a node that is permanently down.",
-        discussion: "Its record goes, so that nobody waits for it any longer.\n\n\(CommandStatus.help)")
+        discussion: """
+            Its record goes, so that nobody waits for it any longer. A secure cluster also revokes the machine, which \
+            can then return only with a new data directory and a join URL.
+
+            \(CommandStatus.help)
+            """)
 
     @Argument(help: "The node.")
     var name: String
@@ -79,6 +89,16 @@ struct NodesAdoptCommand: StoreCommand {
     func run(in session: Session) async throws {
         try await session.cluster.adopt(node: name)
         session.tell { try session.print(["node": name]) { "adopted \(name)\n" } }
+    }
+}
+
+extension ClusterSecurity.State {
+    fileprivate var note: String {
+        switch self {
+        case .open: "the cluster is open; gulpctl secure gives every machine and component an identity"
+        case .securing: "the cluster is being secured; gulpctl secure goes on with it"
+        case .secure: "the cluster is secure"
+        }
     }
 }
 

@@ -9,7 +9,8 @@ struct NodesRetireCommand: StoreCommand {
         discussion: """
             It is drained, a proxy takes its seat in the store if there is one, and it is forgotten. Nothing on its \
             disk is deleted. The command waits until all is done; if it is interrupted, repeat it. \
-            "megam nodes adopt" takes the machine back.
+            "megam nodes adopt" takes the machine back. A secure cluster revokes it in the last step; it then needs a new \
+            data directory and a join URL first.
 
             \(CommandStatus.help)
             """)
