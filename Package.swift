@@ -268,6 +268,8 @@ addWing(
             name: "LocalCredentialsTests",
             dependencies: ["Certificates", "EtcdClient", "LocalCredentials", "Trust", logging]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
+        .target(name: "Securing", dependencies: ["Certificates", "EtcdClient", "Trust"]),
+        .testTarget(name: "SecuringTests", dependencies: ["Certificates", "Securing", "SeededRandom", "Trust"]),
         .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
@@ -507,7 +509,7 @@ addWing(
             name: "MemberProcess",
             dependencies: [
                 "Trust", "Snapshots", "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog",
-                "Storage",
+                "Storage", "AtomicFiles", "Securing",
                 "CSystemd", logging,
             ]),
         .executableTarget(name: "gulp-guard", dependencies: ["Guard"], linkerSettings: staticSwift),
@@ -515,7 +517,7 @@ addWing(
             name: "megamd",
             dependencies: [
                 "Engine", "LocalCredentials", "MegamdFlags", "PolicyManager", "StandardLog", "StatusPages",
-                argumentParser,
+                "Securing", argumentParser,
             ],
             linkerSettings: staticSwift),
         .target(
@@ -555,7 +557,7 @@ addWing(
                 "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC", "GoValues", "GulpdFlags", "MemberIdentity",
                 "Raft",
                 "Release", "Replica", "Snapshots", "Storage", "Voters", "WebClient", "AtomicFiles", "Certificates",
-                "TextFile", "TimeText", "Trust", "LocalCredentials",
+                "TextFile", "TimeText", "Trust", "LocalCredentials", "LaunchModel", "Sealing", "Securing",
             ] + nio),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),

@@ -12,16 +12,21 @@ extension Member {
         _ server: RPCServer, for configuration: MemberConfiguration, tls: TLSServer?
     ) async throws -> [SocketAddress] {
         let role: ListenerRole = configuration.listenClientHTTPURLs.isEmpty ? .all : .grpc
-        let addresses = try await listen(server, configuration.listenClientURLs, tls: tls, role: role)
-        _ = try await listen(server, configuration.listenClientHTTPURLs, tls: tls, role: .http)
+        let isOpen = configuration.trust.map { $0.stage < .closed } ?? false
+        let addresses = try await listen(
+            server, configuration.listenClientURLs, tls: tls, role: role, acceptsPlainToo: isOpen)
+        _ = try await listen(server, configuration.listenClientHTTPURLs, tls: tls, role: .http, acceptsPlainToo: isOpen)
         _ = try await listen(server, configuration.listenMetricsURLs, tls: tls, role: .status)
         return addresses
     }
 
     /// Listens on each URL. An address that is listed with and without TLS gets one listener, which serves both.
-    /// - Parameter tls: serves the https and unixs URLs.
+    /// - Parameters:
+    ///   - tls: serves the https and unixs URLs.
+    ///   - acceptsPlainToo: whether those also serve plain connections, as they do while a cluster becomes secure.
     package static func listen(
-        _ server: RPCServer, _ urls: [MemberURL], tls: TLSServer? = nil, role: ListenerRole = .all
+        _ server: RPCServer, _ urls: [MemberURL], tls: TLSServer? = nil, role: ListenerRole = .all,
+        acceptsPlainToo: Bool = false
     ) async throws -> [SocketAddress] {
         var addresses: [SocketAddress] = []
         for (index, url) in urls.enumerated() {
@@ -33,7 +38,7 @@ extension Member {
             var security = RPCSecurity.plain
             if url.scheme.isSecure || twin != nil {
                 guard let tls else { throw MemberError.listen(url: url.text, reason: "no certificate is given") }
-                security = twin == nil ? .tls(tls) : .both(tls)
+                security = twin == nil && !acceptsPlainToo ? .tls(tls) : .both(tls)
             }
             do {
                 if url.scheme.isLocalSocket {

@@ -29,6 +29,16 @@ package struct DataDirectory: Sendable {
         try Files.replace(notePath, with: bytes)
     }
 
+    /// Makes the member's next start erase all entries from the log's files that its state has applied.
+    package func orderErasingOfLog() throws { try Files.replace(places.eraseOrder, with: []) }
+
+    package var isLogToBeErased: Bool { Files.exists(places.eraseOrder) }
+
+    /// The folders with the data of former members.
+    package var setAsidePaths: [String] {
+        [path, walDirectory].compactMap { $0.map { $0 + "/set-aside" } }.filter(Files.exists)
+    }
+
     package var earlierClusterPath: String { path + "/earlier-cluster" }
 
     /// Returns the peer URLs that were noted for this cluster; nil if there is no such note.

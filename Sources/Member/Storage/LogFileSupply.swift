@@ -89,6 +89,19 @@ final class LogFileSupply: Sendable {
         }
     }
 
+    /// Removes the file that is ready, and those that were taken back.
+    func removeSpareFiles() throws {
+        try next.withLock { next in
+            if next.file.take() != nil { try Files.remove(path(next.number)) }
+            while let oldest = returned.withLock({ $0.isEmpty ? nil : $0.removeFirst() }) {
+                try Files.remove(oldest.path)
+                // The names that a crash leaves must have no gap.
+                try Files.sync(directory)
+            }
+            try Files.sync(directory)
+        }
+    }
+
     private func makeReady(_ number: UInt64, isFilled: Bool) throws -> LogFile {
         let header = LogSegment.Header(number: number, salt: LogSalt(0), predecessor: RecordMark()).encoded
         let used = returned.withLock { $0.isEmpty ? nil : $0.removeFirst() }

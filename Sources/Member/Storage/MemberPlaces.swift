@@ -13,6 +13,8 @@ struct MemberPlaces {
     var member: String { dataDirectory + "/member" }
     var identity: String { member + "/identity" }
     var lock: String { member + "/lock" }
+    /// While this file exists, an opening erases the log's applied entries.
+    var eraseOrder: String { member + "/erase-log" }
     var states: String { member + "/state" }
 
     /// etcd's layout begins with the same name. A member's own `--wal-dir` may be `member/wal` too.

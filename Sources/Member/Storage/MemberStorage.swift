@@ -130,6 +130,12 @@ public final class MemberStorage: Sendable {
         // From here on a failure leaves the state's copy, and the next opening begins with it.
         recovered.notices = try log.begin() + opening.finish() + recovered.notices
         try states.removeLeftovers()
+        if Files.exists(places.eraseOrder) {
+            recovered.entries.removeAll { $0.index <= applied.index }
+            recovered.base = (applied.index, applied.term)
+            try log.erase(upTo: applied.index, keeping: recovered.entries)
+            try Files.remove(places.eraseOrder)
+        }
         // Last, when all that it speaks of is there to stay.
         let identity = stored ?? newIdentity
         if stored == nil {

@@ -93,6 +93,14 @@ public final class RaftLog: Sendable {
         }
     }
 
+    /// Forgets the entries up to `index`, and deletes every file that has held one. The state must have them durably.
+    /// Call it before the first append.
+    ///
+    /// - Parameter later: all entries after `index`, which move to a new file.
+    func erase(upTo index: LogIndex, keeping later: [Entry]) throws {
+        try contents.withLock { try $0.erase(upTo: index, keeping: later) }
+    }
+
     /// Stores a note about whose log this is, durably.
     public func setMetadata(_ metadata: [UInt8]) throws {
         try contents.withLock {
@@ -215,6 +223,19 @@ private struct Contents {
         try write(LogRecord(base: LogRecord.Position(index: index, term: outline.term(at: index))))
         try noteWitness()
         letGo()
+    }
+
+    mutating func erase(upTo index: LogIndex, keeping later: [Entry]) throws {
+        // A file that is used again keeps its old bytes, so the next one must be made anew.
+        try supply.removeSpareFiles()
+        try beginFile(withRoomFor: 0)
+        // This must be one record, because an append replaces all entries after its first.
+        try append(hardState: nil, entries: later)
+        try truncatePrefix(upTo: index)
+        try noteWitness()
+        letGo()
+        try supply.removeSpareFiles()
+        try Files.remove(files.damaged)
     }
 
     /// One record, durable when this returns. After a failure all others fail, too.

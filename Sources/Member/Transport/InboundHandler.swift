@@ -44,6 +44,7 @@ final class InboundHandler: ChannelDuplexHandler {
 
     private func awaitHello(_ context: ChannelHandlerContext) {
         let context = NIOLoopBound(context, eventLoop: context.eventLoop)
+        timeout?.cancel()
         timeout = context.value.eventLoop.assumeIsolated().scheduleTask(in: transport.options.connectTimeout) {
             context.value.close(promise: nil)
         }

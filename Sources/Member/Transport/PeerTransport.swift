@@ -103,6 +103,8 @@ public final class PeerTransport: Sendable {
         public var dialsOnlyTLS = false
         /// Accepts only TLS, also on an address that does not ask for it.
         public var acceptsOnlyTLS = false
+        /// Also accepts plain connections where it accepts TLS, while a cluster goes over to TLS.
+        package var acceptsPlainToo = false
         /// Lets a test add handlers to a dialled connection, below everything else.
         var prepareDialled: (@Sendable (Channel) throws -> Void)?
         public init() {}
@@ -164,10 +166,11 @@ public final class PeerTransport: Sendable {
             )
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let insert = tls == nil ? self.registry.insert : self.registry.insertStranger
+                    let isSecure = tls != nil && !self.options.acceptsPlainToo
+                    let insert = isSecure ? self.registry.insertStranger : self.registry.insert
                     guard insert(channel, self.options.maxConnections) else { throw ChannelError.ioOnClosedChannel }
-                    try tls?.secure(channel)
-                    try channel.pipeline.syncOperations.addHandler(InboundHandler(self, isSecure: tls != nil))
+                    if isSecure { try tls?.secure(channel) } else { try tls?.secureIfAsked(channel) }
+                    try channel.pipeline.syncOperations.addHandler(InboundHandler(self, isSecure: isSecure))
                 }
             }
         switch address {

@@ -13,29 +13,7 @@ public enum RPCSecurity: Sendable {
         switch self {
         case .plain: break
         case .tls(let server): try server.secure(channel, offersHTTP2: true)
-        case .both(let server): try channel.pipeline.syncOperations.addHandler(SchemeDetector(server))
+        case .both(let server): try server.secureIfAsked(channel, offersHTTP2: true)
         }
-    }
-}
-
-/// Puts TLS in its own place if the connection begins with a handshake, and goes.
-private final class SchemeDetector: ChannelInboundHandler, RemovableChannelHandler {
-    typealias InboundIn = ByteBuffer
-
-    private let server: TLSServer
-
-    init(_ server: TLSServer) { self.server = server }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard let first = unwrapInboundIn(data).readableBytesView.first else { return }
-        do {
-            if first == TLSServer.firstByte {
-                try server.secure(context.channel, offersHTTP2: true, position: .after(self))
-            }
-        } catch {
-            return context.close(promise: nil)
-        }
-        context.fireChannelRead(data)
-        context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
     }
 }

@@ -43,6 +43,7 @@ extension MemberConfiguration {
             options.tlsClient = try TLSClient(trust.clientSettings(expecting: .voters), logger: logger)
             options.dialsOnlyTLS = trust.stage >= .encrypted
             options.acceptsOnlyTLS = trust.stage >= .closed
+            options.acceptsPlainToo = !options.acceptsOnlyTLS
             return options
         }
         // A member without peer TLS never sets OpenSSL up.
