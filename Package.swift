@@ -181,10 +181,11 @@ addWing(
         .target(name: "MemberIdentity", dependencies: ["Digests", "HostPort", "Raft"]),
         .target(name: "Logins", dependencies: ["CCrypt", "COpenSSL", "Digests"], swiftSettings: hot),
         .testTarget(name: "LoginsTests", dependencies: ["Logins"]),
-        .target(name: "DiscoveryProtocol", dependencies: ["MemberIdentity"]),
+        .target(name: "DiscoveryProtocol", dependencies: ["Certificates", "MemberIdentity", "Raft"]),
         .target(
             name: "DiscoveryClient",
             dependencies: [
+                "Certificates", "Trust",
                 "EtcdClient", "GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "GRPC", "MemberRuntime", "Retry",
                 "ServiceRecords",
                 "TLS", "Transport", "WebClient", logging,
@@ -219,7 +220,9 @@ addWing(
         .testTarget(name: "StateTransferTests", dependencies: ["StateTransfer"]),
         .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime", "SeededRandom"] + nio),
-        .testTarget(name: "DiscoveryClientTests", dependencies: ["DiscoveryClient", "SeededRandom"]),
+        .testTarget(
+            name: "DiscoveryClientTests",
+            dependencies: ["Certificates", "DiscoveryClient", "DiscoveryProtocol", "SeededRandom"]),
         .testTarget(name: "MemberIdentityTests", dependencies: ["MemberIdentity"]),
         .testTarget(name: "GulpdFlagsTests", dependencies: ["GulpdFlags", "HostPort", "StandardLog", "TLS"]),
     ])
@@ -508,6 +511,7 @@ addWing(
         .target(
             name: "MemberProcess",
             dependencies: [
+                "Certificates", "DiscoveryProtocol", "EtcdClient", "LocalCredentials", "Retry", "TrustService",
                 "Trust", "Snapshots", "Autopilot", "GulpdFlags", "Proxy", "DiscoveryClient", "Server", "StandardLog",
                 "Storage", "AtomicFiles", "Securing",
                 "CSystemd", logging,

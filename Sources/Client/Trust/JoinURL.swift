@@ -40,7 +40,20 @@ package struct JoinURL: Hashable, Sendable, CustomStringConvertible {
 
     /// Whether a text is meant as such a URL, also a damaged one. It must then never be used as an open cluster's.
     package static func isMeant(by text: String) -> Bool {
-        text.utf8.contains(UInt8(ascii: "#")) || text.hasPrefix(membersScheme)
+        text.utf8.contains(UInt8(ascii: "#")) || text.hasPrefix(membersScheme) || hidingSecrets(in: text) != text
+    }
+
+    /// Returns a message without the secrets of such URLs, which a person may have given to the wrong flag.
+    package static func hidingSecrets(in text: String) -> String {
+        Machine.Role.allCases.reduce(text) { text, role in
+            let start = role.rawValue + "."
+            let parts = text.components(separatedBy: start)
+            let rest = parts.dropFirst().map { part in
+                let digits = part.prefix(while: \.isHexDigit)
+                return digits.count < 24 ? part : "…" + part[digits.endIndex...]
+            }
+            return (parts.prefix(1) + rest).joined(separator: start)
+        }
     }
 
     /// The error never quotes the text.

@@ -29,6 +29,8 @@ package final class MachineTrust: Sendable {
         package var discoveryURL: String?
         /// The name of each founder, by the fingerprint of its key.
         package var founders: [String: String]
+        /// The founders with their peer URLs, as `--initial-cluster` lists them.
+        package var initialCluster: String?
 
         package init(secret: SecretKey, discoveryURL: String?, founders: [String: String]) {
             self.secret = secret

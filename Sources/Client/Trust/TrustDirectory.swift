@@ -48,6 +48,12 @@ package struct TrustDirectory: Hashable, Sendable {
         return key
     }
 
+    /// Undoes an admission that nothing has used yet. The key stays, so the machine can ask again under its name.
+    package func forgetAdmission() throws {
+        try FileManager.default.removeItem(atPath: membershipFile)
+        try AtomicFile.syncFolder(of: membershipFile)
+    }
+
     /// Returns nil if the file does not exist.
     func value<Value: Decodable>(_ type: Value.Type = Value.self, in file: String) throws -> Value? {
         guard let bytes = try bytes(of: file) else { return nil }

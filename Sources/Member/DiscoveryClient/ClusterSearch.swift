@@ -2,6 +2,7 @@ import GulpdFlags
 import Logging
 import MemberIdentity
 import TLS
+import Trust
 
 /// Finds the cluster by the discovery flags, and keeps the service informed afterwards.
 public enum ClusterSearch {
@@ -26,11 +27,14 @@ public enum ClusterSearch {
     /// The leader calls it when it begins to lead and when the members change. It writes only a change, and does nothing without v2 or v3 discovery.
     /// - Throws: ``DiscoveryError``, also after five attempts at a service that is unreachable; `CancellationError`.
     public static func announce(
-        peerURLs: [String], of cluster: ClusterID, _ configuration: MemberConfiguration, logger: Logger
+        peerURLs: [String], clientURLs: [String] = [], of cluster: ClusterID, _ configuration: MemberConfiguration,
+        logger: Logger
     ) async throws {
         guard !peerURLs.isEmpty else { return }
         try await leavingOnCancellation {
-            _ = try await withRendezvous(configuration, logger) { try await $0.announce(peerURLs, of: cluster) }
+            _ = try await withRendezvous(configuration, logger) {
+                try await $0.announce(peerURLs, clientURLs: clientURLs, of: cluster)
+            }
         }
     }
 
@@ -41,6 +45,35 @@ public enum ClusterSearch {
     {
         try await leavingOnCancellation {
             try await withRendezvous(configuration, logger) { try await $0.peerURLs(moved: moved) } ?? []
+        }
+    }
+
+    /// Asks the service once where a secure cluster serves clients. Returns nothing without v2 or v3 discovery.
+    package static func clientURLs(_ configuration: MemberConfiguration, logger: Logger) async throws -> [String] {
+        try await leavingOnCancellation {
+            try await withRendezvous(configuration, logger) { try await $0.clientURLs(in: $0.readContent()) } ?? []
+        }
+    }
+
+    /// Looks once for the authority of the join URL's cluster. It registers a founder, and may wait for the others.
+    ///
+    /// - Parameters:
+    ///   - keyID: the fingerprint of this machine's key; nil if it must not found a cluster.
+    ///   - known: the founders that the last look has reported.
+    package static func seekAuthority(
+        _ configuration: MemberConfiguration, asFounderWith keyID: String?, known: [String]?, logger: Logger
+    ) async throws -> AuthoritySearch {
+        do {
+            guard let keyID, let url = configuration.discovery.joinURL, case .founders(let size) = url.anchor else {
+                return .ask(clientURLs: try await clientURLs(configuration, logger: logger))
+            }
+            return try await leavingOnCancellation {
+                try await withRendezvous(configuration, logger) {
+                    try await $0.seekAuthority(asFounderWith: keyID, secret: url.secret, size: size, known: known)
+                } ?? .ask(clientURLs: [])
+            }
+        } catch let away as ServiceAway {
+            return .serviceAway(reason: away.reason)
         }
     }
 

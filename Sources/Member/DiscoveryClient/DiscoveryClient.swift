@@ -3,7 +3,7 @@
 /// ```
 ///   ClusterSearch ─┬─► Rendezvous ─► Registry ─┬─► URLRegistry     --discovery (etcd's v2 protocol)
 ///                  │       │                   └─► StoreRegistry   --discovery-token (v3)
-///                  │     Roster: decides, without I/O
+///                  │     Roster, SecureRoster: decide, without I/O
 ///                  └─► DNSSearch                                   --discovery-srv
 /// ```
 ///

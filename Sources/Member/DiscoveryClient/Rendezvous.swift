@@ -41,12 +41,14 @@ struct Rendezvous {
         }
     }
 
-    func announce(_ peerURLs: [String], of cluster: ClusterID) async throws {
+    func announce(_ peerURLs: [String], clientURLs: [String], of cluster: ClusterID) async throws {
         try await ServiceAway.retrying(attempts: 5, logger: logger) {
             let roster = try await read().roster
             // A member with data ignores its flags, so they may name a fresh token that is meant for another cluster.
-            guard roster.isComplete || !roster.announced.isEmpty, Set(roster.announced.map(\.text)) != Set(peerURLs)
-            else { return }
+            guard roster.isComplete || !roster.announced.isEmpty else { return }
+            let clients = clientURLs.sorted().joined(separator: ",")
+            let hasOtherClients = clients.isEmpty ? false : try await registry.read(Note.clients.path) != clients
+            guard hasOtherClients || Set(roster.announced.map(\.text)) != Set(peerURLs) else { return }
             let urls = peerURLs.sorted().joined(separator: ",")
             let known = PeerAddress.usable(roster.currentPeerURLs.map(\.text))
             let answers = await PeerTransport.survey(
@@ -59,6 +61,8 @@ struct Rendezvous {
                         + "this one; correct the flag, or give the token to this cluster: curl -X PUT URL/_peers -d value=\(urls)"
                 )
             }
+            // A service of release 0.2 refuses this note. Machines then look for clients at the usual port.
+            do { if hasOtherClients { try await registry.write(.clients, clients) } } catch is DiscoveryError {}
             try await registry.write(.peers, urls)
         }
     }
@@ -71,7 +75,7 @@ struct Rendezvous {
         return urls
     }
 
-    private func ownRegistration() throws -> Registration {
+    func ownRegistration() throws -> Registration {
         guard configuration.initialClusterState == .new else {
             throw DiscoveryError(
                 "--initial-cluster-state existing needs --initial-cluster instead; remove one of the two")
@@ -90,7 +94,16 @@ struct Rendezvous {
         return own
     }
 
-    private func read() async throws -> (roster: Roster, size: Int, index: Int64) {
+    /// A token as the service shows it, unchecked.
+    struct Content {
+        var size: Int
+        var announcement: String?
+        /// In the order of their registration.
+        var entries: [Listing.Entry]
+        var index: Int64
+    }
+
+    func readContent() async throws -> Content {
         guard let size = try await readCount(DiscoveryProtocol.sizePath) else {
             throw DiscoveryError(
                 "unknown discovery token: it has no size; check it, or make one with gulpctl discovery new")
@@ -99,12 +112,23 @@ struct Rendezvous {
         let announcement = try await registry.read(Note.peers.path)
         let listing = try await registry.list()
         let entries = listing.entries.sorted { ($0.createdIndex, $0.id) < ($1.createdIndex, $1.id) }
-        // Founders that each applied their own cap could found two clusters, so all apply the cap of the first.
-        var seats = size
-        if let first = entries.first, DiscoveryProtocol.isMemberID(first.id) {
-            seats = min(size, try await readCount(Note.maxVoters(of: first.id).path) ?? size)
+        return Content(size: size, announcement: announcement, entries: entries, index: listing.index)
+    }
+
+    private func read() async throws -> (roster: Roster, size: Int, index: Int64) {
+        var content = try await readContent()
+        var seats = content.size
+        if SecureToken.find(in: registry.token) != nil {
+            // An admitted machine takes only addresses from the list, and TLS decides who is there.
+            let founders = content.entries.map { Registration(id: $0.id, value: $0.value).flatMap(Founder.init) }
+            content.entries = zip(content.entries, founders).filter { $1 != nil }.map(\.0)
+            seats = founders.compactMap(\.self).map(\.voters).min() ?? seats
+        } else if let first = content.entries.first, DiscoveryProtocol.isMemberID(first.id) {
+            // Founders that each applied their own cap could found two clusters, so all apply the cap of the first.
+            seats = min(seats, try await readCount(Note.maxVoters(of: first.id).path) ?? seats)
         }
-        return (try Roster(seats: seats, entries: entries, announcement: announcement), size, listing.index)
+        let roster = try Roster(seats: seats, entries: content.entries, announcement: content.announcement)
+        return (roster, content.size, content.index)
     }
 
     private func readCount(_ path: String) async throws -> Int? {

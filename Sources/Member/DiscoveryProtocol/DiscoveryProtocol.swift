@@ -45,6 +45,8 @@ public struct TokenKeys: Sendable {
 public enum Note: Equatable, Sendable {
     /// The peer URLs of the current members, separated by commas. It exists once the cluster has had a leader.
     case peers
+    /// The client URLs of a secure cluster's voters, separated by commas.
+    case clients
     /// The `--max-voters` of the member with this id, if that is less than the size.
     case maxVoters(of: String)
     /// The new peer URLs of the member with this id, separated by commas, for members that have all moved at once.
@@ -57,7 +59,7 @@ public enum Note: Equatable, Sendable {
     public init?(path: String) {
         let id = String(path.split(separator: "-").last ?? "")
         let ofMember: [Note] = DiscoveryProtocol.isMemberID(id) ? [.maxVoters(of: id), .moved(member: id)] : []
-        guard let note = ([.peers] + ofMember).first(where: { $0.path == path }) else { return nil }
+        guard let note = ([.peers, .clients] + ofMember).first(where: { $0.path == path }) else { return nil }
         self = note
     }
 
@@ -65,6 +67,7 @@ public enum Note: Equatable, Sendable {
     public var path: String {
         switch self {
         case .peers: "_peers"
+        case .clients: "_clients"
         case .maxVoters(let id): Self.votersPrefix + id
         case .moved(let id): Self.movedPrefix + id
         }

@@ -30,6 +30,12 @@ extension MemberConfiguration {
         secured.trust = trust
         secured.name = machine.name
         secured.isNamed = true
+        if !discovery.hasListOfFounders {
+            secured.initialCluster = .single(name: machine.name, peerURLs: secured.initialAdvertisePeerURLs)
+        }
+        // The engine believes only the recorded labels of a worker.
+        if machine.role == .worker { secured.agent?.labels = [:] }
+        secured.agent?.labels.merge(trust.membership.labels) { _, recorded in recorded }
         secured.listenClientURLs = try listenClientURLs.overTLS()
         secured.listenClientHTTPURLs = try listenClientHTTPURLs.overTLS()
         secured.listenPeerURLs = try listenPeerURLs.overTLS()

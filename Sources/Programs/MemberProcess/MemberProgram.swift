@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import StandardLog
 import Storage
+import Trust
 
 #if canImport(Glibc)
     import Glibc
@@ -16,7 +17,7 @@ public enum MemberProgram {
     public typealias Companion = @Sendable (MemberConfiguration, _ isBesideProxy: Bool, Logger) async throws -> Void
 
     private enum Event: Sendable {
-        case listening(isProxy: Bool)
+        case listening(isProxy: Bool, MachineTrust?)
         case signal(String)
         case addressLost(String)
         case ended(any Error)
@@ -51,6 +52,7 @@ public enum MemberProgram {
                 return ServiceProcess.show(text)
             case .run(let given, let warnings):
                 let configuration = given.advertisingListedPeerURLs()
+                if configuration.discovery.joinURL != nil { forgetJoinVariables() }
                 guard configuration.agent == nil || companion != nil else {
                     printError("--agent: this program has no agent")
                     return 1
@@ -79,7 +81,19 @@ public enum MemberProgram {
     }
 
     private static func printError(_ text: String) {
-        StandardLog.print(SystemText.bytes(of: "gulpd: \(text)"))
+        StandardLog.print(SystemText.bytes(of: "gulpd: \(JoinURL.hidingSecrets(in: text))"))
+    }
+
+    /// No process that gulpd starts may inherit the URL's secret.
+    private static func forgetJoinVariables() {
+        for name in ["GULPD_DISCOVERY", "GULPD_JOIN", "ETCD_DISCOVERY", "ETCD_JOIN"] { unsetenv(name) }
+    }
+
+    /// Returns this machine's place in a secure cluster, and feeds the service manager's watchdog while it waits for one.
+    private static func admit(_ configuration: MemberConfiguration, logger: Logger) async throws -> MachineTrust? {
+        let watchdog = Task { await ServiceNotice.feedWatchdog() }
+        defer { watchdog.cancel() }
+        return try await MachineAdmission(configuration: configuration, logger: logger).run()
     }
 
     private static func run(
@@ -96,12 +110,15 @@ public enum MemberProgram {
         let resolved = Result { configuration.runsMember ? try links.resolve(configuration) : nil }
         let store = launch {
             guard let own = try resolved.get() else {
-                continuation.yield(.listening(isProxy: false))
+                continuation.yield(.listening(isProxy: false, nil))
                 ServiceNotice.ready()
-                return await ServiceNotice.feedWatchdog()
+                async let check: Void = LoneAgentCheck.run(configuration, logger: logger)
+                await ServiceNotice.feedWatchdog()
+                return await check
             }
-            try await StoreRoles(configuration: own, durability: durability, logger: logger) {
-                continuation.yield(.listening(isProxy: $0))
+            let trust = try await admit(own, logger: logger)
+            try await StoreRoles(configuration: trust.map(own.secured) ?? own, durability: durability, logger: logger) {
+                continuation.yield(.listening(isProxy: $0, trust))
             }.run()
         }
         let notice = Task {
@@ -115,10 +132,12 @@ public enum MemberProgram {
         var beside: Task<Void, Never>?
         for await event in events {
             switch event {
-            case .listening(let isProxy):
-                beside =
-                    beside
-                    ?? launch { if configuration.agent != nil { try await companion?(configuration, isProxy, logger) } }
+            case .listening(let isProxy, let trust):
+                guard beside == nil else { continue }
+                beside = launch {
+                    guard configuration.agent != nil else { return }
+                    try await companion?(trust.map(configuration.secured) ?? configuration, isProxy, logger)
+                }
                 continue
             case .signal(let name):
                 logger.info("stopping", metadata: ["signal": "\(name)"])

@@ -1,7 +1,9 @@
+import Certificates
 import DiscoveryProtocol
 import EtcdAPI
 import Foundation
 import MemberIdentity
+import Trust
 import WebClient
 
 /// `gulpctl discovery …`: makes tokens in a running cluster, by which other clusters are founded.
@@ -18,6 +20,7 @@ enum DiscoveryCommands {
             .string(
                 "base-url", "", "where the new machines reach this cluster, if not at the answering member's client URL"
             ),
+            .bool("secure", "found a secure cluster; the URL's part after # is its secret, which no service gets"),
             .bool("token-only", "print a token for --discovery-token instead; this also works on etcd"),
         ]
     ) { invocation in
@@ -29,13 +32,20 @@ enum DiscoveryCommands {
             throw CommandFailure(
                 "--size must be from 1 to \(DiscoveryProtocol.sizes.upperBound); 3 and 5 are usual", .badArguments)
         }
+        let secret = invocation.flags.bool("secure") ? SecretKey.random() : nil
+        guard secret == nil || !invocation.flags.bool("token-only") else {
+            throw CommandFailure("a secure cluster needs a URL for its secret; leave --token-only out", .badArguments)
+        }
         let (_, connection) = try invocation.open()
-        let token = DiscoveryProtocol.newToken()
+        let token = secret.map { SecureToken.make(secret: $0, size: size) } ?? DiscoveryProtocol.newToken()
         var output = token
         if !invocation.flags.bool("token-only") {
             let url = try await base(invocation, connection).appending(token)
             try await checkServed(url, invocation)
             output = url.description
+            if let secret {
+                output = JoinURL(base: .discovery(output), role: .voter, secret: secret, anchor: .founders(size)).text
+            }
         }
         var request = Etcdserverpb_PutRequest()
         request.key = Data(TokenKeys(token).size.utf8)

@@ -1,6 +1,7 @@
 import DiscoveryProtocol
 import EtcdClient
 import NIOCore
+import Trust
 import WebClient
 
 /// `gulpctl discovery show`.
@@ -9,7 +10,7 @@ enum ShowCommand {
         name: "discovery show", summary: "Print the size of a discovery URL and who has registered", arguments: "URL",
         details: "Exits with 1 if the token is unknown, and with 2 if the service cannot be asked.", flags: []
     ) { invocation in
-        guard invocation.flags.arguments.count == 1, let url = WebURL(invocation.argument(0)) else {
+        guard invocation.flags.arguments.count == 1, let url = WebURL(try withoutSecret(invocation.argument(0))) else {
             throw CommandFailure("discovery show needs one discovery URL", .badArguments)
         }
         guard let size = try await read(DiscoveryProtocol.sizePath, at: url, invocation)?.value.flatMap({ Int($0) })
@@ -21,13 +22,20 @@ enum ShowCommand {
         let nodes = try await read("", at: url, invocation)?.nodes ?? []
         for node in nodes.sorted(by: { ($0.createdIndex ?? 0) < ($1.createdIndex ?? 0) }) {
             guard let id = node.key?.split(separator: "/").last, !id.hasPrefix("_") else { continue }
-            lines.append("\(id): \(node.value ?? "")")
+            let founder = Registration(id: String(id), value: node.value ?? "").flatMap(Founder.init)?.member
+            let urls = founder.map { founder in founder.peerURLs.map { "\(founder.name)=\($0)" } }
+            lines.append("\(id): \(urls?.joined(separator: ",") ?? node.value ?? "")")
         }
         if let peers = try await read(Note.peers.path, at: url, invocation)?.value {
             lines.append("members now: \(peers)")
         }
         // A service must not steer the terminal.
         for line in lines { invocation.console.write(line.utf8.filter { $0 >= 0x20 } + [0x0a]) }
+    }
+
+    private static func withoutSecret(_ text: String) throws -> String {
+        guard JoinURL.isMeant(by: text) else { return text }
+        do { return try JoinURL(text).description } catch { throw CommandFailure(error.description, .badArguments) }
     }
 
     private static func read(_ path: String, at url: WebURL, _ invocation: Invocation) async throws -> V2Answer.Node? {

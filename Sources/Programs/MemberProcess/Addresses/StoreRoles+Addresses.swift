@@ -53,6 +53,8 @@ extension StoreRoles {
         guard configuration.initialAdvertisePeerURLs != MemberConfiguration().initialAdvertisePeerURLs,
             Set(own()) != Set(advertisedPeerURLs)
         else { return }
+        // `gulpctl secure` changes the schemes in the list itself.
+        if configuration.trust != nil, Set(own().map(\.overTLS)) == Set(advertisedPeerURLs.map(\.overTLS)) { return }
         survey.isMoving = true
         defer { survey.isMoving = false }
         guard await !survey.leadsHere(own()), await survey.leadsHere(advertisedPeerURLs) else { return }

@@ -6,6 +6,8 @@ import Synchronization
 /// Makes the clients by which this gulpd asks the store, and explains it when the store does not let them in.
 final class OwnClients: Sendable {
     let access: EtcdAccess
+    /// A secure cluster's machine follows no `http` URL, whoever names it.
+    private let dialsOnlyTLS: Bool
     private let logger: Logger
     private let loggedReasons = Mutex<Set<String>>([])
 
@@ -14,8 +16,9 @@ final class OwnClients: Sendable {
         "give this machine credentials of its own: --store-cacert, and --store-cert with --store-key or --store-user "
         + "with --store-password-file; its user must read /gulp/ and write /gulp/standbys/ (see self-repair.md)"
 
-    init(_ access: EtcdAccess, logger: Logger) {
+    init(_ access: EtcdAccess, dialsOnlyTLS: Bool, logger: Logger) {
         self.access = access
+        self.dialsOnlyTLS = dialsOnlyTLS
         self.logger = logger
     }
 
@@ -23,7 +26,7 @@ final class OwnClients: Sendable {
     ///
     /// Many callers take a failure for silence and try another way, so a refusal is also logged here, once.
     func withClient<Value>(of urls: [String], _ body: (EtcdClient) async throws -> Value) async throws -> Value {
-        let endpoints = urls.compactMap { try? EtcdEndpoint($0) }.filter { endpoint in
+        let endpoints = urls.endpoints(onlyTLS: dialsOnlyTLS).filter { endpoint in
             // A member may advertise a socket of another machine. Waiting for it would only delay the caller.
             endpoint.isOwnMember || endpoint.socketPath.map { Glibc.access($0, F_OK) == 0 } ?? true
         }
@@ -34,7 +37,8 @@ final class OwnClients: Sendable {
         do {
             return try await body(client)
         } catch let error as EtcdError where error.isRefusalOfAccess {
-            if loggedReasons.withLock({ $0.count < 32 && $0.insert(error.message).inserted }) {
+            // In a secure cluster the keeper of the certificate says what is wrong.
+            if !dialsOnlyTLS, loggedReasons.withLock({ $0.count < 32 && $0.insert(error.message).inserted }) {
                 logger.warning(
                     "the store does not let this gulpd in",
                     metadata: ["reason": "\(error.message)", "fix": "\(Self.advice)"])

@@ -10,9 +10,11 @@ extension StoreRoles {
         let duties = Task { await performDuties(of: member) }
         let watchdog = Task { await ServiceNotice.feedWatchdog(while: member.isResponsive) }
         let addresses = Task { await followAddresses(as: member) }
+        // It does not wait for the member to be ready, which may need a new certificate first.
+        let keeper = Task { await keepTrust(beside: member) }
         let end = await member.whenEnded()
         duties.cancel()
-        for task in [watchdog, addresses] { task.cancel() }
+        for task in [watchdog, addresses, keeper] { task.cancel() }
         if case .failed(MemberError.quarantined) = end {
             // No thread is stuck, so this member can stop in order.
         } else if case .failed(let error) = end, !(error is CancellationError) {
@@ -79,11 +81,14 @@ extension StoreRoles {
         var announced: [String] = []
         await keepDoing("report the members to the discovery service", every: .seconds(2)) {
             let view = member.overview
-            let urls = view.isLeader ? view.members.filter { !$0.isLearner }.flatMap(\.peerURLs) : []
-            if urls != announced {
-                try await ClusterSearch.announce(peerURLs: urls, of: member.clusterID, configuration, logger: logger)
+            let voters = view.isLeader ? view.members.filter { !$0.isLearner } : []
+            let peers = voters.flatMap(\.peerURLs)
+            let clients = configuration.trust == nil ? [] : voters.flatMap(\.clientURLs)
+            if peers + clients != announced {
+                try await ClusterSearch.announce(
+                    peerURLs: peers, clientURLs: clients, of: member.clusterID, configuration, logger: logger)
             }
-            announced = urls
+            announced = peers + clients
         }
     }
 }

@@ -10,15 +10,17 @@ import struct MemberIdentity.MemberURL
 extension StoreRoles {
     /// Serves as a proxy until this gulpd has become a voter, or another cluster has taken the place of its own.
     func serveAsProxy(_ note: ClusterNote) async throws -> Role {
+        let endpoints = configuration.dialsOnlyTLS ? note.endpoints.map(\.overTLS) : note.endpoints
         let proxy = try await ProxyServer.start(
-            configuration, endpoints: note.endpoints, cluster: note.knownCluster, logger: logger)
+            configuration, endpoints: endpoints, cluster: note.knownCluster, logger: logger)
         onListening(true)
         Task { if await proxy.whenReady() { announceReadiness(["role": "proxy", "cluster": "\(note.cluster)"]) } }
         let offer = Task { if await mayOffer(note, beside: proxy) { await offerToVote(note, beside: proxy) } }
         let search = Task { await keepSearching(for: proxy) }
         let watchdog = Task { await ServiceNotice.feedWatchdog() }
+        let keeper = Task { await keepTrust(beside: proxy, note) }
         func stop(keepingProxy: Bool) async {
-            for task in [offer, search, watchdog] { task.cancel() }
+            for task in [offer, search, watchdog, keeper] { task.cancel() }
             await offer.value
             if !keepingProxy { await Task { await proxy.stop() }.value }
         }
@@ -43,6 +45,7 @@ extension StoreRoles {
 
     /// Waits until the cluster says who has removed this gulpd's member, if that is open.
     private func mayOffer(_ note: ClusterNote, beside proxy: ProxyServer) async -> Bool {
+        guard mayVote else { return false }
         guard let former = note.formerMember else { return true }
         var asked = note
         repeat {
@@ -131,6 +134,11 @@ extension StoreRoles {
             let own = members.first(where: { isInvitation(name: $0.name, peerURLs: $0.peerURLs) }),
             !view.cluster.removed.contains(own.id)
         else { return nil }
+        guard mayVote else {
+            throw ConfigurationError(
+                "the member \(HexID(own.id)) has this machine's address, but a worker never holds the store's data; remove it by `gulpctl member remove`"
+            )
+        }
         return try await join(members, as: own)
     }
 

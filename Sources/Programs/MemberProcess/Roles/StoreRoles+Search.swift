@@ -3,6 +3,7 @@ import DiscoveryClient
 import EtcdClient
 import NIOPosix
 import Transport
+import Trust
 
 import struct MemberIdentity.MemberURL
 
@@ -57,12 +58,14 @@ extension StoreRoles {
         }
         switch finding {
         case .founder(let founder): return .member(try await startMember(founder))
-        case .running(let found):
-            let note = ClusterNote(
-                role: .proxy, cluster: found.cluster, endpoints: found.voterEndpoints, join: joinText)
-            try directory.save(note)
-            return .proxy(note)
+        case .running(let found): return try becomeProxy(of: found)
         }
+    }
+
+    func becomeProxy(of found: Sighting) throws -> Role {
+        let note = ClusterNote(role: .proxy, cluster: found.cluster, endpoints: found.voterEndpoints, join: joinText)
+        try directory.save(note)
+        return .proxy(note)
     }
 
     private func waitForFounders(at urls: [MemberURL]) async throws -> Sighting {
@@ -73,15 +76,23 @@ extension StoreRoles {
 
     /// Waits until a cluster serves clients.
     private func waitForVoters(_ look: () async throws -> Sighting?) async throws -> Sighting {
+        try await waitForCluster(until: { !$0.voterEndpoints.isEmpty }, look)
+    }
+
+    func waitForCluster(until isUsable: (Sighting) -> Bool, _ look: () async throws -> Sighting?) async throws
+        -> Sighting
+    {
         var warnAt: ContinuousClock.Instant? = .now + Self.patienceWithSilence
         while true {
             let found = try await look()
-            if let found, !found.voterEndpoints.isEmpty { return found }
+            if let found, isUsable(found) { return found }
             if found == nil, let due = warnAt, due <= .now {
                 warnAt = nil
-                logger.warning(
-                    "no member answers; check the addresses, and that this gulpd has https URLs and the --peer- certificates if the members do"
-                )
+                let advice =
+                    configuration.trust == nil
+                    ? "that this gulpd has https URLs and the --peer- certificates if the members do; a secure cluster takes only the URL of `gulpctl join-url`"
+                    : "this machine's clock"
+                logger.warning("no member answers; check the addresses, and \(advice)")
             }
             try await Task.sleep(for: .milliseconds(500))
         }
@@ -89,6 +100,11 @@ extension StoreRoles {
 
     /// Asks the addresses of `--join`, as peers and then as servers of clients.
     @Sendable func sightByJoin() async throws -> Sighting? {
+        // A join URL names client ports.
+        if case .members? = configuration.discovery.joinURL?.base, let found = await sight(atEndpoints: joinClientURLs)
+        {
+            return found
+        }
         if let found = try await sight(at: PeerAddress.usable(joinPeerURLs)) { return found }
         return await sight(atEndpoints: joinClientURLs)
     }
@@ -100,17 +116,20 @@ extension StoreRoles {
     }
 
     var joinClientURLs: [String] {
-        let isSecure = clients.access.tls != nil
+        let isSecure = configuration.trust == nil ? clients.access.tls != nil : configuration.dialsOnlyTLS
         return configuration.discovery.join.map { $0.text(of: $0.clientURL, isSecureByDefault: isSecure) }
     }
 
     /// Asks the members that the discovery service names.
     func sightByDiscovery() async -> Sighting? {
-        try? await sight(at: PeerAddress.usable(ClusterSearch.peerURLs(configuration, logger: logger)))
+        guard mayVote else { return await sight(atEndpoints: discoveredClientURLs()) }
+        return try? await sight(at: PeerAddress.usable(ClusterSearch.peerURLs(configuration, logger: logger)))
     }
 
     func sight(at peers: [PeerAddress]) async throws -> Sighting? {
-        try await PeerTransport.queryCluster(
+        // The peer ports refuse a worker.
+        guard mayVote else { return nil }
+        return try await PeerTransport.queryCluster(
             peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger,
             options: peerOptions
         ).map { Sighting(cluster: HexID($0.clusterID), members: $0.members) }
@@ -121,8 +140,9 @@ extension StoreRoles {
             let members = try await client.members(isLinearizable: false, timeout: .seconds(2))
             var options = GetOptions()
             options.isSerializable = true
-            // Only the header matters. A machine's user may read nothing but /gulp/.
-            let header = try await client.get(.key("/gulp/"), options: options, timeout: .seconds(2)).header
+            // Only the header matters. A machine's user may read nothing but /gulp/, and a worker even less.
+            let key = configuration.trust == nil ? "/gulp/" : TrustKeys.state
+            let header = try await client.get(.key(key), options: options, timeout: .seconds(2)).header
             return Sighting(
                 cluster: HexID(header.clusterID),
                 members: members.map {

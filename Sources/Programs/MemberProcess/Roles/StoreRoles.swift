@@ -39,7 +39,7 @@ struct StoreRoles: Sendable {
         self.durability = durability
         self.logger = logger
         self.onListening = onListening
-        clients = OwnClients(try configuration.clientAccess(), logger: logger)
+        clients = OwnClients(try configuration.clientAccess(), dialsOnlyTLS: configuration.dialsOnlyTLS, logger: logger)
         peerOptions = try configuration.peerOptions(logger: logger)
     }
 
@@ -52,6 +52,8 @@ struct StoreRoles: Sendable {
     func run() async throws {
         // Discovery may wait for long, and the service manager counts this gulpd as started meanwhile.
         let watchdog = Task { await ServiceNotice.feedWatchdog() }
+        let credentials = Task { await keepProgramsCredentials() }
+        defer { credentials.cancel() }
         var role = try await firstRole()
         watchdog.cancel()
         while true {
@@ -76,6 +78,7 @@ struct StoreRoles: Sendable {
         if let note, let next = try await leavingForRestore(note) { return .proxy(next) }
         if directory.holdsMember, let role = try await resumeMember(note, stored) { return role }
         if let note, note.role == .proxy { return .proxy(note) }
+        if let trust = configuration.trust { return try await findFirstCluster(admittedAs: trust) }
         return try await findFirstCluster()
     }
 
