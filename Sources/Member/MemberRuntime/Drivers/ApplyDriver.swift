@@ -236,7 +236,11 @@ final class ApplyDriver: TurnWorker {
             nextLeaseTurn = now + (hasMore ? ApplyDriver.busyLeaseInterval : ApplyDriver.leaseInterval)
             measureSize()
             let revision = machine.store.hasRepairKeys ? machine.store.revision : nil
-            board.overview.withLock { $0.revisionWithRepairKeys = revision }
+            let hasOrder = revision != nil && machine.store.hasSecuringOrder
+            board.overview.withLock {
+                $0.revisionWithRepairKeys = revision
+                $0.hasSecuringOrder = hasOrder
+            }
             if let version = machine.versionToRaise { proposeAsLeader([.protocolVersion(version)]) }
             if hasUnflushedRights { flushRights() }
             if machine.publicationIsDue { onPublicationDue() }

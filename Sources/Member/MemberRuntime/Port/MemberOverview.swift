@@ -11,4 +11,6 @@ public struct MemberOverview: Sendable {
     public var silence: [MemberID: Duration] = [:]
     /// The store's revision, up to half a second old; nil while the store has no key under `/gulp/`.
     public var revisionWithRepairKeys: Int64?
+    /// Whether the store has the order of `gulpctl secure`, up to half a second ago.
+    package var hasSecuringOrder = false
 }

@@ -19,6 +19,9 @@ package enum Platform {
     /// The keys of self-repair.
     fileprivate static let repairKeys = RangeQuery(
         key: Array("/gulp/".utf8), rangeEnd: Array("/gulp0".utf8), limit: 1, keysOnly: true)
+    /// `SecuringKeys.order`.
+    fileprivate static let securingOrder = RangeQuery(
+        key: Array("/gulp/trust/public/securing/order".utf8), rangeEnd: [], limit: 1, keysOnly: true)
 }
 
 extension Store {
@@ -27,6 +30,8 @@ extension Store {
 
     /// Whether self-repair has anything to read.
     var hasRepairKeys: Bool { hasKeys(in: Platform.repairKeys) }
+
+    var hasSecuringOrder: Bool { hasKeys(in: Platform.securingOrder) }
 
     private func hasKeys(in range: RangeQuery) -> Bool {
         // A read that needs the disk has found a record.
