@@ -387,11 +387,19 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
-                "AgentAPI", "AgentCore", "Containers", "EtcdClient", "GRPC", "Guard", "HostPort", "LaunchModel",
-                "LifecycleRunner",
+                "AgentAPI", "AgentCore", "Containers", "EtcdClient", "GRPC", "Guard", "HostPort", "Isolation",
+                "LaunchModel", "LifecycleRunner",
                 "NodeFiles", "NodeKit", "NodeMessaging", "Prometheus", "Retry", "RunModel", "SecretHiding",
                 "StatusPages", "StoredSecrets", "Telemetry", "Voters", logging,
             ] + nio),
+        .target(
+            name: "Isolation",
+            dependencies: [
+                "AgentCore", "CGuard", "Certificates", "EtcdClient", "Guard", "LaunchModel", "NodeKit", "Retry",
+                "Trust", logging,
+            ]),
+        .testTarget(
+            name: "IsolationTests", dependencies: ["Certificates", "Isolation", "LaunchModel", "NodeKit", "Trust"]),
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["Guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),

@@ -37,6 +37,8 @@ static enum cguard_step become(const struct cguard_start *start, pid_t parent) {
         return CGUARD_STEP_PREPARE;
     if (nothing > 2) close(nothing);
 
+    if (start->enclosure && cguard_enclose(start->enclosure) < 0) return CGUARD_STEP_ENCLOSURE;
+    if (start->no_new_privileges && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return CGUARD_STEP_IDENTITY;
     if (start->change_identity) {
         if (syscall(SYS_setgroups, start->group_count, start->groups) < 0) return CGUARD_STEP_IDENTITY;
         if (syscall(SYS_setresgid, start->gid, start->gid, start->gid) < 0) return CGUARD_STEP_IDENTITY;

@@ -2,6 +2,7 @@ import Docker
 import Foundation
 import Guard
 import LaunchModel
+import NodeKit
 import Retry
 
 /// Takes one container from its creation to its removal.
@@ -35,6 +36,11 @@ actor Attendant {
             end = End(refusal: "the container engine says: \(message)")
         } catch {
             end = End(refusal: "\(error)", isTransient: true)
+        }
+        if plan.isConfined == true, !isAskedToEnd, end.code ?? 0 != 0 {
+            RunLog.say(
+                "the container ran as its assembly's user; if the image needs root or a user of its own, "
+                    + "its organisation needs the permission \(Permission.containerEngine)")
         }
         do { try ContainerNote(id: id, end: end).write(in: run.path) } catch { RunLog.say("\(error)") }
         // If this fails, the agent removes it later.
@@ -85,7 +91,7 @@ actor Attendant {
         }
     }
 
-    /// Gives the writable directories, but not their content, to the container's user.
+    /// Gives the writable directories to the container's user. In an open cluster it leaves their content alone.
     private func handOverMounts(to name: String, of id: String) async {
         let passwd = try? await engine.archive(of: "/etc/passwd", in: id)
         let groups = name.contains(":") ? try? await engine.archive(of: "/etc/group", in: id) : nil
@@ -94,6 +100,8 @@ actor Attendant {
             return
         }
         for mount in plan.settings.hostConfig.mounts where !mount.readOnly {
+            // The content may come from runs as the assembly's user, before the organisation had its permission.
+            if plan.isConfined == false { try? ComponentUser(uid: user.uid, gid: user.gid).takeOver(mount.source) }
             guard chown(mount.source, user.uid, user.gid) != 0, user.uid != geteuid() else { continue }
             RunLog.say("user \(name) may not write to \(mount.target); only a gulpd that runs as root can hand it over")
         }

@@ -15,6 +15,8 @@ struct ContainerPlan: Codable, Sendable {
     var needsExitCode: Bool
     /// Lines for the beginning of the run's log.
     var notices: [String] = []
+    /// In a secure cluster, whether it runs as its assembly's user and not as its image's.
+    var isConfined: Bool?
 
     private static let planVariable = "GULP_CONTAINER"
     /// Keeps the container's variables, such as LD_PRELOAD, from acting on the attendant.
@@ -55,6 +57,24 @@ struct ContainerPlan: Codable, Sendable {
         settings.user = component.user
         settings.env = inside.environment.map { "\($0)=\($1)" }
         settings.limit(millicores: container.limits.millicores, memoryBytes: container.limits.memoryBytes)
+        if let limits = run.limits { impose(limits, owner: run.owner, network: container.network) }
+    }
+
+    private mutating func impose(
+        _ limits: PreparedRun.Limits, owner: ComponentUser?, network: ContainerSpecification.Network
+    ) {
+        isConfined = limits.isConfined
+        if limits.isConfined {
+            settings.user = "\(owner?.uid ?? geteuid()):\(owner?.gid ?? getegid())"
+            settings.hostConfig.capDrop = ["ALL"]
+            settings.hostConfig.securityOpt = ["no-new-privileges"]
+        } else if !limits.reachesMetadata {
+            // With raw sockets it could forge the MAC address that the packet filter lets through.
+            settings.hostConfig.capDrop = ["NET_RAW"]
+        }
+        guard limits.reachesMetadata, network == .bridge else { return }
+        let rest = (0..<3).map { _ in String(256 + Int.random(in: 0...255), radix: 16).dropFirst() }
+        settings.macAddress = PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":")
     }
 
     private mutating func mountDirectories(of run: inout PreparedRun) {
@@ -62,6 +82,10 @@ struct ContainerPlan: Codable, Sendable {
         run.bindings = run.bindings.map { mountDirectory(of: $0, at: "/megam/bindings", readOnly: true) }
         if let socket = run.variables["MEGAM_METRICS"] {
             run.variables["MEGAM_METRICS"] = mountDirectory(of: socket, at: "/megam/metrics", readOnly: true)
+        }
+        if let credentials = run.credentials {
+            settings.mount(credentials, at: "/megam/credentials", readOnly: true)
+            run.credentials = "/megam/credentials"
         }
         run.files = run.files.map { mount($0, at: "/megam/files") }
         for volume in run.component.volumes ?? [] {

@@ -13,6 +13,9 @@ package struct ContainerSettings: Codable, Sendable {
         package var networkMode = "host"
         package var mounts: [Mount] = []
         package var memory: Int64 = 0
+        /// The capabilities to take away; nil for none.
+        package var capDrop: [String]?
+        package var securityOpt: [String]?
         var memorySwap: Int64 = 0
         var cpuPeriod: Int64 = 0
         var cpuQuota: Int64 = 0
@@ -27,6 +30,8 @@ package struct ContainerSettings: Codable, Sendable {
     package var cmd: [String]?
     package var user: String?
     package var workingDir: String?
+    /// On a bridge; nil lets the engine choose.
+    package var macAddress: String?
     package var env: [String] = []
     package var labels: [String: String] = [:]
     package var hostConfig = Host()

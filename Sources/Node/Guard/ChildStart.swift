@@ -14,6 +14,14 @@ struct ChildUser {
     let gid: gid_t
     let groups: [gid_t]
 
+    /// A user that the machine does not know.
+    init(_ name: String, number: UInt32) {
+        self.name = name
+        uid = number
+        gid = number
+        groups = []
+    }
+
     /// Looks up a user's name or number.
     init(_ text: String) throws(StartFailure) {
         var entry = passwd()
@@ -61,7 +69,10 @@ struct ChildStart {
         self.specification = specification
         path = try Self.find(specification.command, in: specification.environment["PATH"])
         // A child of the guard's own user needs no privileges.
-        let user = try specification.user.map { name throws(StartFailure) in try ChildUser(name) }
+        let user = try specification.user.map { name throws(StartFailure) in
+            if let number = specification.userNumber { return ChildUser(name, number: number) }
+            return try ChildUser(name)
+        }
         self.user = user?.uid == geteuid() ? nil : user
         if let user = self.user, geteuid() != 0 {
             throw StartFailure(
@@ -81,6 +92,7 @@ struct ChildStart {
         var environment = specification.environment
         environment[RunSpecification.marker] = specification.runID
         let directory = specification.workingDirectory ?? "/"
+        let enclosure = passableEnclosure
         let pid = withCStrings([specification.command] + specification.arguments) { arguments in
             withCStrings(environment.map { "\($0)=\($1)" }) { variables in
                 path.withCString { path in
@@ -90,8 +102,13 @@ struct ChildStart {
                                 path: path, argv: arguments, envp: variables, directory: directory,
                                 standard_output: output, standard_error: errors, start_pipe: startPipe,
                                 change_identity: user == nil ? 0 : 1, uid: user?.uid ?? 0, gid: user?.gid ?? 0,
-                                groups: groups.baseAddress, group_count: groups.count)
-                            return cguard_start_child(&start)
+                                groups: groups.baseAddress, group_count: groups.count,
+                                no_new_privileges: specification.userNumber == nil ? 0 : 1, enclosure: nil)
+                            guard let enclosure else { return cguard_start_child(&start) }
+                            return enclosure.withCForm { view in
+                                start.enclosure = view
+                                return cguard_start_child(&start)
+                            }
                         }
                     }
                 }
@@ -119,6 +136,8 @@ struct ChildStart {
                     + "or correct the component's directory"
             case (CGUARD_STEP_IDENTITY, _):
                 "user \(specification.user ?? ""): \(cause); gulpd may not become this user"
+            case (CGUARD_STEP_ENCLOSURE, _):
+                "the node's files cannot be hidden from the component: \(cause); gulpd needs CAP_SYS_ADMIN to mount"
             case (CGUARD_STEP_EXEC, ENOEXEC):
                 "command \(command): neither a program for this machine nor a script that begins with #!"
             case (CGUARD_STEP_EXEC, ENOENT):
@@ -140,6 +159,14 @@ struct ChildStart {
                 "command \(command): its process cannot be set up: \(cause)"
             }
         return StartFailure(errno: failure.error, message: message)
+    }
+
+    /// The child could see nothing in a directory that is closed to it, so hiding that takes nothing away.
+    private var passableEnclosure: Enclosure? {
+        guard var enclosure = specification.enclosure else { return nil }
+        let shown = enclosure.shown
+        enclosure.hidden += shown.compactMap(closedDirectory).filter { !shown.contains($0) }
+        return enclosure
     }
 
     private var userText: String { specification.user.map { "user \($0)" } ?? "gulpd's user" }

@@ -24,6 +24,13 @@ public struct RunSpecification: Hashable, Sendable {
     /// root; nil for the guard's own.
     public var user: String?
 
+    /// The uid and gid of a ``user`` that the machine does not know. Such a child has no other group, and cannot gain
+    /// privileges, as by `sudo`.
+    public var userNumber: UInt32?
+
+    /// The child's view of the machine; nil for the guard's.
+    public var enclosure: Enclosure?
+
     /// The signal by which the child is asked to end. Its own processes do not get it.
     public var stopSignal: Int32
 
@@ -87,6 +94,8 @@ extension RunSpecification {
         for (name, value) in environment.sorted(by: { $0.key < $1.key }) { record.add("variable", "\(name)=\(value)") }
         if let workingDirectory { record.add("directory", workingDirectory) }
         if let user { record.add("user", user) }
+        if let userNumber { record.add("user-number", String(userNumber)) }
+        enclosure?.add(to: &record)
         record.add("stop-signal", String(stopSignal))
         record.add("grace", String(stopGrace.clampedNanoseconds))
         record.add("log-limit", String(logLimitBytes))
@@ -108,5 +117,7 @@ extension RunSpecification {
             // Earlier releases did not record the stop signal.
             stopSignal: record.first("stop-signal") == nil ? SIGTERM : try record.number("stop-signal"))
         isAttendant = record.first("attendant") != nil
+        if record.first("user-number") != nil { userNumber = try record.number("user-number") as UInt32 }
+        enclosure = Enclosure(record)
     }
 }

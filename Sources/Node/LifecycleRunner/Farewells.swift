@@ -65,6 +65,17 @@ package final class Farewells: Sendable {
             var specification = runs.map(\.specification).last(where: { $0.arguments == [LifecycleContract.subcommand] }
             )
         else { return nil }
+        // A later run with fewer rights may have written the journal, whose scripts would then run with the earlier ones.
+        if context.configuration.trust != nil, let newest = runs.last?.specification,
+            newest.isAttendant || newest.user != specification.user
+        {
+            complain(instance, "it is left out, because a run as another user has had the directory since")
+            return nil
+        }
+        // The credentials have ended with the assignment. A missing SSL_CERT_FILE would fail every HTTPS request.
+        let credentials = "\(context.data.folder(of: instance))/credentials/"
+        specification.environment = specification.environment.filter { !$0.value.hasPrefix(credentials) }
+        specification.enclosure?.shown.append(context.configuration.ownExecutable)
         specification.runID += ".farewell"
         specification.command = context.configuration.ownExecutable
         specification.arguments.append(LifecycleProgram.deleteArgument)

@@ -6,6 +6,23 @@ package struct ComponentUser: Hashable, Sendable {
     package var uid: uid_t
     package var gid: gid_t
     package var home: String
+    /// Whether it is an assembly's own user, which the machine does not know.
+    package var isOfAssembly = false
+
+    /// A user whose name and home do not matter.
+    package init(uid: uid_t, gid: gid_t) {
+        name = "\(uid)"
+        self.uid = uid
+        self.gid = gid
+        home = ""
+    }
+
+    /// An assembly's own user. It has a group of the same number, and its home is the working directory.
+    package init(ofAssembly assembly: String, number: UInt32) {
+        self.init(uid: number, gid: number)
+        name = String("gulp-\(assembly)".prefix(32))
+        isOfAssembly = true
+    }
 
     /// Whether this process may start others as other users: it has CAP_SETUID and CAP_SETGID, which root in a container
     /// may lack.
@@ -73,14 +90,17 @@ package struct ComponentUser: Hashable, Sendable {
 
 extension DataDirectory {
     /// Lets other users pass through the member's data directory, which by default contains this one (`DATA-DIR/agent`)
-    /// and has mode 0700. The member's data is all in `member`, which stays closed. With any other layout this does
-    /// nothing, and the guard reports which directory is closed.
+    /// and has mode 0700. The member's data is all in `member` and a machine's keys are in `trust`, which stay closed.
+    /// With any other layout this does nothing, and the guard reports which directory is closed.
     package func letOthersPass() {
         let parent = path[..<(path.lastIndex(of: "/") ?? path.startIndex)]
         var outer = stat()
-        var inner = stat()
-        guard !parent.isEmpty, lstat(String(parent), &outer) == 0, lstat("\(parent)/member", &inner) == 0,
-            inner.st_mode & S_IFMT == S_IFDIR, inner.st_mode & 0o077 == 0, outer.st_uid == geteuid(),
+        let modes = ["member", "trust"].compactMap { name in
+            var inner = stat()
+            return lstat("\(parent)/\(name)", &inner) == 0 ? inner.st_mode : nil
+        }
+        guard !parent.isEmpty, lstat(String(parent), &outer) == 0, !modes.isEmpty,
+            modes.allSatisfy({ $0 & S_IFMT == S_IFDIR && $0 & 0o077 == 0 }), outer.st_uid == geteuid(),
             outer.st_mode & 0o011 != 0o011
         else { return }
         chmod(String(parent), outer.st_mode & 0o7777 | 0o011)

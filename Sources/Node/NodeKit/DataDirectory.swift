@@ -21,6 +21,8 @@ import Synchronization
 ///     work/                the working directory, kept through restarts; the component's user owns it
 ///     bindings/variables   the bound variables
 ///     secrets              the secrets of the latest run, to keep them out of reports
+///     identity, credentials/, passwd, group   in a secure cluster (Isolation)
+/// users, metadata          the assemblies' users and the packet filter of a secure cluster (Isolation)
 /// volumes/CLUSTER/INSTANCE.NAME/data   a volume; the component's user owns it
 /// cluster                  the cluster that the agent works for (ClusterNote)
 /// kept/INSTANCE@TOKEN/     directories of instances that had to make room for another of that name

@@ -63,15 +63,46 @@ package func removeIfPresent(_ path: String) throws {
 
 extension ComponentUser {
     /// Makes this user the owner of a directory, and of all in it that its former owner had.
+    ///
+    /// An assembly's user gets the files of all owners, because a run as root may have changed to other users. It gets no
+    /// file that also has a name outside the directory.
     package func takeOver(_ path: String) throws(AgentError) {
+        // Root needs no ownership, and may have given the directory to a user that it changes to.
+        if uid != 0 { try becomeOwner(of: path) }
+    }
+
+    fileprivate func becomeOwner(of path: String) throws(AgentError) {
         var top = stat()
         guard stat(path, &top) == 0 else { throw AgentError(cannot: "look at", path) }
-        // Root needs no ownership, and may have given the directory to a user that it changes to.
-        guard top.st_uid != uid, uid != 0 else { return }
+        guard top.st_uid != uid else { return }
+        var names: [ino_t: nlink_t] = [:]
+        if isOfAssembly {
+            try walkTree(path, to: "look at") { _, _, status in
+                if status.hasOtherNames { names[status.st_ino, default: 0] += 1 }
+                return true
+            }
+        }
         try walkTree(path, to: "hand over") { folder, name, status in
-            status.st_uid != top.st_uid || fchownat(folder, name, uid, gid, AT_SYMLINK_NOFOLLOW) == 0
+            let isInside = !status.hasOtherNames || names[status.st_ino] == status.st_nlink
+            let isTaken = isOfAssembly ? isInside : status.st_uid == top.st_uid
+            return !isTaken || fchownat(folder, name, uid, gid, AT_SYMLINK_NOFOLLOW) == 0
         }
         // The directory comes last, so that the next agent resumes after a kill.
         guard chown(path, uid, gid) == 0 else { throw AgentError(cannot: "give user \(name)", path) }
     }
+}
+
+extension PreparedRun {
+    /// Gives one of the run's directories to its user.
+    package func takeOver(_ path: String) throws(AgentError) {
+        if let owner, owner.uid != 0 { return try owner.takeOver(path) }
+        // If the assembly's user kept the directory, it would not get this run's files when the permission ends.
+        var top = stat()
+        guard let former = limits?.assemblyUser, stat(path, &top) == 0, top.st_uid == former.uid else { return }
+        try ComponentUser(uid: 0, gid: 0).becomeOwner(of: path)
+    }
+}
+
+extension stat {
+    fileprivate var hasOtherNames: Bool { st_nlink > 1 && st_mode & S_IFMT != S_IFDIR }
 }

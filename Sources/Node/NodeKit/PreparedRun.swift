@@ -1,5 +1,6 @@
 import AgentCore
 import EtcdClient
+import Guard
 import LaunchModel
 
 /// Everything that a runtime needs to create a run. Paths are absolute paths of the node.
@@ -9,10 +10,29 @@ package struct PreparedRun: Sendable {
     /// Receives a few words on a slow step, such as "pulling nginx:1.27", for the instance's report.
     package typealias Progress = @Sendable (String) -> Void
 
+    /// The limits of a run in a secure cluster.
+    package struct Limits: Sendable {
+        /// The start of the MAC address of a container on a bridge that may call the cloud's metadata addresses.
+        package static let metadataMACPrefix = "06:67:6d"
+
+        /// Whether it runs as its assembly's user, without any privilege.
+        package var isConfined: Bool
+        package var reachesMetadata: Bool
+        /// nil if the agent is not root.
+        package var assemblyUser: ComponentUser?
+        /// A process's view of the machine.
+        package var enclosure: Enclosure?
+
+        package init(isConfined: Bool, reachesMetadata: Bool) {
+            self.isConfined = isConfined
+            self.reachesMetadata = reachesMetadata
+        }
+    }
+
     package let key: RunKey
     package let component: ComponentSpecification
-    /// The user who must own the run's directories; nil if they stay the agent's. A container has nil, because only its
-    /// runtime knows the users of its image.
+    /// The user who must own the run's directories; nil if they stay the agent's. It is nil for a container that runs as
+    /// a user of its image, because only its runtime knows those.
     package var owner: ComponentUser?
     /// The variables that do not follow from the fields below. See ``environment``.
     package var variables: [String: String] = [:]
@@ -33,6 +53,10 @@ package struct PreparedRun: Sendable {
     package var endpoints: [EtcdEndpoint] = []
     /// The file of the authorities that sign the store's certificates.
     package var storeAuthorities: String?
+    /// In a secure cluster, the directory of the run's ``CredentialFile``s. They are replaced by renames.
+    package var credentials: String?
+    /// nil in an open cluster.
+    package var limits: Limits?
 
     package init(_ key: RunKey, _ component: ComponentSpecification, in data: DataDirectory) {
         self.key = key
@@ -47,6 +71,12 @@ package struct PreparedRun: Sendable {
         var all = variables
         all["MEGAM_ENDPOINTS"] = endpoints.map(\.url).joined(separator: ",")
         all["MEGAM_STORE_CACERT"] = endpoints.contains(where: \.usesTLS) ? storeAuthorities : nil
+        if let credentials {
+            all["MEGAM_STORE_CACERT"] = "\(credentials)/\(CredentialFile.authorities)"
+            var defaults = CredentialFile.variables.mapValues { "\(credentials)/\($0)" }
+            defaults["ETCDCTL_ENDPOINTS"] = all["MEGAM_ENDPOINTS"]
+            all.merge(defaults) { own, _ in own }
+        }
         all["MEGAM_OUTPUTS"] = outputs
         all["MEGAM_FILES"] = files
         all["MEGAM_BINDINGS"] = bindings

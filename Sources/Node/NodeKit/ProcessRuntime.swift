@@ -36,20 +36,24 @@ package final class ProcessRuntime: Runtime {
 
     package func create(_ run: PreparedRun, deadline: BootTime?, observer: @escaping Observer) throws(AgentError) {
         let component = run.component
+        let assemblyUser = run.owner.flatMap { $0.isOfAssembly ? $0 : nil }
         var defaults = ComponentUser.variables(
-            of: component.user.flatMap(ComponentUser.init), workingDirectory: run.work)
+            of: assemblyUser ?? component.user.flatMap(ComponentUser.init), workingDirectory: run.work)
         defaults["PATH"] = Self.searchPath
         // Without a locale, Java prints ? for letters beyond ASCII and initdb chooses SQL_ASCII. The agent's own locale
         // would differ from node to node.
         defaults["LANG"] = "C.UTF-8"
-        let specification = RunSpecification(
+        var specification = RunSpecification(
             runID: data.runID(run.key),
             command: component.runsLifecycle == true ? configuration.ownExecutable : component.command,
             arguments: component.arguments,
             environment: defaults.merging(run.environment) { _, own in own },
-            workingDirectory: component.workingDirectory ?? run.files ?? run.work, user: component.user,
+            workingDirectory: component.workingDirectory ?? run.files ?? run.work,
+            user: assemblyUser?.name ?? component.user,
             stopGrace: .milliseconds(component.stopGraceMilliseconds), logLimitBytes: configuration.logLimitBytes,
             stopSignal: component.stopSignal.flatMap(StopSignal.number) ?? SIGTERM)
+        specification.userNumber = assemblyUser?.uid
+        specification.enclosure = run.limits?.enclosure
         try launch(run.key, specification, deadline: deadline, observer: observer)
     }
 

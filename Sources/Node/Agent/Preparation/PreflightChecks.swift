@@ -8,6 +8,8 @@ struct PreflightChecks: Sendable {
     let context: NodeContext
     let runtimes: Runtimes
     let parts: [any AgentPart]
+    /// Whether a run needs its organisation's permissions, as in a secure cluster.
+    var needsPermissions = false
 
     /// Returns nil if the node has everything that the run needs.
     func failure(of order: Preflight, for instance: InstanceID, progress: @escaping PreparedRun.Progress) async
@@ -31,6 +33,12 @@ struct PreflightChecks: Sendable {
         let component = order.component
         // Anybody may have written the order.
         if let complaint = component.complaint { throw .init(.node, component.name, detail: complaint.description) }
+        // This comes before the secrets, which the agent reads with its own rights.
+        let missing = component.missingPermissions(
+            assembly: instance.assembly, organisation: order.organisation, granted: order.permissions ?? [])
+        if needsPermissions, let cause = missing.first {
+            throw .init(.permission, cause.name ?? "", detail: cause.sentence)
+        }
         let runtime: any Runtime
         do { runtime = try runtimes.of(component.kind) } catch {
             throw .init(.node, component.kind.rawValue, detail: error.description)
@@ -62,4 +70,9 @@ struct PreflightChecks: Sendable {
         guard let processes = await runtimes.of(old).processes(of: old) else { return false }
         return (try? await DispatchQueue.global().result { processes.owners(of: listeners).contains(.other) }) ?? false
     }
+}
+
+extension Preflight.Failure.Kind {
+    /// The organisation lacks a permission. The engine shows the detail, as for any kind that it has no words for.
+    fileprivate static let permission = Self(rawValue: "permission")
 }

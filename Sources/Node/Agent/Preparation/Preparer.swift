@@ -1,5 +1,6 @@
 import AgentCore
 import Dispatch
+import Isolation
 import LaunchModel
 import NodeKit
 import Synchronization
@@ -45,7 +46,7 @@ final class Preparer: Sendable {
 
     /// Returns the run to create. A component that needs no preparation gets its directories now.
     func removeRun(_ key: RunKey, _ component: ComponentSpecification) throws(AgentError) -> PreparedRun {
-        guard component.needsPreparation else {
+        guard component.needsPreparation || setup.isolation != nil else {
             forget(key.instance)
             return try setup.begin(key, component)
         }
@@ -75,8 +76,11 @@ final class Preparer: Sendable {
         for secret in order.component.secrets ?? [] {
             secrets[secret.variable] = try await secret.read(for: order.key.instance.assembly, context.client)
         }
+        let token = try await setup.isolation?.credentials.prepare(order.key)
         try Task.checkCancellation()
-        var run = try await DispatchQueue.global().result { [secrets] in try self.prepareNode(order, secrets) }
+        var run = try await DispatchQueue.global().result { [secrets] in
+            try self.prepareNode(order, secrets, token: token)
+        }
         let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }
         for part in setup.parts { try await part.prepare(&run, progress: progress) }
         try await runtime.prepare(&run, progress: progress)
@@ -84,10 +88,12 @@ final class Preparer: Sendable {
     }
 
     /// The blocking steps: directories, ports and volumes.
-    private func prepareNode(_ order: Preparation, _ secrets: [String: String]) throws -> PreparedRun {
+    private func prepareNode(_ order: Preparation, _ secrets: [String: String], token: String?) throws -> PreparedRun {
         let instance = order.key.instance
-        var run = try setup.begin(order.key, order.component)
-        if !secrets.isEmpty { try Redaction.save(Array(secrets.values), of: instance, in: context.data) }
+        var run = try setup.begin(
+            order.key, order.component, organisation: order.organisation, permissions: order.permissions)
+        let hidden = Array(secrets.values) + (token.map { [$0] } ?? [])
+        if !hidden.isEmpty { try Redaction.save(hidden, of: instance, in: context.data) }
         run.variables.merge(secrets) { _, secret in secret }
         run.ports = try ports.assign(order.component.ports ?? [], to: instance, last: order.ports)
         let store = VolumeStore(data: context.data)
@@ -99,7 +105,7 @@ final class Preparer: Sendable {
                     "volume \(key.id.name) is missing from this node's disk; restore \(store.path(key)), or start "
                         + "empty with \"megam volumes rm \(key.id)\"")
             }
-            try run.owner?.takeOver(store.path(key))
+            try run.takeOver(store.path(key))
             run.volumes[key.id.name] = store.path(key)
         }
         return run

@@ -1,5 +1,6 @@
 import AgentCore
 import Glibc
+import Isolation
 import LaunchModel
 import NodeKit
 
@@ -7,17 +8,25 @@ import NodeKit
 struct RunSetup: Sendable {
     let context: NodeContext
     let parts: [any AgentPart]
+    /// nil in an open cluster.
+    let isolation: Isolation?
 
     /// Creates the run's directories, and sets the variables that are known from the start.
-    func begin(_ key: RunKey, _ component: ComponentSpecification) throws(AgentError) -> PreparedRun {
+    func begin(
+        _ key: RunKey, _ component: ComponentSpecification, organisation: String? = nil, permissions: Permissions? = nil
+    ) throws(AgentError) -> PreparedRun {
         let (data, configuration) = (context.data, context.configuration)
         var run = PreparedRun(key, component, in: data)
-        // An agent that is not root skips this. The guard then reports that it cannot change the user.
-        if geteuid() == 0, component.kind == .process { run.owner = component.user.flatMap(ComponentUser.init) }
-        if let owner = run.owner, owner.uid != 0 { data.letOthersPass() }
+        if let isolation {
+            try isolation.admit(&run, organisation: organisation, permissions: permissions ?? [])
+        } else if geteuid() == 0, component.kind == .process {
+            // An agent that is not root skips this. The guard then reports that it cannot change the user.
+            run.owner = component.user.flatMap(ComponentUser.init)
+            if let owner = run.owner, owner.uid != 0 { data.letOthersPass() }
+        }
         for path in [run.work, "\(data.folder(of: key.instance))/outputs"] {
             try makeDirectory(path, mode: 0o755)
-            try run.owner?.takeOver(path)
+            try run.takeOver(path)
         }
         if component.binds != nil {
             // The agent writes here, so the component must not own it. A container's group is not known.
@@ -29,6 +38,7 @@ struct RunSetup: Sendable {
             run.bindings = bindingsFile(key)
         }
         run.endpoints = configuration.componentEndpoints ?? configuration.endpoints
+        if let isolation { run.endpoints = isolation.credentials.verifiable(run.endpoints) }
         run.storeAuthorities = configuration.storeAuthorities
         let ours = [
             "MEGAM_ASSEMBLY": key.instance.assembly, "MEGAM_COMPONENT": key.instance.component,
@@ -51,6 +61,7 @@ struct RunSetup: Sendable {
             run.variables.merge(try writeBindings(assignment.bound ?? [:], of: run.key)) { own, _ in own }
         }
         for part in parts { try part.amend(&run) }
+        try isolation?.finish(&run)
     }
 
     /// Replaces the file of the bound variables, and returns them. It leaves out any that cannot be a line of it.

@@ -1,5 +1,6 @@
 import AgentCore
 import Dispatch
+import Isolation
 import LaunchModel
 import LifecycleRunner
 import Logging
@@ -32,6 +33,10 @@ final class RunSupervisor: Sendable {
     private let outputStamps = Mutex<[RunKey: Outputs.Stamp]>([:])
     private let isClosed = Mutex(false)
 
+    /// Whether runs begin as those of a secure cluster do.
+    var isolates: Bool { setup.isolation != nil }
+    private var credentials: RunCredentials? { setup.isolation?.credentials }
+
     /// How many runs of an instance are kept for their logs, the present one included.
     static let runsKept = 3
     /// The pause before another attempt to adopt a run.
@@ -40,10 +45,10 @@ final class RunSupervisor: Sendable {
     /// - Parameter emit: receives the events on any thread, and must return soon.
     init(
         _ context: NodeContext, runtimes: Runtimes, parts: [any AgentPart] = [], collection: LogCollection? = nil,
-        emit: @escaping @Sendable (Event) -> Void
+        isolation: Isolation? = nil, emit: @escaping @Sendable (Event) -> Void
     ) {
         data = context.data
-        setup = RunSetup(context: context, parts: parts)
+        setup = RunSetup(context: context, parts: parts, isolation: isolation)
         self.runtimes = runtimes
         logger = context.logger
         self.emit = emit
@@ -71,7 +76,10 @@ final class RunSupervisor: Sendable {
         let found = try await slowQueue.result(of: instances.findAll)
         // Only an instance's newest run may live.
         for run in found.flatMap({ $0.runs.dropLast() }) where run.mayLive { beginKill(run.key) }
-        for one in found { preparer.ports.resume(one.ports, of: one.instance) }
+        for one in found {
+            preparer.ports.resume(one.ports, of: one.instance)
+            if !one.runs.contains(where: \.mayLive) { credentials?.withdraw(from: one.instance) }
+        }
         return found
     }
 
@@ -126,7 +134,7 @@ final class RunSupervisor: Sendable {
     private func perform(_ effect: Effect, _ unsaved: inout [InstanceID: String]) {
         switch effect {
         case .save(let instance, let record):
-            if record.kept != nil { preparer.forget(instance) }
+            if record.kept != nil { forget(instance) }
             if record.kept?.until != nil { farewells.run(for: instance) }
             do throws(AgentError) {
                 try instances.save(record, of: instance)
@@ -159,13 +167,13 @@ final class RunSupervisor: Sendable {
             logger.warning("the guard does not end its run; killing both", metadata: key.metadata)
             beginKill(key)
         case .clear(let instance):
-            preparer.forget(instance)
+            forget(instance)
             farewells.run(for: instance) { [self] in
                 collection.whenCollected(instance) { [self] in slowQueue.async { [self] in instances.clear(instance) } }
             }
         case .measure(let instance): slowQueue.async { [self] in instances.measure(instance) }
         case .moveAway(let instance, let record):
-            preparer.forget(instance)
+            forget(instance)
             slowQueue.async { [self] in instances.moveAway(instance, record) }
         case .remove(let directory): slowQueue.async { [self] in instances.remove(directory) }
         case .saveKept(let id, let kept): instances.save(kept, of: id)
@@ -173,6 +181,12 @@ final class RunSupervisor: Sendable {
             measureQueue.async { [emit, volumes] in emit(.volumeMeasured(key, diskUse(of: volumes.path(key)))) }
         case .removeVolume(let key): slowQueue.async { [self] in removeVolume(key) }
         }
+    }
+
+    /// Frees what an instance has held for its assignment.
+    private func forget(_ instance: InstanceID) {
+        preparer.forget(instance)
+        credentials?.forget(instance)
     }
 
     /// Returns whether the work has succeeded, and logs its error otherwise.
@@ -214,6 +228,7 @@ final class RunSupervisor: Sendable {
             try setup.finish(&run, assignment)
             try runtimes.of(run.component.kind).create(run, deadline: deadline) { self.forward($0, of: key) }
         } catch {
+            credentials?.withdraw(from: key.instance)
             logger.error("cannot start a run", metadata: key.metadata.with("error", error))
             emit(.startFailed(key, error.description))
         }
@@ -270,6 +285,7 @@ final class RunSupervisor: Sendable {
             // The last outputs go first, because the plan ignores outputs of a run that has ended.
             if let (outputs, _) = Outputs.read(data.outputs(of: key), unless: nil) { emit(.outputs(key, outputs)) }
             outputStamps.withLock { $0[key] = nil }
+            credentials?.withdraw(from: key.instance)
             logger.info("a run is over", metadata: key.metadata.with("outcome", outcome.words))
             guard outcome.cause == .byItself, outcome.ending != .exited(code: 0) else {
                 return emit(.ended(key, outcome))

@@ -12,6 +12,7 @@ enum cguard_step {
     CGUARD_STEP_IDENTITY = 2, // setgroups, setgid, setuid
     CGUARD_STEP_DIRECTORY = 3,
     CGUARD_STEP_EXEC = 4,
+    CGUARD_STEP_ENCLOSURE = 5,
 };
 
 /// The record that a child writes to the start pipe if it cannot execute its command.
@@ -19,6 +20,20 @@ struct cguard_start_failure {
     int32_t step;
     int32_t error;
 };
+
+/// A child's view of the file system; see Enclosure.swift. Both lists end with NULL.
+struct cguard_enclosure {
+    char *const *hidden;
+    char *const *shown;
+    const char *passwd; // or NULL
+    const char *group;  // or NULL
+};
+
+/// Moves the calling process, which must have one thread, into a mount namespace with this view.
+int cguard_enclose(const struct cguard_enclosure *enclosure);
+
+/// Returns 1 if the caller may make a mount namespace, and 0 otherwise.
+int cguard_can_enclose(void);
 
 /// The values that a child needs between fork and exec, prepared before, because nothing may be allocated there.
 struct cguard_start {
@@ -34,6 +49,8 @@ struct cguard_start {
     gid_t gid;
     const gid_t *groups;
     size_t group_count;
+    int no_new_privileges;
+    const struct cguard_enclosure *enclosure; // or NULL
 };
 
 /// Forks and executes: new session, signals as new, /dev/null as standard input, killed when the caller dies.

@@ -1,0 +1,126 @@
+import Dispatch
+import Glibc
+import Guard
+import LaunchModel
+import Logging
+import NodeKit
+import Trust
+
+/// # Isolation: a component's place on a node of a secure cluster
+///
+/// ```
+///   assignment ──▶ RunRights ──▶ Isolation ──▶ AssemblyUsers    who it runs as
+///                                    ├───────▶ Enclosure        what it sees (the guard builds it)
+///                                    ├───────▶ MetadataFilter   what it may not call
+///                                    └───────▶ RunCredentials   how the store knows it
+/// ```
+///
+/// `RunRights` decides, and the others act. The agent's plan has checked the permissions before a run gets here. A part
+/// that this machine cannot provide becomes an `IsolationGap`, and runs start without it. Runs that began in the open
+/// cluster are left alone. docs/decisions/063-isolation.md gives the reasons.
+package final class Isolation: Sendable {
+    package let credentials: RunCredentials
+    private let context: NodeContext
+    private let users: AssemblyUsers
+    private let filter: MetadataFilter
+    /// The data directory of gulpd, with the machine's key and the store.
+    private let machineDirectory: String
+    private let changesUsers = geteuid() == 0 && ComponentUser.canBeChanged
+    private let encloses: Bool
+
+    /// Returns nil unless the cluster has come far enough for runs to be isolated.
+    package init?(_ context: NodeContext) {
+        guard let trust = context.configuration.trust, trust.stage >= .encrypted else { return nil }
+        self.context = context
+        credentials = RunCredentials(context, trust: trust)
+        users = AssemblyUsers(in: context.data)
+        filter = MetadataFilter(context, mayInstall: changesUsers)
+        encloses = changesUsers && Enclosure.isPossible
+        let parent = trust.directory.path + "/.."
+        let real = realpath(parent, nil)
+        defer { free(real) }
+        machineDirectory = real.map { String(cString: $0) } ?? context.data.path
+    }
+
+    /// Installs the packet filter, and logs and returns the gaps. Call it once, before any run starts.
+    package func start() async -> [IsolationGap] {
+        guard changesUsers else { return warn(of: [.users, .metadata]) }
+        let isFiltered = (try? await DispatchQueue.global().result { self.filter.install() }) ?? false
+        return warn(of: (encloses ? [] : [.files]) + (isEngineOpen ? [.engine] : []) + (isFiltered ? [] : [.metadata]))
+    }
+
+    /// Renews the credentials and keeps the filter in place until the task is cancelled.
+    package func run() async {
+        async let renewing: Void = credentials.run()
+        await filter.run()
+        await renewing
+    }
+
+    /// Chooses a run's user, and closes the metadata addresses and the instance's directory. It blocks.
+    package func admit(_ run: inout PreparedRun, organisation: String?, permissions: Permissions) throws(AgentError) {
+        let rights = RunRights(of: run.component, granted: permissions)
+        let assembly = run.key.instance.assembly
+        run.limits = PreparedRun.Limits(isConfined: rights.user == .assembly, reachesMetadata: rights.reachesMetadata)
+        guard changesUsers else { return }
+        let own = try users.user(of: assembly, organisation: organisation ?? Ownership.standard)
+        run.limits?.assemblyUser = own
+        switch rights.user {
+        case .assembly: run.owner = own
+        case .named(let name): run.owner = ComponentUser(name)
+        case .root, .image: run.owner = nil
+        }
+        let unprivileged = run.owner.flatMap { $0.uid == 0 ? nil : $0 }
+        try filter.set(assembly, closedFor: rights.reachesMetadata ? nil : [own.uid] + (unprivileged.map { [$0.uid] } ?? []))
+        // The container engine needs no way in, and a process of root may change to any user.
+        let mode: mode_t = run.component.kind == .container ? 0o700 : unprivileged == nil ? 0o711 : 0o710
+        let folder = context.data.folder(of: run.key.instance)
+        guard chown(folder, 0, unprivileged?.gid ?? 0) == 0, chmod(folder, mode) == 0 else {
+            throw AgentError(cannot: "set the rights of", folder)
+        }
+        if unprivileged != nil, run.component.kind == .process, !encloses { context.data.letOthersPass() }
+    }
+
+    /// Completes a run just before it is created: its credentials, and its view of the machine.
+    package func finish(_ run: inout PreparedRun) throws(AgentError) {
+        try credentials.publish(to: &run)
+        guard encloses, run.component.kind == .process, let owner = run.owner, owner.uid != 0 else { return }
+        let data = context.data
+        let folder = data.folder(of: run.key.instance)
+        // An operator may have linked one of the folders to another disk.
+        var enclosure = Enclosure(
+            hidden: [machineDirectory, data.path] + ["runs", "volumes", "kept"].map { "\(data.path)/\($0)" },
+            shown: [folder] + run.volumes.values.sorted())
+        if run.component.runsLifecycle == true { enclosure.shown.append(context.configuration.ownExecutable) }
+        if owner.isOfAssembly {
+            // Programs such as PostgreSQL refuse to run as a user without a name.
+            let home = run.work.contains { $0 == ":" || $0.isNewline } ? "/" : run.work
+            let entry = "\(owner.name):x:\(owner.uid):\(owner.gid)::\(home):/bin/sh"
+            enclosure.passwd = try copy("passwd", to: folder, adding: entry)
+            enclosure.group = try copy("group", to: folder, adding: "\(owner.name):x:\(owner.gid):")
+        }
+        run.limits?.enclosure = enclosure
+    }
+
+    private func copy(_ name: String, to folder: String, adding entry: String) throws(AgentError) -> String {
+        let lines = (try readSmallFile("/etc/\(name)") ?? []).split(separator: 10) + [Array(entry.utf8)[...]]
+        try replaceFile("\(folder)/\(name)", lines.flatMap { $0 + [10] }, mode: 0o644)
+        return "\(folder)/\(name)"
+    }
+
+    /// Whether any user of the machine can give orders to the container engine.
+    private var isEngineOpen: Bool {
+        guard let address = context.configuration.containerEngine else { return false }
+        guard address.hasPrefix("unix://") else { return true }
+        var status = stat()
+        return stat(String(address.dropFirst("unix://".count)), &status) == 0 && status.st_mode & S_IWOTH != 0
+    }
+
+    private func warn(of gaps: [IsolationGap]) -> [IsolationGap] {
+        if !gaps.isEmpty {
+            let remedy = changesUsers ? "see docs/components.md" : "run gulpd as root"
+            let all = gaps.map(\.description).joined(separator: "; ")
+            context.logger.warning("this node cannot isolate its components: \(all); \(remedy)")
+        }
+        return gaps
+    }
+}

@@ -1,0 +1,60 @@
+import Certificates
+import NodeKit
+
+/// The table of nftables that keeps components from a cloud's metadata service, which hands out the machine's cloud
+/// credentials and its user data with the join URL.
+struct MetadataRules: Hashable {
+    static let wellKnownAddresses = [
+        "169.254.169.254",  // most clouds
+        "fd00:ec2::254", "169.254.170.2", "169.254.170.23", "fd00:ec2::23",  // Amazon, with ECS and EKS
+        "fd20:ce::254",  // Google
+        "168.63.129.16",  // Azure's WireServer
+        "fd00:c1::a9fe:a9fe", "192.0.0.192",  // Oracle
+        "fe80::a9fe:a9fe",  // OpenStack
+        "fd00:a9fe:a9fe::1",  // Akamai
+        "169.254.42.42", "fd00:42::42",  // Scaleway
+        "100.100.100.200",  // Alibaba
+        "169.254.0.23",  // Tencent
+    ]
+
+    let table: String
+    let addresses: [String]
+    /// The users whose own connections are refused.
+    var users: Set<UInt32> = []
+    /// Whether connections from containers on a bridge are refused too.
+    var filtersForwarding = false
+
+    /// The addresses for a setting. A node on loopback is somebody's own machine, whose firewall is not ours to change.
+    static func addresses(named: [String]?, onNodeAt host: String) -> [String] {
+        let texts = named ?? (CertifiedHost(host)?.isLoopback == true ? [] : wellKnownAddresses)
+        return CertifiedHost.list(texts).filter(\.isAddress).map(\.text)
+    }
+
+    /// The input of `nft -f`, which replaces the table in one transaction. Without addresses it deletes the table.
+    var script: String {
+        var lines = ["table inet \(table)", "delete table inet \(table)"]
+        guard !addresses.isEmpty else { return lines.joined(separator: "\n") + "\n" }
+        lines += ["table inet \(table) {", "chain refuse {"]
+        for (family, isSix) in [("ip", false), ("ip6", true)] {
+            let own = addresses.filter { $0.contains(":") == isSix }
+            if !own.isEmpty { lines.append("\(family) daddr { \(own.joined(separator: ", ")) } reject with tcp reset") }
+        }
+        lines.append("}")
+        // Some clouds serve DNS and NTP at these addresses, and probe the machine from them. So only new TCP
+        // connections to other ports are refused. The priority comes before any translation of addresses.
+        let refusal = "tcp flags & (syn | ack) == syn tcp dport != 53 jump refuse"
+        lines += ["chain output {", "type filter hook output priority -150;"]
+        if !users.isEmpty {
+            lines.append("meta skuid { \(users.sorted().map(String.init).joined(separator: ", ")) } \(refusal)")
+        }
+        lines.append("}")
+        if filtersForwarding {
+            lines += [
+                "chain forward {", "type filter hook forward priority -150;",
+                "ether saddr & ff:ff:ff:00:00:00 == \(PreparedRun.Limits.metadataMACPrefix):00:00:00 accept", refusal,
+                "}",
+            ]
+        }
+        return (lines + ["}"]).joined(separator: "\n") + "\n"
+    }
+}
