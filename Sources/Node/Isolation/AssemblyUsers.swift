@@ -71,7 +71,8 @@ final class AssemblyUsers: Sendable {
 
     static var availableRange: ClosedRange<UInt32> {
         let maps = ["uid_map", "gid_map"].compactMap { try? readSmallFile("/proc/self/\($0)") }
-        return maps.allSatisfy { isMapped(usualRange, by: String(decoding: $0, as: UTF8.self)) } ? usualRange : smallRange
+        return maps.allSatisfy { isMapped(usualRange, by: String(decoding: $0, as: UTF8.self)) }
+            ? usualRange : smallRange
     }
 
     /// Whether one line `INSIDE OUTSIDE COUNT` of a user namespace's map has the whole range.

@@ -70,7 +70,8 @@ package final class Isolation: Sendable {
         case .root, .image: run.owner = nil
         }
         let unprivileged = run.owner.flatMap { $0.uid == 0 ? nil : $0 }
-        try filter.set(assembly, closedFor: rights.reachesMetadata ? nil : [own.uid] + (unprivileged.map { [$0.uid] } ?? []))
+        try filter.set(
+            assembly, closedFor: rights.reachesMetadata ? nil : [own.uid] + (unprivileged.map { [$0.uid] } ?? []))
         // The container engine needs no way in, and a process of root may change to any user.
         let mode: mode_t = run.component.kind == .container ? 0o700 : unprivileged == nil ? 0o711 : 0o710
         let folder = context.data.folder(of: run.key.instance)

@@ -71,7 +71,8 @@ private func withFolder(_ body: (String) throws -> Void) throws {
                 try replaceFile("\(path)/\(file)", [])
             }
             try ComponentUser(uid: 4_711, gid: 4_711).takeOver("\(volume)/postgres")
-            try #require(link("\(path)/outside", "\(volume)/hard") == 0 && link("\(volume)/twin", "\(volume)/other") == 0)
+            try #require(
+                link("\(path)/outside", "\(volume)/hard") == 0 && link("\(volume)/twin", "\(volume)/other") == 0)
             try #require(symlink("\(path)/elsewhere", "\(volume)/soft") == 0)
 
             try ComponentUser(ofAssembly: "shop", number: 40_000).takeOver(volume)
