@@ -13,7 +13,7 @@ enum Admission {
         if calls.member.isLearner, try !learnerServes(message, route.method) { throw .notForLearner }
         // An open stream survives a short election; its service's `sweep` ends it after a long one.
         if calls.leadership.leader == .none, call.requiresLeader, !route.service.hasStream(call) { throw .noLeader }
-        if calls.access.isEnabled { try check(route.method.need, of: call, calls.access, isFinal: isFinal) }
+        if calls.access.isGuarded { try check(route.method.need, of: call, calls.access, isFinal: isFinal) }
     }
 
     private static func check(
@@ -21,11 +21,13 @@ enum Admission {
     ) throws(GRPCStatus) {
         switch need {
         case .nothing: return
+        case _ where !access.isEnabled: try access.admitRootOnly(call)
         case .right(let request): try access.check(request, by: access.beginMessage(of: call))
         case .rightsOfRequest:
-            // This member may not have applied the token's login yet. After that, the service reports the refusal.
+            // This member may not have applied the token's login or the identity's assignment yet. After that, the
+            // service reports the refusal.
             let caller = access.beginMessage(of: call)
-            if !isFinal, caller == .unverified { try access.check(.status, by: caller) }
+            if !isFinal, caller == .unverified || caller.principal != nil { try access.check(.status, by: caller) }
         }
     }
 

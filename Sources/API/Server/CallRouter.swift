@@ -50,7 +50,10 @@ final class CallRouter: RPCLoopService {
             _ = calls.access.endMessage()
         } catch {
             guard calls.access.endMessage() else { return route.service.end(call, error) }
-            if isFinal {
+            if isFinal, calls.leadership.leader == .none, calls.access.caller(of: call).principal != nil {
+                // This member may have missed an assignment. The client must try another, and not give up.
+                route.service.end(call, .noLeader)
+            } else if isFinal {
                 route.service.refuse(call, error)
             } else if !held.hold(.message(call, message), of: call) {
                 handle(message, of: call, isFinal: true)

@@ -30,6 +30,7 @@ public final class Member: Sendable {
     private let local: LocalMember
     private let port: MemberPort
     private let backups: Backups?
+    private let loginKeeper: LoginKeeper?
 
     /// Opens the data, joins the peers and listens. The member is ready once the cluster knows it: ``whenReady()``.
     /// - Throws: ``MemberError``, `StorageError` and others; each describes itself in one line for the operator.
@@ -89,6 +90,9 @@ public final class Member: Sendable {
         backups = Backups(of: local, port: port, logger: logger)
         routers.startSweeping()
         server.serveOwnProcess(at: configuration.ownSocketName)
+        loginKeeper = configuration.trust.flatMap { trust in
+            ownClient.map { LoginKeeper(trust, board: port.access, client: $0, logger: logger) }
+        }
     }
 
     /// Begins to serve new clients on the sockets of another server, such as a proxy's.
@@ -98,8 +102,11 @@ public final class Member: Sendable {
     package var survey: PeerSurvey? { local.survey }
 
     /// True once the member has made itself known through the log, so that it has a leader and has caught up with
-    /// what was committed before; false if it was stopped before that.
-    public func whenReady() async -> Bool { await local.whenReady() }
+    /// what was committed before; false if it was stopped before that. A secure cluster then has logins on.
+    public func whenReady() async -> Bool {
+        guard await local.whenReady() else { return false }
+        return await loginKeeper?.whenDone() ?? true
+    }
 
     /// Waits until the member is removed or fails. A cancelled task gets a failure with `CancellationError`.
     public func whenEnded() async -> MemberEnd { await local.whenEnded() }
@@ -120,6 +127,7 @@ public final class Member: Sendable {
 
     /// Hands leadership over, ends streams and calls, lets what is on its way be written, and closes everything.
     public func stop() async {
+        loginKeeper?.stop()
         await local.stepDown()
         await routers.finishAll(.serverStopped)
         await ownClient?.close()

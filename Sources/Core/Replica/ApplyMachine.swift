@@ -8,6 +8,8 @@ public struct AppliedBatch: Sendable {
     public var endedWatches: [EndedWatch] = []
     /// Whether the store's ``AuthState`` may have changed. Share the new one before the answers leave.
     public var changedAuth = false
+    /// Whether its ``Roster`` has changed. Share the new state before the answers leave, too.
+    public var changedRoster = false
     /// The logins of all members' clients, in log order.
     public var logins: [GrantedLogin] = []
     /// Members that made their name and client URLs known.
@@ -186,6 +188,7 @@ public struct ApplyMachine<History: HistoryLog> {
         switch proposal.command {
         case .store(let command):
             let outcome = try store.apply(command)
+            if store.auth.isEnabled { try updateRoster(&batch) }
             batch.counts.commands.countCommand(CommandCounts.Kind(command), outcome)
             answer(proposal, .command(outcome), &batch)
         case .publish(let member):
@@ -197,7 +200,7 @@ public struct ApplyMachine<History: HistoryLog> {
             try raiseVersion(to: version, &batch)
         case .auth(let command):
             try raiseVersion(to: .logins, &batch)
-            let outcome = apply(command, into: &batch)
+            let outcome = try apply(command, into: &batch)
             answer(proposal, outcome, &batch)
         }
     }
@@ -209,8 +212,18 @@ public struct ApplyMachine<History: HistoryLog> {
         batch.clusterVersion = version
     }
 
-    private mutating func apply(_ command: AuthCommand, into batch: inout AppliedBatch) -> Answer.Outcome {
+    /// Judges the watches at once, so that none gets an event from after the end of its assignment.
+    private mutating func updateRoster(_ batch: inout AppliedBatch) throws {
+        let change = try store.updateRoster()
+        if change.isEmpty { return }
+        batch.changedRoster = true
+        if change.contains(.loss), watches.hasServedPrincipals { batch.endedWatches += watches.endForbidden(in: store) }
+    }
+
+    private mutating func apply(_ command: AuthCommand, into batch: inout AppliedBatch) throws -> Answer.Outcome {
+        let wasEnabled = store.auth.isEnabled
         if let error = store.apply(auth: command) { return .refused(error) }
+        if store.auth.isEnabled != wasEnabled { try store.rebuildRoster() }
         if case .login(let name, _, let token) = command {
             let caller = Caller.simpleToken(name, revision: store.auth.revision)
             let login = GrantedLogin(caller: caller, token: token, index: applied.next)
@@ -323,9 +336,13 @@ extension ApplyMachine {
         set { watches.nearRevisions = newValue }
     }
 
-    /// Begins a watch if its caller may read the range.
+    /// Begins a watch if its caller may read the range. It leaves out the history that the caller may not see.
     public mutating func createWatch(_ request: WatchRequest) -> Result<WatchID, StoreError> {
         if let error = store.refusal(of: .watch(request.range), by: request.caller) { return .failure(.auth(error)) }
+        var request = request
+        if request.startRevision > 0 {
+            request.startRevision = max(request.startRevision, store.auth.firstVisibleRevision(for: request.caller))
+        }
         return watches.create(request)
     }
 

@@ -59,8 +59,10 @@ extension HistoryLog {
 /// The word's highest byte is the kind of caller, and the others are the auth revision. Programs before
 /// ``ProtocolVersion/logins`` refuse a proposal whose word is not zero, and ignore the name. So the anonymous caller is
 /// all zeros, as they wrote it, and the member differs from it only by a name.
+///
+/// A principal has its role in place of the revision. Its key's id, its instance and its assignment follow the name.
 extension Caller {
-    private enum Kind: UInt8 { case nameless, signedToken, simpleToken, certificate, confined }
+    private enum Kind: UInt8 { case nameless, signedToken, simpleToken, certificate, confined, principal }
     private static let memberMark: [UInt8] = [0]
 
     /// Whether programs before ``ProtocolVersion/logins`` accept a proposal of this caller.
@@ -83,6 +85,11 @@ extension Caller {
         case .simpleToken(let name, let revision): append(.simpleToken, name.text.utf8, revision)
         case .certificate(let name): append(.certificate, name.text.utf8)
         case .confined(let prefix): append(.confined, prefix)
+        case .principal(let principal):
+            append(.principal, principal.name.text.utf8, UInt64(principal.role.rawValue))
+            out.appendPrefixed(principal.keyID.text.utf8)
+            out.appendPrefixed(principal.instance.text.utf8)
+            out.appendVarint(UInt64(bitPattern: principal.assignment))
         }
     }
 
@@ -105,7 +112,21 @@ extension Caller {
         case .simpleToken: self = .simpleToken(try name(), revision: revision)
         case .certificate where revision == 0: self = .certificate(try name())
         case .confined where revision == 0: self = .confined(prefix: Array(bytes))
+        case .principal: self = .principal(try Principal(named: try name(), role: revision, decoding: &reader))
         default: throw ProposalError.unknownCaller
         }
+    }
+}
+
+extension Principal {
+    fileprivate convenience init(named name: AuthName, role: UInt64, decoding reader: inout ByteReader) throws {
+        guard let role = UInt8(exactly: role).flatMap(Role.init) else { throw ProposalError.unknownCaller }
+        guard let keyBytes = reader.prefixedSlice(), let instanceBytes = reader.prefixedSlice(),
+            let assignment = reader.varint()
+        else { throw ProposalError.truncated }
+        guard let keyID = AuthName(validating: keyBytes), let instance = AuthName(validating: instanceBytes) else {
+            throw ProposalError.invalidText
+        }
+        self.init(role, name: name, keyID: keyID, instance: instance, assignment: Int64(bitPattern: assignment))
     }
 }

@@ -33,6 +33,7 @@ public struct Store<History: HistoryLog> {
         core = StoreCore()
         core.cacheLimit = cacheBytes
         try core.rebuild(from: history)
+        try rebuildRoster()
     }
 
     /// Becomes the store of another history. The old index goes first, so that the two never take memory together.
@@ -87,6 +88,14 @@ public struct Store<History: HistoryLog> {
         if auth.isEnabled != wasEnabled || auth.revision != formerRevision { auth.record(changes, in: &history) }
         return nil
     }
+
+    /// Reads the ``Roster`` from the keys, or drops it if logins are off. Call it when logins were switched.
+    public mutating func rebuildRoster() throws {
+        auth.roster = auth.isEnabled ? try Roster(of: core) { [history] in try history.records(at: $0) } : Roster()
+    }
+
+    /// Brings the ``Roster`` up to date. While logins are on, call it after each command and before ``takeEvents()``.
+    public mutating func updateRoster() throws -> Roster.Change { try auth.roster.follow(core.events) }
 
     /// Decides a request by the present users, roles and leases; nil if it is permitted.
     public func refusal(of request: AccessRequest, by caller: Caller) -> AuthError? {

@@ -101,7 +101,7 @@ struct AccessModel {
         guard isOn else { return true }
         switch caller {
         case .member: return true
-        case .anonymous: return false
+        case .anonymous, .principal: return false
         case .confined(let prefix):
             let end = Array(prefix.dropLast()) + prefix.suffix(1).map { $0 + 1 }
             return Self.meets(needs, [Permission(.readWrite, key: prefix, rangeEnd: end)], hasLogin: false)

@@ -2,8 +2,6 @@ import Certificates
 import GRPC
 import Logins
 import Replica
-import Trust
-import TrustService
 
 /// One event loop's copy of the users and roles. It finds out who makes a call, and asks the access function.
 ///
@@ -11,6 +9,10 @@ import TrustService
 /// read and watch again, by the state that serves it.
 final class LoopAccess {
     private(set) var state: AuthState
+    /// Whether this member belongs to a secure cluster, and serves no stranger.
+    private(set) var isClosed = false
+    /// Whether calls need a right: logins are on, or the member is closed.
+    private(set) var isGuarded = false
     /// Whether the access function has refused something since ``endMessage()``.
     private var hasRefused = false
     /// The caller of the message that is being handled, so that its token is looked up once.
@@ -20,7 +22,8 @@ final class LoopAccess {
     private var version: UInt64
     private var tokens: TokenCache
     private let acceptsCertificates: Bool
-    private let trust: MachineTrust?
+    /// Nil in an open cluster.
+    private let identities: Identities?
     private let noLeases = LeaseTable()
 
     /// On a connection of this process, a token of this form narrows the caller's rights to the keys under a prefix.
@@ -28,11 +31,12 @@ final class LoopAccess {
 
     init(_ member: MemberPort) {
         board = member.access
-        trust = member.configuration.trust
+        identities = member.configuration.trust.map(Identities.init)
         version = board.version
         state = board.current
         tokens = TokenCache(member.authenticator.tokens)
         acceptsCertificates = member.configuration.clientTLS.requiresClientCertificate
+        adoptState()
     }
 
     var isEnabled: Bool { state.isEnabled }
@@ -40,16 +44,26 @@ final class LoopAccess {
     /// Takes over the member's newest state. The router calls this before each batch.
     func refresh() {
         let newest = board.version
-        guard newest != version else { return }
+        guard newest != version || identities?.refresh() == true else { return }
         version = newest
         state = board.current
+        adoptState()
+    }
+
+    private func adoptState() {
+        _ = identities?.refresh()
+        identities?.adopt(state.roster)
+        isClosed = identities?.isClosed ?? false
+        isGuarded = isEnabled || isClosed
     }
 
     // MARK: Callers
 
     /// The caller for a proposal or a read.
     func caller(of call: RPCCall) -> Caller {
-        guard isEnabled else { return call.isOfOwnProcess ? recordable(identify(call)) : .anonymous }
+        guard isEnabled else {
+            return call.isOfOwnProcess || identities != nil ? recordable(identify(call)) : .anonymous
+        }
         if let admitted, admitted.call == call { return admitted.caller }
         return identify(call)
     }
@@ -58,51 +72,67 @@ final class LoopAccess {
     func lastingCaller(of call: RPCCall) -> Caller { isEnabled ? caller(of: call) : identify(call) }
 
     /// Drops the caller's name while logins are off, because an older member would refuse its proposal.
-    func recordable(_ caller: Caller) -> Caller { isEnabled || caller == .member ? caller : .anonymous }
+    ///
+    /// No such member is left once a cluster has users. A cluster that is being closed then keeps the name, so that the
+    /// writes under way survive the moment in which logins come on.
+    func recordable(_ caller: Caller) -> Caller {
+        isEnabled || caller == .member || (identities != nil && !state.isPristine) ? caller : .anonymous
+    }
 
     /// Whether a JSON request must be refused because its certificate has a name, as etcd does.
     func wouldIgnoreName(of exchange: HTTPExchange) -> Bool {
         isEnabled && acceptsCertificates && exchange.clientIdentity?.commonName.isEmpty == false
+            && exchange.clientIdentity?.holder == nil
     }
 
     private func identify(_ call: RPCCall) -> Caller {
         // An ended call has lost its metadata, and must not gain its connection's rights by that.
         guard call.isOpen else { return .anonymous }
+        guard let identities else { return user(of: call) }
+        switch author(of: call, identities) {
+        case .holder(_, let caller), .other(let caller): return caller
+        case .unknown: return user(of: call)
+        }
+    }
+
+    /// The verified identity behind a call; nil in an open cluster.
+    func identity(of call: RPCCall) -> Identity? {
+        guard call.isOpen, let identities, case .holder(let holder, _) = author(of: call, identities) else {
+            return nil
+        }
+        return holder.identity
+    }
+
+    private func author(of call: RPCCall, _ identities: Identities) -> Identities.Author {
+        func author(token: UnsafeRawBufferPointer?, isLent: Bool) -> Identities.Author {
+            identities.author(
+                on: call.isOfOwnProcess ? .ownProcess : .client(call.clientIdentity, isLent: isLent), token: token)
+        }
+        func byToken(_ token: UnsafeRawBufferPointer) -> Identities.Author {
+            author(token: Identities.bare(token), isLent: false)
+        }
+        if let author = call.withHeader("token", byToken) ?? call.withHeader("authorization", byToken) { return author }
+        // `HTTPGate` refuses the pages of other origins that come with a certificate, but it does not see gRPC.
+        let isOfPage = call.isGRPC && call.withHeader("origin", { _ in true }) != nil
+        return author(token: nil, isLent: !isOfPage && !call.isForwarded)
+    }
+
+    /// Finds the caller as etcd does.
+    private func user(of call: RPCCall) -> Caller {
         if call.isOfOwnProcess {
             guard let token = call.header("token")?.utf8, token.starts(with: Self.confinement) else { return .member }
             return .confined(prefix: Array(token.dropFirst(Self.confinement.count)))
         }
         if let caller = call.withHeader("token", holder) ?? call.withHeader("authorization", holder) { return caller }
-        switch identity(of: call) {
-        case .machine(let machine) where machine.role == .voter: return .member
-        case .program(.admin, _): return .member
-        case .person(let name, _): return .certificate(AuthName(name))
-        case .some: return .anonymous
-        case nil: break
-        }
-        // A browser shows its certificate to any page's request, and a proxy shows its own for all of its clients.
-        guard acceptsCertificates, call.isGRPC, let name = call.clientIdentity?.commonName, !name.isEmpty,
-            call.withHeader("grpcgateway-accept", { _ in true }) == nil
+        // A browser shows its certificate to any page's request.
+        guard acceptsCertificates, !isClosed, call.isGRPC, let name = call.clientIdentity?.commonName, !name.isEmpty,
+            !call.isForwarded
         else { return .anonymous }
         return .certificate(AuthName(name))
     }
 
-    private func identity(of call: RPCCall) -> Certificates.Identity? {
-        guard let trust else { return nil }
-        if call.isOfOwnProcess { return .machine(trust.machine) }
-        guard let identity = Certificates.Identity(uris: call.clientIdentity?.uris ?? []), !trust.isRevoked(identity)
-        else { return nil }
-        return identity
-    }
-
-    /// The author of a call to the authority.
-    func trustCaller(of call: RPCCall) throws(GRPCStatus) -> TrustCaller {
-        let caller = identify(call)
-        let isRoot = caller == .member || (isEnabled && refusal(of: .auth(.enable), by: caller) == nil)
-        return TrustCaller(identity: identity(of: call), isRoot: isRoot)
-    }
-
     private func holder(of token: UnsafeRawBufferPointer) -> Caller {
+        let token = identities == nil ? token : Identities.bare(token)
         guard let holder = tokens.holder(of: token, now: monotonicNanoseconds()) else { return .unverified }
         let name = AuthName(holder.user)
         return holder.isSigned
@@ -110,6 +140,41 @@ final class LoopAccess {
     }
 
     // MARK: Verdicts
+
+    /// Judges a call to a closed member whose cluster has not switched logins on yet.
+    func admitRootOnly(_ call: RPCCall) throws(GRPCStatus) {
+        switch identify(call) {
+        case .member: return
+        case .anonymous: throw GRPCStatus(AuthError.userEmpty)
+        // Logins come on as soon as there is a leader, and clients try again after this error.
+        default: throw .noLeader
+        }
+    }
+
+    /// Returns the refusal of a request for `/metrics` or `/version`. A closed member shows them to every identity and
+    /// user, except components.
+    func refusal(ofPage exchange: HTTPExchange) -> (status: Int, text: String)? {
+        refresh()
+        guard isClosed, let identities else { return nil }
+        func caller(token: UnsafeRawBufferPointer?) -> Caller {
+            let connection = Identities.Connection.client(exchange.clientIdentity, isLent: true)
+            switch identities.author(on: connection, token: token.map(Identities.bare)) {
+            case .holder(_, let caller), .other(let caller): return caller
+            case .unknown: return token.map(holder) ?? .anonymous
+            }
+        }
+        let token = exchange.header("authorization").map { Array($0.utf8) }
+        let author = token?.withUnsafeBytes { caller(token: $0) } ?? caller(token: nil)
+        if author == .member { return nil }
+        if author == .anonymous || author == .unverified {
+            return (401, "this page needs a certificate of the cluster or a token; see `gulpctl credentials new`")
+        }
+        guard isEnabled else { return (503, GRPCStatus.noLeader.message) }
+        guard author.principal?.isComponent != true, refusal(of: .status, by: author) == nil else {
+            return (403, AuthError.permissionDenied.message)
+        }
+        return nil
+    }
 
     /// Begins the handling of a message while logins are on.
     func beginMessage(of call: RPCCall) -> Caller {
@@ -136,6 +201,11 @@ final class LoopAccess {
         hasRefused = true
         throw GRPCStatus(error)
     }
+}
+
+extension RPCCall {
+    /// A proxy shows its own certificate for all of its clients, and marks their calls so.
+    fileprivate var isForwarded: Bool { withHeader("grpcgateway-accept") { _ in true } != nil }
 }
 
 extension Caller {

@@ -2,19 +2,30 @@ import DiscoveryProtocol
 import GRPC
 import Logging
 import Synchronization
+import Trust
 
 /// Every HTTP request to a member or proxy passes here first. The gate answers those that the listener does not serve or
 /// that ``BrowserPolicy`` refuses, and gives the others their CORS headers.
 final class HTTPGate: Sendable {
-    private let browsers: BrowserPolicy
+    private let configuredBrowsers: BrowserPolicy
+    private let trust: MachineTrust?
     private let servesJSON: Bool
     private let logger: Logger
     private let hasWarnedOfPages = Atomic(false)
 
     init(_ configuration: MemberConfiguration, logger: Logger) {
         self.logger = logger
-        browsers = configuration.browsers
+        configuredBrowsers = configuration.browsers
+        trust = configuration.trust
         servesJSON = configuration.servesJSON
+    }
+
+    /// In a secure cluster only the pages of listed origins may call.
+    private var browsers: BrowserPolicy {
+        guard let trust, trust.stage >= .closed else { return configuredBrowsers }
+        var browsers = configuredBrowsers
+        browsers.origins.remove("*")
+        return browsers
     }
 
     /// Returns false if the request has been answered.
@@ -50,6 +61,7 @@ final class HTTPGate: Sendable {
     }
 
     private func checkBrowser(_ exchange: HTTPExchange) -> (status: Int, text: String)? {
+        let browsers = browsers
         let verdict = browsers.judge(
             isSecure: exchange.isSecure, hasCertificate: exchange.clientIdentity != nil, header: exchange.header)
         switch verdict {

@@ -184,6 +184,9 @@ final class AuthService: APIService {
 
     private func disable(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         _ = try decode(Etcdserverpb_AuthDisableRequest.self, message)
+        guard !calls.access.isClosed else {
+            throw GRPCStatus(.failedPrecondition, "logins cannot be switched off in a secure cluster")
+        }
         try change(.disable, message, call)
     }
 
@@ -288,7 +291,8 @@ final class AuthService: APIService {
         // off already.
         case (.authChanged, _), (.authState(_, .some), .propose(.disable, _)):
             respond(Etcdserverpb_AuthEnableResponse.with { $0.header = header.message }, to: call)
-        case (.authState(_, let obstacle?), _): end(call, GRPCStatus(obstacle))
+        // Only a gulpd with logins can be a peer in a secure cluster, so a founder that has not started is no obstacle.
+        case (.authState(_, let obstacle?), _) where !calls.access.isClosed: end(call, GRPCStatus(obstacle))
         case (.authState, .propose(let command, let bytes)): propose(command, requestBytes: bytes, for: call)
         case (.authState, .hash(let password, let user, let command)): hash(password, of: user, for: call, command)
         default: end(call, body.failure)

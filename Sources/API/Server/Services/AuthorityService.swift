@@ -3,6 +3,7 @@ import EtcdClient
 import Foundation
 import GRPC
 import NIOCore
+import Replica
 import Synchronization
 import Trust
 import TrustService
@@ -39,7 +40,7 @@ final class AuthorityService: APIService {
         guard let authority = calls.authority else { throw GRPCStatus(.unimplemented, "\(TrustRefusal.notSecure)") }
         guard !isStopped else { throw .serverStopped }
         guard jobs.count < Self.mostJobs else { throw .tooManyRequests }
-        let caller = method.isOpen ? TrustCaller(identity: nil, isRoot: false) : try calls.access.trustCaller(of: call)
+        let caller = method.isOpen ? TrustCaller(identity: nil, isRoot: false) : try caller(of: call)
         // One byte more than the limit is enough for the authority's refusal.
         let request = Array(
             try decode(Google_Protobuf_BytesValue.self, message).value.prefix(TrustAuthority.maxRequestBytes + 1))
@@ -52,6 +53,21 @@ final class AuthorityService: APIService {
             job.isCancelled.withLock { if !$0 { conclude.eventLoop.execute { conclude.value(outcome) } } }
         }
         jobs[call] = (job, task)
+    }
+
+    /// A stranger is never root here, also while a cluster that is being closed still serves it everything else.
+    private func caller(of call: RPCCall) throws(GRPCStatus) -> TrustCaller {
+        let caller = calls.access.lastingCaller(of: call)
+        let identity = calls.access.identity(of: call)
+        guard calls.access.isEnabled else { return TrustCaller(identity: identity, isRoot: caller == .member) }
+        try calls.access.check(.status, by: caller)
+        let state = calls.access.state
+        let permits = { @Sendable (request: AccessRequest) in
+            state.refusal(of: request, by: caller, leases: LeaseTable()) == nil
+        }
+        return TrustCaller(identity: identity, isRoot: permits(.auth(.enable))) { range in
+            permits(.range(RangeQuery(key: range.key, rangeEnd: range.end)))
+        }
     }
 
     private static func ask(

@@ -61,7 +61,8 @@ final class LeaseService: APIService {
         let request = try decode(Etcdserverpb_LeaseGrantRequest.self, message)
         guard request.ttl <= LeaseTable.maximumTTL else { throw .leaseTTLTooLarge }
         // A lease has no owner, so a header marks the platform's. Agents and engines need leases in a full store too.
-        let isOfPlatform = call.header(Platform.header) != nil
+        let isOfPlatform =
+            call.header(Platform.header) != nil && calls.access.caller(of: call).principal?.isComponent != true
         // Choose the id and apply the minimum TTL before proposing, because every member must grant the same lease
         // whatever its own election timeout.
         let id = request.id != 0 ? request.id : Int64.random(in: 1...Int64.max)

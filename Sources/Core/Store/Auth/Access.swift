@@ -30,7 +30,7 @@ extension AuthState {
     /// Decides whether a caller may make a request. Every way into the store asks this function.
     ///
     /// It first finds the caller's ``Rights``, and then judges the request by them alone. Rights may come from the
-    /// tables or, as those of ``Caller/confined(prefix:)``, follow from the caller's identity.
+    /// tables or, as those of a ``Principal``, follow from the caller's identity.
     ///
     /// - Parameter leases: the leases of the state that will serve the request. With an empty table the verdict is
     ///   final for all requests that involve no lease, and a refusal is always final.
@@ -53,6 +53,12 @@ extension AuthState {
         case .certificate(let name):
             if name.text.isEmpty { return .userEmpty }
             position = self.position(ofUser: name)
+        case .principal(let principal):
+            if roster.isRevoked(principal.keyID) { return .permissionDenied }
+            guard principal.role == .person else {
+                return permits(request, to: principal, leases) ? nil : .permissionDenied
+            }
+            position = self.position(ofUser: principal.name)
         }
         guard let position else { return request.refusal(ofStranger: caller) }
         let account = accounts[position]
@@ -87,6 +93,8 @@ struct Rights: Sendable {
     private(set) var hasLogin = true
     let readable: KeyRangeSet
     let writable: KeyRangeSet
+    /// Further keys that it may delete, and not put.
+    var removable = KeyRangeSet([])
     /// The number of permissions that were united.
     let permissionCount: Int
 
@@ -147,7 +155,7 @@ struct Rights: Sendable {
 
     private func permits(_ delete: DeleteRangeCommand) -> Bool {
         let range = KeyRange(key: delete.key, rangeEnd: delete.rangeEnd)
-        return writable.covers(range) && (!delete.previousKV || readable.covers(range))
+        return (writable.covers(range) || removable.covers(range)) && (!delete.previousKV || readable.covers(range))
     }
 
     /// Judges both branches, whichever will be taken: a refusal must not reveal the outcome of a compare.

@@ -45,7 +45,7 @@ final class Account: Sendable {
 
 /// The users and roles of a cluster, and whether logins are on.
 ///
-/// It is a value, and a copy costs two references: the apply stage changes its own copy and hands new ones to the event
+/// It is a value, and a copy costs a few references: the apply stage changes its own copy and hands new ones to the event
 /// loops. ``apply(_:)`` changes it, and ``refusal(of:by:leases:)`` decides every request by it.
 public struct AuthState: Sendable {
     public internal(set) var isEnabled = false
@@ -57,6 +57,8 @@ public struct AuthState: Sendable {
     var accounts: [Account] = []
     /// Sorted by name.
     public internal(set) var roles: [AuthRole] = []
+    /// It follows from the store's keys, so it is no part of the notes, the digest or the equality.
+    public internal(set) var roster = Roster()
 
     /// The state of a new cluster.
     public init() {}

@@ -59,12 +59,15 @@ public enum Caller: Hashable, Sendable {
     /// No user, but somebody who has proved a claim to the keys with this prefix, as the holder of a discovery URL has.
     /// It may read, write and watch these keys and do nothing else. An empty prefix gives no rights.
     case confined(prefix: [UInt8])
+    /// A machine, program, component or person of a secure cluster.
+    case principal(Principal)
 
     /// The user whom the caller claims to be.
     public var name: AuthName? {
         switch self {
         case .anonymous, .member, .confined: nil
         case .signedToken(let name, _), .simpleToken(let name, _), .certificate(let name): name
+        case .principal(let principal): principal.role == .person ? principal.name : nil
         }
     }
 

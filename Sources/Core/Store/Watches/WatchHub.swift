@@ -132,6 +132,9 @@ public struct WatchHub: Sendable {
     /// Events up to here were published before the last time.
     private var publishedBefore: Int64
 
+    /// Whether a ``Principal`` has ever created a watch. Only such watches depend on the ``Roster``.
+    public private(set) var hasServedPrincipals = false
+
     /// - Parameter revision: the store's, all of whose events so far are history.
     public init(revision: Int64) {
         self.revision = revision
@@ -147,6 +150,7 @@ public struct WatchHub: Sendable {
     /// Begins a watch. Events that were published earlier count as history.
     public mutating func create(_ request: WatchRequest) -> Result<WatchID, StoreError> {
         if request.range.isEmpty { return .failure(.emptyWatchRange) }
+        if case .principal = request.caller { hasServedPrincipals = true }
         let id = WatchID(number: nextID)
         nextID += 1
         let next = request.startRevision <= 0 ? revision + 1 : request.startRevision

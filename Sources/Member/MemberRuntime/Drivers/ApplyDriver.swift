@@ -329,10 +329,9 @@ final class ApplyDriver: TurnWorker {
         let (revision, keys) = (machine.store.revision, machine.store.keyCount)
         board.update { ($0.revision, $0.keys) = (revision, keys) }
         if !applied.published.isEmpty || !applied.membershipChanges.isEmpty { publishMembers() }
-        if applied.changedAuth {
-            publishAccess()
-            hasUnflushedRights = loginsAreOn
-        }
+        if applied.changedAuth || applied.changedRoster { publishAccess() }
+        // A machine keeps the revocations in a file of its own, so a change of the roster needs no flush.
+        if applied.changedAuth { hasUnflushedRights = loginsAreOn }
         if !applied.logins.isEmpty { access.learn(applied.logins) }
         for answer in applied.answers {
             let call = CallID(answer.requestID)

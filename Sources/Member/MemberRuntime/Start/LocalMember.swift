@@ -76,7 +76,7 @@ package final class LocalMember: Sendable {
             boundsPlatformHistory: configuration.boundsPlatformHistory,
             catchUpBytesPerSecond: configuration.catchUp.bytesPerSecond, fail: failure.fail)
         apply.slowApplies.limitNanoseconds = configuration.slowApplyNanoseconds
-        apply.peerPortWarning = configuration.peerPortWarning
+        apply.peerPortWarning = configuration.trust == nil ? configuration.peerPortWarning : nil
         apply.progressInterval = Int64(configuration.watchProgressIntervalMilliseconds) * 1_000_000
         apply.scheduleCorruptionChecks(configuration.corruptionChecks)
         let threads = MemberThreads(pipeline: pipeline, flushThread: flushThread, storage: start.storage)
