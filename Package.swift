@@ -154,7 +154,7 @@ addWing(
         .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire", "HostPort", "TLS"] + nio),
         .target(name: "TLS", dependencies: ["Certificates", "AtomicFiles", "COpenSSL", logging] + nio),
         .target(name: "Certificates", dependencies: ["COpenSSL", "Digests"]),
-        .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus"] + nio),
+        .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus", "TLS"] + nio),
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
         .testTarget(name: "TLSTests", dependencies: ["FuzzTargets", "SeededRandom", "TLS"] + nio + embeddedNIO),
@@ -257,9 +257,11 @@ addWing(
 addWing(
     "Client",
     [
-        .target(name: "EtcdClient", dependencies: ["HostPort", "Retry", "GRPC", "EtcdAPI", "TLS"] + nio),
         .target(
-            name: "Trust", dependencies: ["TLS", "AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient"]),
+            name: "EtcdClient", dependencies: ["Certificates", "EtcdAPI", "GRPC", "HostPort", "Retry", "TLS"] + nio),
+        .target(
+            name: "Trust",
+            dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient", "GRPC", "TLS"] + nio),
         .target(name: "Sealing", dependencies: ["Certificates", "EtcdAPI", "EtcdClient", "Trust"]),
         .target(
             name: "LocalCredentials",
@@ -276,7 +278,7 @@ addWing(
         .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
-        .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC"] + nio),
+        .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC", "Trust"] + nio),
         .target(name: "GatewayClient", dependencies: ["HostPort", "Refusals", "Retry", "TLS", "WebClient"] + nio),
         .target(name: "MessageQueues", dependencies: ["EtcdClient", "Retry"]),
         .testTarget(name: "MessageQueuesTests", dependencies: ["MessageQueues", "TestSupport"]),
@@ -291,7 +293,7 @@ addWing(
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
         .target(
             name: "BundleTransfer",
-            dependencies: ["AgentAPI", "Bundles", "Digests", "EtcdClient", "GRPC", "LaunchModel"] + nio),
+            dependencies: ["AgentAPI", "Bundles", "Digests", "EtcdClient", "GRPC", "LaunchModel", "Trust"] + nio),
         .target(
             name: "AssemblySources",
             dependencies: [
@@ -347,7 +349,10 @@ addWing(
         .testTarget(name: "LaunchModelTests", dependencies: ["LaunchModel"]),
         .target(name: "Policy", dependencies: ["Feedback", "LaunchModel"]),
         .target(
-            name: "PolicyManager", dependencies: ["Engine", "FeedbackClient", "Planning", "Policy", "Retry", logging]),
+            name: "PolicyManager",
+            dependencies: [
+                "Engine", "EtcdClient", "FeedbackClient", "LaunchModel", "Planning", "Policy", "Retry", logging,
+            ]),
         .testTarget(name: "PolicyTests", dependencies: ["AssemblyFile", "Policy"]),
         .testTarget(name: "PolicyManagerTests", dependencies: ["AssemblyFile", "PolicyManager", "SeededRandom"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
@@ -357,12 +362,17 @@ addWing(
 addWing(
     "Node",
     [
-        .target(name: "NodeFiles", dependencies: ["BundleTransfer", "NodeKit"]),
+        .target(
+            name: "NodeFiles",
+            dependencies: [
+                "AgentAPI", "BundleTransfer", "Certificates", "EtcdClient", "GRPC", "LaunchModel", "NodeKit", "TLS",
+                "Trust",
+            ]),
         .target(
             name: "NodeMessaging",
             dependencies: [
-                "Digests", "EventStream", "GoValues", "HostPort", "Lifecycle", "MessageQueues", "NearestName",
-                "NodeKit",
+                "AgentCore", "Certificates", "Digests", "EventStream", "GRPC", "GoValues", "HostPort", "LaunchModel",
+                "Lifecycle", "MessageQueues", "NearestName", "NodeKit", "TLS", "Trust",
             ]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
@@ -376,21 +386,24 @@ addWing(
         .target(name: "CGuard"),
         .target(
             name: "LifecycleRunner",
-            dependencies: ["CGuard", "EtcdClient", "Guard", "Lifecycle", "MonotonicWait", "NodeKit", "WebClient"] + nio),
+            dependencies: [
+                "CGuard", "EtcdClient", "Guard", "LaunchModel", "Lifecycle", "MonotonicWait", "NodeKit", "TLS",
+                "WebClient",
+            ] + nio),
         .target(name: "Guard", dependencies: ["AtomicFiles", "CGuard", "Retry", "RunModel"]),
         .target(
             name: "NodeKit",
             dependencies: [
                 "AgentCore", "AtomicFiles", "Certificates", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel",
-                "Trust", logging,
+                "TLS", "Trust", logging,
             ] + nio),
         .target(
             name: "Agent",
             dependencies: [
-                "AgentAPI", "AgentCore", "Containers", "EtcdClient", "GRPC", "Guard", "HostPort", "Isolation",
-                "LaunchModel", "LifecycleRunner",
-                "NodeFiles", "NodeKit", "NodeMessaging", "Prometheus", "Retry", "RunModel", "SecretHiding",
-                "StatusPages", "StoredSecrets", "Telemetry", "Voters", logging,
+                "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
+                "HostPort", "Isolation", "LaunchModel", "LifecycleRunner", "NodeFiles", "NodeKit", "NodeMessaging",
+                "Prometheus", "Retry", "RunModel", "SecretHiding", "StatusPages", "StoredSecrets", "TLS", "Telemetry",
+                "Trust", "Voters", logging,
             ] + nio),
         .target(
             name: "Isolation",
@@ -448,7 +461,8 @@ addWing(
         .target(
             name: "REST", dependencies: ["Digests", "HostPort", "LaunchModel", "NearestName", "Refusals", "TimeText"]),
         .target(
-            name: "RESTServer", dependencies: ["HostPort", "Prometheus", "REST", "TLS", hummingbird, logging] + nio),
+            name: "RESTServer",
+            dependencies: ["Certificates", "HostPort", "Prometheus", "REST", "TLS", hummingbird, logging] + nio),
         .testTarget(name: "RESTTests", dependencies: ["HostPort", "LaunchModel", "REST", "SeededRandom"]),
 
         .target(name: "SQL", dependencies: ["CPostgres", grdb]),
@@ -462,7 +476,7 @@ addWing(
             ]),
         .testTarget(name: "AccountModelTests", dependencies: ["AccountModel", "LaunchModel", "SeededRandom"]),
 
-        .target(name: "HealthExport", dependencies: ["Feedback", "LaunchModel", "Prometheus", logging] + nio),
+        .target(name: "HealthExport", dependencies: ["Feedback", "LaunchModel", "Prometheus", "TLS", logging] + nio),
         .testTarget(
             name: "HealthExportTests", dependencies: ["Feedback", "HealthExport", "LaunchModel", "Prometheus"]),
 
@@ -473,14 +487,16 @@ addWing(
             dependencies: ["AnalyticsModel", "ByteCoding", "Feedback", "LaunchModel", grdb, logging]),
         .target(
             name: "AnalyticsClient",
-            dependencies: ["AnalyticsModel", "EtcdClient", "Feedback", "LaunchModel", "WebClient"] + nio),
+            dependencies: [
+                "AnalyticsModel", "Certificates", "EtcdClient", "Feedback", "GRPC", "LaunchModel", "TLS", "Trust",
+                "WebClient",
+            ] + nio),
         .target(
             name: "Analytics",
             dependencies: [
-                "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "AtomicFiles", "Digests",
-                "EtcdClient",
-                "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST", "Retry", "SecretHiding",
-                "StoredSecrets", logging,
+                "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "AtomicFiles", "Certificates",
+                "Digests", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST",
+                "Retry", "SecretHiding", "StoredSecrets", "Trust", logging,
             ] + nio),
         .target(
             name: "SearchRoutes",

@@ -30,8 +30,11 @@ struct CallMetadata: Hashable, Sendable {
         let authorization = values.removeValue(forKey: "authorization")
         let given = (values["token"] ?? authorization).map { String($0.trimmingPrefix("Bearer ")) }
         // A proxy in front of this one shows its own certificate for all of its clients, and marks their calls.
+        // A browser shows its certificate for any page.
         var certified: (holder: Identity, uri: String)?
-        if let names = call.clientIdentity, let holder = names.holder, call.header(Self.mark) == nil {
+        if let names = call.clientIdentity, let holder = names.holder, call.header(Self.mark) == nil,
+            call.header("origin") == nil
+        {
             certified = names.uris.first.map { (holder, $0) }
         }
         values["token"] = try rule.token(given: given, certified: certified, for: method)
@@ -41,6 +44,7 @@ struct CallMetadata: Hashable, Sendable {
     /// one of the user that the connection's certificate names, so no client gets the rights of the proxy.
     var fields: RPCClient.Metadata { [(Self.mark, "*/*")] + values.map { ($0.key, $0.value) } }
     var requiresLeader: Bool { values["hasleader"] == "true" }
+    var isOfStranger: Bool { values["token"] == CallerRule.nobody }
     var hasCredentials: Bool { values["token"] != nil }
 
     /// Only the field that says who calls.

@@ -6,6 +6,8 @@ import Trust
 struct CallerRule: Sendable {
     /// The start of the token by which a proxy names a caller whose certificate it has verified.
     static let delegation = "gulp-for:"
+    /// The token for a caller without an identity. A voter takes a call without any token for the proxy's own.
+    static let nobody = delegation
 
     /// Nil in an open cluster, and until a cluster that is being secured dials TLS.
     private let machine: Machine?
@@ -42,7 +44,7 @@ struct CallerRule: Sendable {
             throw .delegationByClient
         }
         guard let machine else { return given }
-        if method.audience == .anybody { return nil }
+        if method.audience == .anybody { return Self.nobody }
         let isWorker = machine.role == .worker
         if let given {
             guard !isWorker || !isClosed || RunToken(text: given)?.identity.machine == machine else {
@@ -51,10 +53,10 @@ struct CallerRule: Sendable {
             return given
         }
         if let certified, !isWorker || certified.holder.machine == machine { return Self.delegation + certified.uri }
-        guard isClosed else { return nil }
+        guard isClosed else { return Self.nobody }
         if certified != nil || isWorker && method.audience == .peopleLoggingIn { throw .strangerOnWorker }
         guard method.audience == .peopleLoggingIn else { throw .anonymousCaller }
-        return nil
+        return Self.nobody
     }
 
     /// Whether the caller may read `/metrics` and `/version`.

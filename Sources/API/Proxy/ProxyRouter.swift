@@ -130,7 +130,7 @@ final class ProxyRouter: JSONGateway {
             }
         case .other: break
         }
-        if callers.ownToken != nil, method.audience != .identified, !metadata.hasCredentials {
+        if method.audience != .identified, metadata.isOfStranger {
             guard message.readableBytes <= Self.largestOpenRequest else { throw .requestTooLarge }
             guard openCalls.count < Self.mostOpenCalls else { throw .tooManyRequests }
             openCalls.insert(call)

@@ -73,13 +73,18 @@ package final class TrustAuthority: Sendable {
         if method.isOpen { return true }
         if let identity = caller.identity, trust.isRevoked(identity) { return false }
         switch (method, caller.identity) {
-        case (.componentCertificate, .machine): return true
+        case (.componentCertificate, .machine), (.isRoot, .machine): return true
         // The answer has only the keys that the caller may have.
         case (.scopeKeys, _): return true
         case (.revoke, .program(.engine, _)), (.revoke, .program(.gateway, _)): return true
         case (.webCertificate, .program(.gateway, _)): return true
         default: return caller.isRoot
         }
+    }
+
+    private func isRoot(_ call: IsRootCall) async throws -> Bool {
+        guard try await store.users().contains(where: { $0.utf8.elementsEqual(call.user.utf8) }) else { return false }
+        return try await store.roles(of: call.user).contains("root")
     }
 
     private func route(_ method: TrustMethod, _ request: [UInt8], _ caller: TrustCaller) async throws -> [UInt8] {
@@ -98,6 +103,7 @@ package final class TrustAuthority: Sendable {
         case .tickets: try await serve(tickets)
         case .revoke: try await serve { try await revoke($0, caller) }
         case .scopeKeys: try await serve { try await scopeKeys($0, caller) }
+        case .isRoot: try await serve(isRoot)
         case .changeKeys: try await serve(changeKeys)
         case .exportKeys: try await serve { (_: ExportKeysCall) in try await current().keyring.sealingKeys }
         }

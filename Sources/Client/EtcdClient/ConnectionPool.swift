@@ -23,7 +23,7 @@ actor ConnectionPool {
     }
 
     private let options: EtcdClientOptions
-    private let dialler: Dialler
+    let dialler: Dialler
     private let group: any EventLoopGroup
     private let onLoss: @Sendable () -> Void
     private var rotation: [EtcdEndpoint]

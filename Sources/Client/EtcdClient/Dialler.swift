@@ -23,6 +23,8 @@ package final class Dialler: Sendable {
         return client
     }
 
+    var hasMetSecureCluster: Bool { tls.withLock { $0 }?.hasMetSecureCluster ?? false }
+
     /// Connects with the timeouts and the keep-alive of `options`.
     package func connect(
         to endpoint: EtcdEndpoint, group: any EventLoopGroup, options: EtcdClientOptions

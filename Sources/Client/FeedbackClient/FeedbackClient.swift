@@ -5,12 +5,16 @@ import Foundation
 import GRPC
 import NIOCore
 import NIOPosix
+import Trust
 
 /// # FeedbackClient: a subscription to one agent's feedback
 ///
 /// The agent sends changes, timed by its own clock. The client hands out whole frames, timed by this machine's clock,
 /// so a caller can compare frames of several nodes with each other and with the present.
-public struct FeedbackClient: Hashable, Sendable {
+public struct FeedbackClient: Sendable {
+    /// Gives the credentials for a secure cluster.
+    private let store: EtcdClient?
+    public var node: String
     /// The agent's `HOST:PORT`.
     public var address: String
     /// Assemblies, `ASSEMBLY.COMPONENT`, instances or ``Sample/node``; empty for all.
@@ -21,7 +25,12 @@ public struct FeedbackClient: Hashable, Sendable {
     /// A followed stream ends if a response is this late or early, because a clock may have been set.
     private static let mostDriftMilliseconds: Int64 = 3_000
 
-    public init(address: String, subjects: Set<String> = [], metrics: Set<String> = []) {
+    public init(
+        of node: String, at address: String, as store: EtcdClient?, subjects: Set<String> = [],
+        metrics: Set<String> = []
+    ) {
+        self.store = store
+        self.node = node
         self.address = address
         self.subjects = subjects
         self.metrics = metrics
@@ -57,9 +66,12 @@ public struct FeedbackClient: Hashable, Sendable {
         var options = RPCClientOptions()
         options.keepaliveInterval = .seconds(6)
         options.maxReceiveBytes = 64 << 20
-        return try await RPCClient.connect(
-            group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
-            timeout: .seconds(5), options: options)
+        guard let store else {
+            return try await RPCClient.connect(
+                group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
+                timeout: .seconds(5), options: options)
+        }
+        return try await store.connect(toAgentOf: node, at: endpoint, timeout: .seconds(5), options: options)
     }
 
     private func read(_ stream: RPCClientStream, follow: Bool, receive: (Frame) async throws -> Void) async throws {

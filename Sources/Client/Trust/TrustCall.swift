@@ -16,6 +16,7 @@ package enum TrustMethod: String, Sendable, CaseIterable {
     case exportKeys = "ExportKeys"
     /// Module Sealing has its call.
     case scopeKeys = "ScopeKeys"
+    case isRoot = "IsRoot"
 
     package var path: String { "/gulp.Trust/" + rawValue }
 

@@ -15,7 +15,9 @@ public struct BundleDownload: Sendable {
     public func fetch(_ bundle: FileBundle) async throws -> PackedBundle {
         var failures: [String] = []
         for peer in try await Peer.all(in: client).ranked(for: bundle.digest) {
-            do { return try await PeerConnection.open(to: peer) { try await download(bundle, over: $0) } } catch {
+            do {
+                return try await PeerConnection.open(to: peer, as: client) { try await download(bundle, over: $0) }
+            } catch {
                 try Task.checkCancellation()
                 failures.append("\(peer.name): \(error)")
             }

@@ -85,12 +85,12 @@ public enum BundleRelay {
 
     /// Does the middleman's part of a sound step.
     public static func perform(_ step: Step, in client: EtcdClient) async throws -> Outcome {
-        let peers = try await Peer.all(in: client).ranked(for: step.bundle.digest)
+        let peers = try await Peer.holders(in: client).ranked(for: step.bundle.digest)
         var outcome = Outcome(liveNodes: peers.count)
         for peer in peers where step.nodes.contains(peer.name) == (step.data != nil) {
             if outcome.holders.count + outcome.receivers.count == BundleTransfer.copies { break }
             do {
-                let isWhole = try await PeerConnection.open(to: peer) { try await perform(step, on: $0) }
+                let isWhole = try await PeerConnection.open(to: peer, as: client) { try await perform(step, on: $0) }
                 if isWhole { outcome.holders.append(peer.name) } else { outcome.receivers.append(peer.name) }
             } catch { outcome.failures[peer.name] = "\(error)" }
         }
@@ -99,8 +99,10 @@ public enum BundleRelay {
 
     /// Whether a live node has a bundle of this digest and size.
     public static func hasArrived(_ bundle: FileBundle, in client: EtcdClient) async throws -> Bool {
-        for peer in try await Peer.all(in: client).ranked(for: bundle.digest) {
-            let size = try? await PeerConnection.open(to: peer) { try await $0.read(bundle.digest, at: 0).total }
+        for peer in try await Peer.holders(in: client).ranked(for: bundle.digest) {
+            let size = try? await PeerConnection.open(to: peer, as: client) {
+                try await $0.read(bundle.digest, at: 0).total
+            }
             if size == bundle.bytes { return true }
         }
         return false

@@ -10,6 +10,9 @@ package enum BundleTransfer {
     /// The number of nodes that keep a bundle whether or not they run it.
     package static let copies = 3
 
+    /// A worker of a secure cluster lists this among its features. It keeps only the bundles of its own instances.
+    package static let holdsNoCopies = "holds-no-copies"
+
     /// The methods of `files.proto`.
     package enum Method: String, CaseIterable, Sendable {
         case read = "/megam.Files/Read"

@@ -15,7 +15,7 @@ public struct BundleUpload: Sendable {
     /// - Throws: `BundleError` if no agent took a bundle, or `EtcdError`.
     public func send(_ bundles: [PackedBundle]) async throws -> [String] {
         guard !bundles.isEmpty else { return [] }
-        let peers = try await Peer.all(in: client)
+        let peers = try await Peer.holders(in: client)
         var warnings: [String] = []
         var sent: Set<String> = []
         for packed in bundles where sent.insert(packed.bundle.digest).inserted {
@@ -30,7 +30,9 @@ public struct BundleUpload: Sendable {
     /// Judges the upload of a bundle: it throws without a copy, and warns of too few.
     static func warning(copies: Int, peers: Int, failures: [String]) throws -> String? {
         guard peers > 0 else {
-            throw BundleError("no node that can hold files is up; start or upgrade a gulpd with --agent (megam nodes)")
+            throw BundleError(
+                "no node that can hold files is up; start or upgrade a gulpd with --agent (megam nodes), "
+                    + "in a secure cluster one that has joined as a voter")
         }
         let causes = failures.sorted().prefix(5).joined(separator: "; ")
         guard copies > 0 else {
@@ -60,7 +62,7 @@ public struct BundleUpload: Sendable {
     }
 
     private func send(_ packed: PackedBundle, to peer: Peer) async throws {
-        try await PeerConnection.open(to: peer) { connection in
+        try await PeerConnection.open(to: peer, as: client) { connection in
             if try await connection.verify(packed.bundle.digest) { return }
             var chunk = Megam_FileChunk()
             chunk.digest = packed.bundle.digest

@@ -3,17 +3,18 @@ import Bundles
 import EtcdClient
 import GRPC
 import NIOCore
-import NIOPosix
 import SwiftProtobuf
+import Trust
 
 /// A connection to one agent's service for files.
 package struct PeerConnection: Sendable {
     private let client: RPCClient
 
-    /// Connects for the duration of `body`.
+    /// Connects for the duration of `body`. A node writes its own record, so a holder must prove that it is no worker.
     ///
     /// - Throws: `BundleError` in place of an error of gRPC.
-    package static func open<Value>(to peer: Peer, _ body: (PeerConnection) async throws -> Value) async throws -> Value
+    package static func open<Value>(to peer: Peer, as store: EtcdClient, _ body: (PeerConnection) async throws -> Value)
+        async throws -> Value
     {
         var options = RPCClientOptions()
         options.maxReceiveBytes = 2 * OpenFile.chunkBytes
@@ -21,9 +22,8 @@ package struct PeerConnection: Sendable {
         options.keepaliveInterval = .seconds(3)
         do {
             let endpoint = try EtcdEndpoint(peer.address)
-            let client = try await RPCClient.connect(
-                group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
-                timeout: .seconds(3), options: options)
+            let client = try await store.connect(
+                toAgentOf: peer.name, at: endpoint, mustBeVoter: peer.isHolder, timeout: .seconds(3), options: options)
             defer { Task { await client.close() } }
             return try await body(PeerConnection(client: client))
         } catch let error as RPCError {

@@ -1,8 +1,11 @@
+import EtcdClient
 import Planning
 
 /// Gives a companion of the engine, such as the policy manager, access to one leadership.
 public struct Leading: Sendable {
     let loop: LeaderLoop
+    /// The engine's client of the store, whose credentials also reach the agents.
+    package var client: EtcdClient?
 
     /// Returns the engine's view of the store; nil while the engine reads it again.
     ///

@@ -20,7 +20,7 @@ public enum PolicyManager {
         var pilots = Pilots()
         var clock = WallClockWatch()
         let start = ContinuousClock.now
-        let subscriptions = Subscriptions(logger: logger)
+        let subscriptions = Subscriptions(as: leading.client, logger: logger)
         defer { subscriptions.follow([:]) }
         repeat {
             var steps: [Step] = []

@@ -1,3 +1,4 @@
+import EtcdClient
 import FeedbackClient
 import LaunchModel
 import Logging
@@ -7,11 +8,15 @@ import Synchronization
 
 /// Follows the feedback of the nodes that run scaled components, by one stream each.
 final class Subscriptions: Sendable {
+    private let store: EtcdClient?
     private let logger: Logger
     private let received = Mutex(Windows())
     private let streams = Mutex<[String: (need: Pilots.Need, task: Task<Void, Never>)]>([:])
 
-    init(logger: Logger) { self.logger = logger }
+    init(as store: EtcdClient?, logger: Logger) {
+        self.store = store
+        self.logger = logger
+    }
 
     var windows: Windows { received.withLock { $0 } }
 
@@ -30,7 +35,7 @@ final class Subscriptions: Sendable {
 
     private func follow(_ node: String, _ need: Pilots.Need) async {
         let client = FeedbackClient(
-            address: need.address, subjects: Set(need.interests.keys),
+            of: node, at: need.address, as: store, subjects: Set(need.interests.keys),
             metrics: Set(need.interests.values.map(\.metric) + [Metric.healthy.rawValue]))
         // The agent's history fills the windows at once, so a new leader need not watch first.
         let past = (need.interests.values.map(\.windowMilliseconds).max() ?? 0) + 2_000

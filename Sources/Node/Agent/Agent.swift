@@ -2,6 +2,7 @@ import EtcdClient
 import HostPort
 import LaunchModel
 import Logging
+import NodeFiles
 import NodeKit
 import SecretHiding
 
@@ -186,7 +187,7 @@ public final class Agent: Sendable {
             version: configuration.version, onlyUser: ComponentUser.canBeChanged ? nil : ComponentUser.ownNames)
         var features = [Feature.revisions]
         for runtime in runtimes.all { features += await runtime.features() }
-        record.features = features.map(\.rawValue) + Capability.names(of: .agent)
+        record.features = features.map(\.rawValue) + Capability.names(of: .agent) + NodeFiles.features(configuration)
         return record
     }
 }

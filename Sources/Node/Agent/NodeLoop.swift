@@ -83,7 +83,7 @@ actor NodeLoop {
 
     /// Adopts the instances that were found on disk.
     func adopt(_ found: [FoundInstance], kept: [KeptDirectory.ID: KeptDirectory], volumes: [VolumeKey: VolumeRecord]) {
-        runs.perform(plan.adopt(found, kept: kept, volumes: volumes, .current))
+        perform(plan.adopt(found, kept: kept, volumes: volumes, .current))
         setAlarm(.current, bookAsksAt: nil)
     }
 
@@ -94,7 +94,7 @@ actor NodeLoop {
             for message in messages { handle(message, &events) }
             let now = Now.current
             events += renewals(now)
-            runs.perform(plan.handle(events, now))
+            perform(plan.handle(events, now))
             for event in events { counters.count(event) }
             if plan.hasChanged {
                 context.liveRuns = plan.liveRuns
@@ -110,6 +110,14 @@ actor NodeLoop {
             setAlarm(now, bookAsksAt: asks.compactMap { $0 }.min())
         }
         alarm?.cancel()
+    }
+
+    private func perform(_ effects: [Effect]) {
+        // A run may call its queues as soon as it has started, so the ports must know it before.
+        if plan.hasChanged, context.configuration.trust != nil {
+            context.openRuns = Dictionary(plan.openRuns.map { ($0.instance, $0.token) }) { $1 }
+        }
+        runs.perform(effects)
     }
 
     private func handle(_ message: Message, _ events: inout [Event]) {

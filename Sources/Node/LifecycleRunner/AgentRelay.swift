@@ -4,14 +4,19 @@ import Lifecycle
 import NIOCore
 import NIOHTTP1
 import NodeKit
+import TLS
 import WebClient
 
 /// Reaches the hosts' records through the node's agent, for a store that demands TLS or a login.
 struct AgentRelay: Sendable {
     private let base: String
+    private let authorities: String?
 
-    /// - Parameter events: the URL in `MEGAM_EVENTS`, whose key also opens the route of the records.
-    init?(events: String?) {
+    /// - Parameters:
+    ///   - events: the URL in `MEGAM_EVENTS`, whose key also opens the route of the records.
+    ///   - authorities: the file in `MEGAM_STORE_CACERT`, which verifies the agent in a secure cluster.
+    init?(events: String?, authorities: String? = nil) {
+        self.authorities = authorities
         guard let events, events.hasSuffix("/events") else { return nil }
         base = events.dropLast("events".count) + "lifecycle"
     }
@@ -31,7 +36,8 @@ struct AgentRelay: Sendable {
         guard let url = WebURL(base + path) else { throw AgentError("MEGAM_EVENTS is not a URL") }
         var status = 0
         var answer: [UInt8] = []
-        try await WebClient(connectTimeout: .seconds(5)).stream(
+        let web = WebClient(connectTimeout: .seconds(5)) { [authorities] in try TLSClient(authorities: authorities) }
+        try await web.stream(
             method, url, headers: [:], body: body, patience: .seconds(40), onConnection: {},
             receive: { piece in
                 switch piece {

@@ -31,7 +31,8 @@ final class PeerExchange: Sendable {
 
     init(_ own: HostRecord, containers: [String], in surroundings: Surroundings) throws {
         guard news >= 0 else { throw AgentError(cannot: "create", "an eventfd") }
-        relay = AgentRelay(events: surroundings.variables["MEGAM_EVENTS"])
+        relay = AgentRelay(
+            events: surroundings.variables["MEGAM_EVENTS"], authorities: surroundings.variables["MEGAM_STORE_CACERT"])
         let plain = surroundings.endpoints.filter { $0.hasPrefix("http://") }
         state = Mutex(State(own: own, client: plain.isEmpty && relay != nil ? nil : try EtcdClient(endpoints: plain)))
         let assembly = own.instance.assembly

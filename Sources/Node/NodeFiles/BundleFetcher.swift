@@ -56,11 +56,17 @@ actor BundleFetcher {
 
     private nonisolated func fetch(_ digest: String) async throws -> PackedBundle {
         let own = context.configuration.nodeName
-        let peers = try await Peer.all(in: context.client).ranked(for: digest).filter { $0.name != own }
+        let client = context.client
+        let known =
+            try await context.configuration.holdsCopies ? Peer.all(in: client) : Peer.recordedHolders(in: client)
+        let peers = known.ranked(for: digest).filter { $0.name != own }
+        let first = peers.prefix(BundleTransfer.copies).filter(\.isHolder)
         var causes: [String: [String]] = [:]
         // The shuffle spreads the load of a large launch over the holders.
-        for peer in peers.prefix(BundleTransfer.copies).shuffled() + peers.dropFirst(BundleTransfer.copies) {
-            do { return try await PeerConnection.open(to: peer) { try await download(digest, over: $0) } } catch {
+        for peer in first.shuffled() + peers.dropFirst(first.count) {
+            do {
+                return try await PeerConnection.open(to: peer, as: client) { try await download(digest, over: $0) }
+            } catch {
                 try Task.checkCancellation()
                 causes["\(error)", default: []].append(peer.name)
             }

@@ -1,8 +1,10 @@
 import BundleTransfer
 import Bundles
+import Certificates
 import GRPC
 import LaunchModel
 import NodeKit
+import Trust
 
 /// # NodeFiles: the agent's part in bringing files to components
 ///
@@ -56,6 +58,16 @@ package struct NodeFiles: AgentPart, Preflighting {
     package var methods: [RPCMethod] { BundleTransfer.Method.allCases.map { RPCMethod(path: $0.rawValue) } }
 
     package func makeService(firstMethod: Int) -> (any RPCLoopService)? {
-        FileService(shelf: shelf, fetcher: fetcher, firstMethod: firstMethod)
+        FileService(context, shelf: shelf, fetcher: fetcher, firstMethod: firstMethod)
     }
+
+    /// The names that the node's record must list among its features.
+    package static func features(_ configuration: AgentConfiguration) -> [String] {
+        configuration.holdsCopies ? [] : [BundleTransfer.holdsNoCopies]
+    }
+}
+
+extension AgentConfiguration {
+    /// Whether the node keeps bundles for others. A worker of a secure cluster must not see other assemblies' files.
+    var holdsCopies: Bool { trust.map { $0.machine.role == .voter || $0.stage < .encrypted } ?? true }
 }

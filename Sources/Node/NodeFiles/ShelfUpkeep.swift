@@ -5,7 +5,8 @@ import NodeKit
 
 /// Sees to it that each bundle of this node has three intact copies while a revision names it, and none afterwards.
 ///
-/// Every holder does this for its own bundles, so one surviving copy is enough and nobody has to lead.
+/// Every holder does this for its own bundles, so one surviving copy is enough and nobody has to lead. A worker of a secure
+/// cluster is no holder, and keeps only the bundles of its own instances.
 struct ShelfUpkeep {
     /// How often all copies are read from the disk and offered again, although nothing seems to have changed.
     private static let scrubInterval = Duration.seconds(86_400)
@@ -50,7 +51,9 @@ struct ShelfUpkeep {
 
         let (start, grace) = (ContinuousClock.now, max(context.configuration.keep, .seconds(1)))
         if lastSurvey.map({ start - $0 >= grace / 4 }) ?? true {
-            guard let used = try await survey.used(among: held) else { return }
+            let used =
+                try await context.configuration.holdsCopies ? survey.used(among: held) : neededByWorker(among: held)
+            guard let used else { return }
             try await blocking { try shelf.dropUnused(among: held, used: used, start: start, grace: grace) }
             lastSurvey = start
         }
@@ -59,13 +62,25 @@ struct ShelfUpkeep {
             for digest in held where !Task.isCancelled { _ = try await blocking { try shelf.verified(digest) } }
         }
 
+        guard context.configuration.holdsCopies else { return }
         let (stock, unused) = try await blocking { (try shelf.takeStock(), shelf.unused) }
         let wanted = stock.filter { !unused.contains($0.key) }
         await fetcher.wish(for: Array(wanted.filter { $0.value == 0 }.keys))
-        let current = try await Peer.all(in: context.client)
+        let current = try await Peer.holders(in: context.client)
         if current != peers { (peers, settled) = (current, []) }
         settled.formIntersection(wanted.keys)
         await restoreCopies(of: wanted.filter { $0.value > 0 && !settled.contains($0.key) }.map(\.key))
+    }
+
+    /// Returns the bundles of this worker's instances, and those that the cluster needs and a holder still lacks. A worker
+    /// may have the last copy, such as after its cluster was secured. Returns nil if no holder answers.
+    private func neededByWorker(among held: Set<String>) async throws -> Set<String>? {
+        let own = try await BundleNeeds(of: context.configuration.nodeName, in: context.client).all()
+        for peer in try await Peer.recordedHolders(in: context.client).ranked(for: context.configuration.nodeName) {
+            let answer = try? await PeerConnection.open(to: peer, as: context.client) { try await $0.keep(Array(held)) }
+            if let answer { return own.union(answer.coming) }
+        }
+        return nil
     }
 
     /// Walks down each bundle's ranking until three nodes have it or are fetching it.
@@ -80,8 +95,11 @@ struct ShelfUpkeep {
             where !unreachable.contains(peer) && !Task.isCancelled {
                 var answer = Megam_Digests.with { $0.digests = asked.map(\.digest) }
                 if peer.name != context.configuration.nodeName {
-                    do { answer = try await PeerConnection.open(to: peer) { try await $0.keep(answer.digests) } } catch
-                    {
+                    do {
+                        answer = try await PeerConnection.open(to: peer, as: context.client) {
+                            try await $0.keep(answer.digests)
+                        }
+                    } catch {
                         unreachable.insert(peer)
                         continue
                     }

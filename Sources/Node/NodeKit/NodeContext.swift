@@ -1,5 +1,6 @@
 import AgentCore
 import EtcdClient
+import LaunchModel
 import Logging
 import Synchronization
 
@@ -11,6 +12,7 @@ package final class NodeContext: Sendable {
     package let logger: Logger
     private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
+    private let runTokens = Mutex<[InstanceID: Int64]>([:])
 
     package init(_ configuration: AgentConfiguration, data: DataDirectory, client: EtcdClient, logger: Logger) {
         self.configuration = configuration
@@ -26,6 +28,12 @@ package final class NodeContext: Sendable {
             let wasEmpty = runs.withLock { exchange(&$0, with: newValue) }.isEmpty
             if wasEmpty, !newValue.isEmpty { for action in firstRunActions.withLock({ $0 }) { action() } }
         }
+    }
+
+    /// The token of each instance's run, also while that is being started or stopped. Only the agent sets them.
+    package var openRuns: [InstanceID: Int64] {
+        get { runTokens.withLock { $0 } }
+        set { runTokens.withLock { $0 = newValue } }
     }
 
     /// Calls `action` whenever ``liveRuns`` stops being empty, so that a part can sleep until then. It must be quick.

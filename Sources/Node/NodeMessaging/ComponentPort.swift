@@ -1,3 +1,5 @@
+import AgentCore
+import Certificates
 import Digests
 import GRPC
 import HostPort
@@ -7,6 +9,7 @@ import NIOCore
 import NIOPosix
 import NodeKit
 import Synchronization
+import Trust
 
 /// Serves `queues`, `events` and `lifecycle` under `/KEY/ASSEMBLY/` to the node's components.
 ///
@@ -39,11 +42,16 @@ final class ComponentPort: Sendable {
         isNamed = Atomic(saved != nil)
     }
 
-    /// Returns the base of an assembly's URLs.
-    func url(of assembly: String, at host: String) -> String {
+    /// Returns the base of a run's URLs.
+    func url(of run: RunKey, at host: String) -> String {
         isNamed.store(true, ordering: .sequentiallyConsistent)
         let port = note.withLock { $0.ports.last ?? 0 }
-        return "http://\(HostAndPort(host: host, port: port))/\(key(of: assembly))/\(assembly)"
+        let address = HostAndPort(host: host, port: port)
+        let assembly = run.instance.assembly
+        guard let trust = context.configuration.trust, trust.stage >= .encrypted else {
+            return "http://\(address)/\(key(of: assembly))/\(assembly)"
+        }
+        return "https://\(address)/\(key(of: run.instance, token: run.token))/\(assembly)"
     }
 
     /// Serves until the task is cancelled.
@@ -52,14 +60,17 @@ final class ComponentPort: Sendable {
         options.prepareTransport = { try $0.pipeline.syncOperations.addHandler(HangUp()) }
         let group = MultiThreadedEventLoopGroup.singleton
         let made = try? await RPCServer(group: group, methods: [], options: options) { _ in
-            WebService(mostRequests: 2_048) { try await self.answer($0) }
+            WebService(mostRequests: 2_048) { try await self.answerWhileAdmitted($0) }
         }
-        guard let server = made else { return context.logger.error("cannot serve the components' queues") }
+        // The runs from the time when the cluster was open have plain URLs, until the last of them has ended.
+        guard let server = made, let security = try? context.portSecurity(acceptsPlainBefore: .secure) else {
+            return context.logger.error("cannot serve the components' queues")
+        }
         var open: Set<Int> = []
         var saved = Self.read(path)
         var wasTold = false
         while !Task.isCancelled {
-            var failure = await listen(server, open: &open)
+            var failure = await listen(server, security, open: &open)
             let current = note.withLock { $0 }
             do {
                 if saved != current { try replaceFile(path, current.json, isDurable: true) }
@@ -77,16 +88,17 @@ final class ComponentPort: Sendable {
     }
 
     /// Opens the noted ports, and a further one if none is free. Returns why a noted port is not open.
-    private func listen(_ server: RPCServer, open: inout Set<Int>) async -> String? {
+    private func listen(_ server: RPCServer, _ security: RPCSecurity, open: inout Set<Int>) async -> String? {
         var failure: String?
         for port in note.withLock({ $0.ports }) where !open.contains(port) {
             do {
-                try await server.listen(host: host, port: port)
+                try await server.listen(host: host, port: port, security: security)
                 open.insert(port)
             } catch { failure = "cannot listen on \(host):\(port): \(error)" }
         }
         for _ in 0..<10 where open.isEmpty {
-            if let port = try? await server.listen(host: host, port: .random(in: Self.range)).port { open.insert(port) }
+            let address = try? await server.listen(host: host, port: .random(in: Self.range), security: security)
+            if let port = address?.port { open.insert(port) }
         }
         note.withLock { note in
             guard !open.contains(note.ports.last ?? 0), let port = open.first else { return }
@@ -97,10 +109,43 @@ final class ComponentPort: Sendable {
         return failure
     }
 
-    private func answer(_ request: WebRequest) async throws -> WebReply {
-        guard request.path.count >= 3, isKey(request.path[0], of: request.path[1]) else {
-            throw WebReply(403, error: "use the URL in MEGAM_QUEUES or MEGAM_EVENTS")
+    /// A long poll must not outlast its run, or it would take a message from the run's successor.
+    private func answerWhileAdmitted(_ request: WebRequest) async throws -> WebReply {
+        let refusal = WebReply(403, error: "use the URL in MEGAM_QUEUES or MEGAM_EVENTS")
+        guard request.path.count >= 3 else { throw refusal }
+        let isOldKeyValid = context.configuration.trust.map { $0.stage < .secure } ?? true
+        if isOldKeyValid, isKey(request.path[0], of: request.path[1]) { return try await answer(request) }
+        guard let (instance, token) = run(of: request), instance.assembly == request.path[1] else { throw refusal }
+        return try await withThrowingTaskGroup(of: WebReply.self) { group in
+            group.addTask { try await self.answer(request) }
+            group.addTask { [context] in
+                repeat { try await Task.sleep(for: .seconds(1)) } while context.openRuns[instance] == token
+                throw refusal
+            }
+            defer { group.cancelAll() }
+            return try await group.next() ?? refusal
         }
+    }
+
+    /// Returns the open run that the URL's key, the run token or the certificate belongs to.
+    private func run(of request: WebRequest) -> (instance: InstanceID, token: Int64)? {
+        let runs = context.openRuns
+        let given = request.path[0]
+        if let instance = InstanceID(given.drop { $0 != "~" }.dropFirst()), let token = runs[instance],
+            Digest.isEqualInConstantTime(given, key(of: instance, token: token))
+        {
+            return (instance, token)
+        }
+        let caller = context.caller(certified: request.holder, token: request.authorization)
+        return context.runningInstance(of: caller).flatMap { instance in runs[instance].map { (instance, $0) } }
+    }
+
+    /// The key of one assignment. It starts with the assembly's, which reports hide.
+    private func key(of instance: InstanceID, token: Int64) -> String {
+        "\(key(of: instance.assembly))\(key(of: "\(instance)/\(token)"))~\(instance)"
+    }
+
+    private func answer(_ request: WebRequest) async throws -> WebReply {
         let (assembly, rest) = (request.path[1], Array(request.path[3...]))
         switch request.path[2] {
         case "queues":

@@ -10,7 +10,8 @@ import NodeKit
 /// ```
 ///
 /// The agent keeps nothing about a queue: it is a client of the store on the component's behalf. A component's URLs contain a
-/// key that fits only its assembly, so the port gives nobody else a way to write to the store.
+/// key that fits only its assembly, so the port gives nobody else a way to write to the store. In a secure cluster the
+/// port speaks TLS, and the key ends with the run.
 package struct NodeMessaging: AgentPart {
     private let context: NodeContext
     private let port: ComponentPort
@@ -31,7 +32,7 @@ package struct NodeMessaging: AgentPart {
             // In a container's own network, loopback is not the node.
             host = run.component.container?.network == .bridge ? context.configuration.advertiseHost : loopback
         }
-        let base = port.url(of: run.key.instance.assembly, at: host)
+        let base = port.url(of: run.key, at: host)
         run.variables["MEGAM_QUEUES"] = base + "/queues"
         run.variables["MEGAM_EVENTS"] = base + "/events"
     }

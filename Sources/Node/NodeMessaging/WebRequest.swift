@@ -1,3 +1,4 @@
+import Certificates
 import Foundation
 import GoValues
 import NearestName
@@ -7,6 +8,9 @@ struct WebRequest: Sendable {
     let method: String
     let path: [String]
     let body: [UInt8]
+    /// The identity in the client's certificate.
+    var holder: Identity?
+    var authorization: String?
     private(set) var query: [String: String] = [:]
 
     init(_ method: String, _ target: String, body: [UInt8]) throws {

@@ -1,5 +1,6 @@
 import GRPC
 import NIOCore
+import TLS
 
 /// Answers the HTTP requests of one event loop, each in a task that ends when its client leaves.
 final class WebService: RPCLoopService {
@@ -22,7 +23,10 @@ final class WebService: RPCLoopService {
         let reply = exchange.eventLoop.makePromise(of: WebReply.self)
         let task = reply.completeWithTask { [answer] in
             do {
-                return try await answer(WebRequest(exchange.method, exchange.uri, body: Array(buffer: exchange.body)))
+                var request = try WebRequest(exchange.method, exchange.uri, body: Array(buffer: exchange.body))
+                request.holder = exchange.clientIdentity?.holder
+                request.authorization = exchange.header("authorization")
+                return try await answer(request)
             } catch { return WebReply(error) }
         }
         // A long poll that outlived its worker would claim a message for nobody.

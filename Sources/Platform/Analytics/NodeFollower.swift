@@ -6,8 +6,8 @@ import GRPC
 import LaunchModel
 import Logging
 import NIOCore
-import NIOPosix
 import Retry
+import Trust
 
 /// Fetches one node's lines and samples, and connects again after any failure.
 struct NodeFollower {
@@ -39,10 +39,8 @@ struct NodeFollower {
         var options = RPCClientOptions()
         options.keepaliveInterval = .seconds(6)
         options.maxReceiveBytes = 16 << 20
-        let client = try await RPCClient.connect(
-            group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
-            timeout: .seconds(3),
-            options: options)
+        let client = try await analytics.store.connect(
+            toAgentOf: node, at: endpoint, timeout: .seconds(3), options: options)
         defer { Task { await client.close() } }
         var intake = try await LineIntake(node: node, analytics: analytics)
         do { try await collect(client, &intake) } catch let error as RPCError where error.code == .unimplemented {

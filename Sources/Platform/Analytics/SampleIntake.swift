@@ -36,9 +36,8 @@ struct SampleIntake {
         while !Task.isCancelled {
             let missing = isStalled ? 0 : Timestamp.now.milliseconds - sums.time + 1_000
             do {
-                try await FeedbackClient(address: address).read(lastMilliseconds: missing, follow: true) {
-                    try await add($0)
-                }
+                let agent = FeedbackClient(of: node, at: address, as: analytics.store)
+                try await agent.read(lastMilliseconds: missing, follow: true) { try await add($0) }
             } catch {
                 analytics.logger.debug(
                     "a feedback stream has ended", metadata: ["node": "\(node)", "error": "\(error)"])

@@ -1,11 +1,15 @@
 import AnalyticsModel
+import Certificates
 import EtcdClient
 import Feedback
 import Foundation
+import GRPC
 import LaunchModel
 import NIOCore
 import NIOHTTP1
 import Synchronization
+import TLS
+import Trust
 import WebClient
 
 /// # AnalyticsClient: asks the cluster's megam-analytics
@@ -85,17 +89,15 @@ public final class AnalyticsClient: Sendable {
 
     private func send(_ method: HTTPMethod, _ path: String, body: [UInt8], patience: TimeAmount) async throws -> Data {
         guard let record = try await record() else { throw AnalyticsError.absent }
-        let headers: HTTPHeaders = [
-            "Host": record.address, "Authorization": "Bearer \(record.token)", "Content-Type": "application/json",
-            "Content-Length": "\(body.count)",
-        ]
+        let headers: HTTPHeaders = ["Authorization": "Bearer \(record.token)", "Content-Type": "application/json"]
         var (status, answer) = (0, Data())
         do {
             let endpoint = try EtcdEndpoint(record.address)
-            try await WebClient(connectTimeout: .seconds(2)).stream(
-                HTTPRequestHead(version: .http1_1, method: method, uri: path, headers: headers), body: body,
-                to: .tcp(host: endpoint.host, port: endpoint.port), patience: patience
-            ) { piece in
+            let tls = try await store.tlsClient(expecting: .program(.analytics))
+            let base = EtcdEndpoint(host: endpoint.host, port: endpoint.port, usesTLS: tls != nil).url
+            guard let url = WebURL(base + path) else { throw WebClient.Failure.unacceptable("it is no address") }
+            let web = WebClient(connectTimeout: .seconds(2)) { try tls ?? TLSClient() }
+            func receive(_ piece: WebClient.Piece) throws {
                 switch piece {
                 case .head(let code, _): status = code
                 case .body(let bytes): bytes.withUnsafeReadableBytes { answer.append(contentsOf: $0) }
@@ -104,13 +106,15 @@ public final class AnalyticsClient: Sendable {
                     throw WebClient.Failure.unacceptable("its answer is too long")
                 }
             }
+            try await web.stream(
+                method, url, headers: headers, body: body, patience: patience, onConnection: {}, receive: receive)
         } catch {
             try Task.checkCancellation()
             let reason =
                 switch error as? WebClient.Failure {
                 case .unreachable(let text), .unacceptable(let text): text
                 case .timedOut: "it does not answer"
-                case nil: "\(error)"
+                case nil: (error as? RPCError)?.message ?? "\(error)"
                 }
             throw AnalyticsError.away(
                 "megam-analytics at \(record.address) is unreachable (\(reason)); when it is back, it fetches the lines that the agents still have"

@@ -2,6 +2,7 @@ import LaunchModel
 import NIOCore
 import NIOPosix
 import Synchronization
+import TLS
 
 /// Stands in for a gmond's TCP port: each connection gets the XML and is closed.
 package final class GangliaPort: Sendable {
@@ -10,11 +11,14 @@ package final class GangliaPort: Sendable {
     private static let patience = TimeAmount.seconds(10)
 
     private let cluster: String
+    private let isLocal: Bool
     private let hosts: @Sendable () -> [GangliaHost]
     private let clients = Atomic(0)
 
-    package init(cluster: String, hosts: @escaping @Sendable () -> [GangliaHost]) {
+    /// - Parameter isLocal: answers only on loopback, because the protocol has neither TLS nor logins.
+    package init(cluster: String, isLocal: Bool = false, hosts: @escaping @Sendable () -> [GangliaHost]) {
         self.cluster = cluster
+        self.isLocal = isLocal
         self.hosts = hosts
     }
 
@@ -30,6 +34,7 @@ package final class GangliaPort: Sendable {
 
     /// A thrown error closes the connection.
     private func answer(_ client: any Channel) throws {
+        guard !isLocal || client.remoteAddress?.isOfThisMachine == true else { throw ChannelError.eof }
         guard clients.add(1, ordering: .relaxed).newValue <= Self.mostClients else {
             clients.subtract(1, ordering: .relaxed)
             throw ChannelError.eof

@@ -1,7 +1,7 @@
 internal import HummingbirdCore
 import Logging
 internal import NIOCore
-internal import TLS
+import TLS
 
 /// Sets up accepted connections, and cancels the task of each when it closes.
 struct Connections: ServerChildChannel {
@@ -9,7 +9,10 @@ struct Connections: ServerChildChannel {
     private let tls: TLSServer?
 
     init(_ responder: Responder) throws {
-        tls = try responder.configuration.identity.map(TLSServer.init)
+        let configuration = responder.configuration
+        let keyPair = configuration.identity.map { TLSKeyPair(certificateFile: $0.certificate, keyFile: $0.key) }
+        let settings = configuration.clusterPort?.tls ?? keyPair.map(TLSServerSettings.init)
+        tls = try settings.map { try TLSServer($0, logger: responder.logger) }
         http = HTTP1Channel(
             responder: { request, _, channel in try await responder.respond(to: request, on: channel) },
             configuration: .init(

@@ -24,6 +24,8 @@ public struct RESTServer: Sendable {
         public var trustedProxies: [IPNetwork] = []
         /// The PEM files for HTTPS.
         public var identity: (certificate: String, key: String)?
+        /// Takes the place of ``identity`` for a port that only a secure cluster's own callers use.
+        package var clusterPort: ClusterPort?
         /// A connection is closed when it has sent no request or taken no bytes for this long. Balancers reuse idle
         /// connections for 60 s.
         public var idleTimeout = Duration.seconds(75)
@@ -31,7 +33,7 @@ public struct RESTServer: Sendable {
         public init(listen: HostAndPort) { self.listen = listen }
 
         /// `http` or `https`.
-        public var scheme: String { identity == nil ? "http" : "https" }
+        public var scheme: String { identity == nil && clusterPort == nil ? "http" : "https" }
     }
 
     /// The reason why the server cannot run, for the person who started it.

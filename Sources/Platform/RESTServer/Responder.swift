@@ -5,6 +5,7 @@ internal import NIOCore
 internal import NIOHTTPTypes
 import REST
 import Synchronization
+import TLS
 
 /// Gives requests to the table and sends its replies.
 final class Responder: Sendable {
@@ -29,7 +30,7 @@ final class Responder: Sendable {
         let head = head(of: request, on: channel)
         let writer = ReplyWriter(channel: channel, stallTimeout: TimeAmount(configuration.idleTimeout))
         let body = BodyReader(request, writer: writer)
-        let (reply, route) = await answer(head, body)
+        let (reply, route) = await answer(head, body, on: channel)
         metrics.count(route, status: reply.status, duration: .now - start)
         logger.debug(
             "answered \(head.method) \(head.path)", metadata: ["status": "\(reply.status)", "peer": "\(head.peer)"])
@@ -64,7 +65,12 @@ final class Responder: Sendable {
             baseURL: configuration.publicURL ?? "\(configuration.scheme)://\(host)")
     }
 
-    private func answer(_ head: CallHead, _ body: BodyReader) async -> (reply: Reply, route: Route?) {
+    private func answer(_ head: CallHead, _ body: BodyReader, on channel: any Channel) async -> (
+        reply: Reply, route: Route?
+    ) {
+        if let port = configuration.clusterPort, !port.admits(await channel.tlsIdentity?.holder, head.path) {
+            return (ClusterPort.refusal, nil)
+        }
         if let reply = browsers.intercept(head) { return (reply, nil) }
         return await table.answer(head, readBody: body.read) { [logger] error in
             logger.error("failed to answer \(head.method) \(head.path)", metadata: ["error": "\(error)"])

@@ -2,6 +2,7 @@ import GRPC
 import NIOCore
 import NIOPosix
 import Prometheus
+import TLS
 
 /// # StatusPages: `/metrics` and `/health` for programs that have no other pages
 ///
@@ -9,11 +10,16 @@ import Prometheus
 package final class StatusPages: RPCLoopService, Sendable {
     private let trouble: @Sendable () -> StaticString?
     private let metrics: @Sendable () async -> MetricsPage
+    private let hasLocalMetrics: Bool
 
-    /// - Parameter trouble: returns why the program cannot do its work, in words without quotes; nil if it can.
+    /// - Parameters:
+    ///   - hasLocalMetrics: serves `/metrics` only on loopback, for a plain port in a secure cluster.
+    ///   - trouble: returns why the program cannot do its work, in words without quotes; nil if it can.
     package init(
-        trouble: @escaping @Sendable () -> StaticString? = { nil }, metrics: @escaping @Sendable () async -> MetricsPage
+        hasLocalMetrics: Bool = false, trouble: @escaping @Sendable () -> StaticString? = { nil },
+        metrics: @escaping @Sendable () async -> MetricsPage
     ) {
+        self.hasLocalMetrics = hasLocalMetrics
         self.trouble = trouble
         self.metrics = metrics
     }
@@ -41,6 +47,8 @@ package final class StatusPages: RPCLoopService, Sendable {
         case "/health":
             guard let reason = trouble() else { return answer(200, "application/json", #"{"health":"true"}"# + "\n") }
             answer(503, "application/json", #"{"health":"false","reason":"\#(reason)"}"# + "\n")
+        case "/metrics" where hasLocalMetrics && exchange.remoteAddress?.isOfThisMachine != true:
+            answer(403, "text/plain", "the cluster is secure, so these metrics are served only on loopback\n")
         case "/metrics":
             Task {
                 var page = await metrics()

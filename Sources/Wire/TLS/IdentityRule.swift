@@ -17,6 +17,8 @@ package struct IdentityRule: Sendable, Hashable {
         case node(String)
         /// This program, on any voter.
         case program(Identity.Program)
+        /// The gulpd of this node, which must have been admitted as a voter.
+        case voter(String)
     }
 
     package var holders: Holders
@@ -48,6 +50,9 @@ package struct IdentityRule: Sendable, Hashable {
         case .node(let name):
             if gulpd?.name.utf8.elementsEqual(name.utf8) == true { return nil }
             wanted = "the node \(name)"
+        case .voter(let name):
+            if let gulpd, gulpd.role == .voter, gulpd.name.utf8.elementsEqual(name.utf8) { return nil }
+            wanted = "the voter \(name)"
         case .program(let program):
             if case .program(program, _) = holder { return nil }
             wanted = "the \(program.rawValue)"

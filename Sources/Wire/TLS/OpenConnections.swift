@@ -1,3 +1,4 @@
+import Certificates
 import Logging
 import NIOConcurrencyHelpers
 import NIOCore
@@ -16,6 +17,7 @@ final class OpenConnections: Sendable {
     private struct State {
         var connections: [ObjectIdentifier: Connection] = [:]
         var isWatching = false
+        var hasMetCluster = false
     }
 
     private static let interval = Duration.seconds(1)
@@ -32,9 +34,15 @@ final class OpenConnections: Sendable {
         self.logger = logger
     }
 
+    /// Whether a connection that was checked by its host name has shown the certificate of a secure cluster.
+    var hasMetCluster: Bool { state.withLockedValue { $0.hasMetCluster } }
+
     /// Watches the channel until it closes.
     func add(_ channel: any Channel, of identity: TLSIdentity) {
-        guard identity.holder != nil else { return }
+        guard identity.holder != nil else {
+            if Identity(uris: identity.uris) != nil { state.withLockedValue { $0.hasMetCluster = true } }
+            return
+        }
         let key = ObjectIdentifier(channel)
         let wasWatching = state.withLockedValue { state in
             defer { state.isWatching = true }

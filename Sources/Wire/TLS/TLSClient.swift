@@ -44,6 +44,9 @@ public final class TLSClient: Sendable {
     /// The identity in this client's certificate, if it is from a secure cluster. It reads the files, so it may block.
     package var ownIdentity: Identity? { try? source.current().ownIdentity }
 
+    /// For a client of the store without an identity: whether a server has shown the certificate of a secure cluster.
+    package var hasMetSecureCluster: Bool { connections?.hasMetCluster ?? false }
+
     /// When the certificate of the latest handshake expires, in seconds since 1970; nil without a key pair.
     public var certificateExpiry: Int64? { source.expiry }
 

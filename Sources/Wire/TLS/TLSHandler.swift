@@ -48,6 +48,9 @@ final class TLSHandler: ChannelDuplexHandler {
         self.connections = connections
     }
 
+    /// The other side's certificate, once the handshake is complete.
+    var identity: TLSIdentity? { phase == .open ? session?.identity : nil }
+
     // MARK: Channel
 
     func handlerAdded(context: ChannelHandlerContext) {

@@ -2,7 +2,7 @@ import EtcdClient
 import GRPC
 import LaunchModel
 import NIOCore
-import NIOPosix
+import Trust
 
 /// Pins a file's images to the builds that their tags name now. The agents look them up, because only they have the
 /// logins and the local images.
@@ -25,7 +25,7 @@ extension LaunchStore {
         let uses = specification.components.compactMap { ImageUse($0) }.filter { seen.insert($0).inserted }
         guard !uses.isEmpty else { return [] }
         let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents), .key(Keys.engineStatus)])
-        let survey = ImageSurvey(cluster, file: specification, current: current)
+        let survey = ImageSurvey(cluster, as: client, file: specification, current: current)
         var choices: [ImageUse: PinChoice] = [:]
         for use in current?.components.compactMap({ ImageUse($0) }) ?? [] where keepingBuilds {
             choices[use] = .earlier
@@ -46,13 +46,15 @@ extension LaunchStore {
 
 /// Asks the nodes that can run an image.
 private struct ImageSurvey: Sendable {
+    private let store: EtcdClient
     private let file: AssemblySpecification
     private let current: AssemblySpecification?
     /// The live nodes with a container engine. Those that have instances of the assembly come first.
     private let nodes: [NodeRecord]
     private let hasOldEngine: Bool
 
-    init(_ cluster: Inventory, file: AssemblySpecification, current: AssemblySpecification?) {
+    init(_ cluster: Inventory, as store: EtcdClient, file: AssemblySpecification, current: AssemblySpecification?) {
+        self.store = store
         self.file = file
         self.current = current
         let used = Set(cluster.assignments.keys.filter { $0.instance.assembly == file.name }.map(\.node))
@@ -79,19 +81,17 @@ private struct ImageSurvey: Sendable {
             image: use.image, mayPull: use.mayPull, assembly: file.name,
             components: current?.components.filter { ImageUse($0) == use }.map(\.name) ?? [])
         return await withTaskGroup(of: (String, ImageLookup.Answer).self) { group in
-            for node in fitting.prefix(limit) { group.addTask { (node.name, await Self.ask(node, lookup)) } }
+            for node in fitting.prefix(limit) { group.addTask { (node.name, await ask(node, lookup)) } }
             var answers: [String: ImageLookup.Answer] = [:]
             for await (node, answer) in group { answers[node] = answer }
             return PinChoice(answers)
         }
     }
 
-    private static func ask(_ node: NodeRecord, _ lookup: ImageLookup) async -> ImageLookup.Answer {
+    private func ask(_ node: NodeRecord, _ lookup: ImageLookup) async -> ImageLookup.Answer {
         do {
             let endpoint = try EtcdEndpoint(node.agentAddress)
-            let client = try await RPCClient.connect(
-                group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
-                timeout: .seconds(3))
+            let client = try await store.connect(toAgentOf: node.name, at: endpoint, timeout: .seconds(3))
             defer { Task { await client.close() } }
             let json = try await client.unary(path: ImageLookup.method, message: lookup.json, timeout: .seconds(15))
             return try ImageLookup.Answer(json: json)

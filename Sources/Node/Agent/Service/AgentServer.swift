@@ -3,9 +3,12 @@ import GRPC
 import NIOCore
 import NIOPosix
 import NodeKit
+import Trust
 
 /// The agent's port. It serves the calls of the agent's parts, and the lines that components wrote: over gRPC
 /// (`megam.Agent/Logs`), and over plain HTTP for curl (`GET /logs/INSTANCE?tail=N` and `GET /health`).
+///
+/// In a secure cluster it speaks TLS, and ``AgentAccess`` says who may call what.
 final class AgentServer: Sendable {
     /// The port that it listens on.
     let port: Int
@@ -18,12 +21,17 @@ final class AgentServer: Sendable {
         let calls = LogCalls(context.data, logger: context.logger)
         self.calls = calls
         let methods = [RPCMethod(path: AgentMethod.logs, serverStreaming: true)] + parts.flatMap(\.methods)
+        let security = try context.portSecurity(acceptsPlainBefore: .closed)
+        let conditions = AccessConditions(context)
         server = try await RPCServer(group: MultiThreadedEventLoopGroup.singleton, methods: methods) { _ in
-            Router(LogService(calls), parts)
+            let router = Router(LogService(calls), parts)
+            guard let trust = configuration.trust else { return router }
+            return AgentGate(before: router, methods: methods, context, trust: trust, conditions: conditions)
         }
         let place = "\(configuration.listenHost):\(configuration.listenPort)"
         do {
-            let address = try await server.listen(host: configuration.listenHost, port: configuration.listenPort)
+            let address = try await server.listen(
+                host: configuration.listenHost, port: configuration.listenPort, security: security)
             port = address.port ?? configuration.listenPort
         } catch {
             throw AgentError(

@@ -83,7 +83,8 @@ extension Launches {
         let viewed = try await grant(.viewer, on: name, to: call.caller).assemblySnapshot()
         let reader = try await explaining {
             try LogReader(
-                viewed.assembly, in: viewed.snapshot.places(of: name), subject: order.subject, tail: order.tail,
+                viewed.assembly, in: viewed.snapshot.places(of: name), as: client, subject: order.subject,
+                tail: order.tail,
                 after: order.after ?? LogProgress()
             ) { [view] in await view.latest?.places(of: name) ?? Inventory() }
         }

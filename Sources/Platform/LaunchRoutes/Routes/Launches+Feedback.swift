@@ -28,8 +28,10 @@ extension Launches {
         -> Recording
     {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
-        return await Recording(asking: places.liveAgents, subjects: subjects, metrics: metrics, lastMilliseconds: span)
-            .keeping { _, sample in sample.token > viewed.assembly.launch }
+        return await Recording(
+            asking: places.liveAgents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: span
+        )
+        .keeping { _, sample in sample.token > viewed.assembly.launch }
     }
 
     private func feedback(_ call: Call) async throws -> Encoded<FeedbackSeries> {
@@ -59,7 +61,8 @@ extension Launches {
         } else {
             let (snapshot, scope) = (try await snapshot(), call.caller.scope)
             recording = try await recordings.answer(to: "\(span)") {
-                await Recording(asking: snapshot.inventory.liveAgents, subjects: [], lastMilliseconds: span)
+                await Recording(
+                    asking: snapshot.inventory.liveAgents, as: self.client, subjects: [], lastMilliseconds: span)
             }.keeping { name, sample in
                 name == Sample.node
                     || scope.includes(snapshot.owner(of: String(name.prefix { $0 != "." }), at: sample.token))

@@ -59,7 +59,7 @@ extension Launches {
         let subject = call[Self.part].map { InstanceID($0)?.assembly == name ? $0 : "\(name).\($0)" } ?? name
         return try await explaining {
             try LogReader(
-                viewed.assembly, in: viewed.snapshot.places(of: name), subject: subject,
+                viewed.assembly, in: viewed.snapshot.places(of: name), as: client, subject: subject,
                 tail: tail == 0 ? nil : Int64(tail)
             ) { [view] in
                 await view.latest?.places(of: name) ?? Inventory()

@@ -4,7 +4,7 @@ import Foundation
 import GRPC
 import LaunchModel
 import NIOCore
-import NIOPosix
+import Trust
 
 /// Asks agents for logs, over one connection to each.
 public actor AgentLogs {
@@ -13,11 +13,21 @@ public actor AgentLogs {
         var task: Task<RPCClient, any Error>
     }
 
+    private struct Agent: Hashable {
+        var node: String
+        var endpoint: EtcdEndpoint
+    }
+
+    private let store: EtcdClient
     private let connectTimeout: Duration
-    private var connections: [EtcdEndpoint: Connection] = [:]
+    private var connections: [Agent: Connection] = [:]
     private var nextID = 0
 
-    public init(connectTimeout: Duration) { self.connectTimeout = connectTimeout }
+    /// - Parameter store: gives the credentials for a secure cluster.
+    public init(as store: EtcdClient, connectTimeout: Duration) {
+        self.store = store
+        self.connectTimeout = connectTimeout
+    }
 
     /// Asks one agent for an instance's lines.
     ///
@@ -27,7 +37,8 @@ public actor AgentLogs {
     ///   - unfinished: whether lines that are not ended yet are wanted too.
     /// - Throws: `RPCError` if the agent cannot be reached.
     public func ask(
-        _ address: String, _ instance: InstanceID, tail: Int64 = 0, cursor: Data = Data(), follow: Bool,
+        _ node: String, at address: String, _ instance: InstanceID, tail: Int64 = 0, cursor: Data = Data(),
+        follow: Bool,
         unfinished: Bool = false
     ) async throws -> LogStream {
         let endpoint: EtcdEndpoint
@@ -40,7 +51,7 @@ public actor AgentLogs {
         request.cursor = cursor
         request.follow = follow
         request.unfinished = unfinished
-        let stream = try await client(of: endpoint).stream(path: AgentMethod.logs)
+        let stream = try await client(of: Agent(node: node, endpoint: endpoint)).stream(path: AgentMethod.logs)
         stream.send(try request.serializedBytes() as [UInt8])
         stream.finish()
         return LogStream(stream: stream)
@@ -55,39 +66,37 @@ public actor AgentLogs {
         connections = [:]
     }
 
-    private func client(of endpoint: EtcdEndpoint) async throws -> RPCClient {
-        while let connection = connections[endpoint] {
+    private func client(of agent: Agent) async throws -> RPCClient {
+        while let connection = connections[agent] {
             do {
                 let client = try await connection.task.value
                 if await client.isConnected { return client }
             } catch {
-                forget(connection, endpoint)
+                forget(connection, agent)
                 throw error
             }
-            forget(connection, endpoint)
+            forget(connection, agent)
         }
         let timeout = TimeAmount.nanoseconds(Int64(connectTimeout / .nanoseconds(1)))
         var options = RPCClientOptions()
         // A dead agent must not look like a component with nothing to say.
         options.keepaliveInterval = .seconds(6)
         options.userAgent = "megam"
-        let task = Task { [options] in
-            try await RPCClient.connect(
-                group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
-                timeout: timeout, options: options)
+        let task = Task { [options, store] in
+            try await store.connect(toAgentOf: agent.node, at: agent.endpoint, timeout: timeout, options: options)
         }
         let connection = Connection(id: nextID, task: task)
         nextID += 1
-        connections[endpoint] = connection
+        connections[agent] = connection
         do { return try await task.value } catch {
-            forget(connection, endpoint)
+            forget(connection, agent)
             throw error
         }
     }
 
     /// Others may have connected again meanwhile.
-    private func forget(_ connection: Connection, _ endpoint: EtcdEndpoint) {
-        if connections[endpoint]?.id == connection.id { connections[endpoint] = nil }
+    private func forget(_ connection: Connection, _ agent: Agent) {
+        if connections[agent]?.id == connection.id { connections[agent] = nil }
     }
 }
 

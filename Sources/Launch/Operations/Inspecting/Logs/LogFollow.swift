@@ -192,7 +192,7 @@ struct LogFollow: Sendable {
                 address = await origin.record(of: slot.node)?.agentAddress ?? address
                 guard let address else { throw RPCError(.unavailable, "the node has no record") }
                 let stream = try await agents.ask(
-                    address, slot.instance, cursor: position.cursor, follow: true, unfinished: true)
+                    slot.node, at: address, slot.instance, cursor: position.cursor, follow: true, unfinished: true)
                 while let response = try await stream.next() {
                     if isOut { try await receive(.notice("the agent of \(slot.node) answers again")) }
                     isOut = false

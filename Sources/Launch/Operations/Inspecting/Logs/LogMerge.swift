@@ -91,7 +91,7 @@ struct LogMerge {
                     }
                     do {
                         let stream = try await agents.ask(
-                            address, slot.instance, tail: position == nil ? tail : 0,
+                            slot.node, at: address, slot.instance, tail: position == nil ? tail : 0,
                             cursor: position?.cursor ?? Data(), follow: false, unfinished: showsUnfinished)
                         return (slot, .success(stream))
                     } catch { return (slot, .failure(error as? RPCError ?? RPCError(.unknown, "\(error)"))) }

@@ -8,6 +8,7 @@ public struct LogReader: Sendable {
 
     /// The assembly, as the reader has found it.
     public let assembly: Assembly
+    private let client: EtcdClient
     private let origin: LogFollow.Origin
     private let inventory: Inventory
     private let wants: @Sendable (InstanceID) -> Bool
@@ -28,21 +29,24 @@ public struct LogReader: Sendable {
         let (assembly, inventory) = try await store.read(
             String(subject.prefix { $0 != "." }),
             with: [Keys.nodes, Keys.agents, Keys.reports, Keys.kept].map { .prefix($0) })
-        try self.init(.store(store), assembly, inventory, subject, tail, progress)
+        try self.init(store.client, .store(store), assembly, inventory, subject, tail, progress)
     }
 
     /// Makes a reader that never calls the store, for a program that keeps a copy of its records.
     ///
-    /// - Parameter latest: returns the assembly's specification, assignments and nodes as they are now.
+    /// - Parameters:
+    ///   - client: gives the credentials for a secure cluster.
+    ///   - latest: returns the assembly's specification, assignments and nodes as they are now.
     public init(
-        _ assembly: Assembly, in inventory: Inventory, subject: String, tail: Int64?,
+        _ assembly: Assembly, in inventory: Inventory, as client: EtcdClient, subject: String, tail: Int64?,
         after progress: LogProgress = LogProgress(), latest: @escaping @Sendable () async -> Inventory
     ) throws {
-        try self.init(.copy(latest), assembly, inventory, subject, tail, progress)
+        try self.init(client, .copy(latest), assembly, inventory, subject, tail, progress)
     }
 
     private init(
-        _ origin: LogFollow.Origin, _ assembly: Assembly, _ inventory: Inventory, _ subject: String, _ tail: Int64?,
+        _ client: EtcdClient, _ origin: LogFollow.Origin, _ assembly: Assembly, _ inventory: Inventory,
+        _ subject: String, _ tail: Int64?,
         _ progress: LogProgress
     ) throws {
         let parts = subject.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
@@ -60,6 +64,7 @@ public struct LogReader: Sendable {
         if progress.launch == nil, slots.isEmpty, !assembly.steered.instances.contains(where: wants) {
             try Self.refuse(parts, assembly.steered)
         }
+        self.client = client
         (self.origin, self.assembly, self.inventory, self.wants) = (origin, assembly, inventory, wants)
         (self.placed, self.tail, self.progress) = (placed, tail, progress)
     }
@@ -72,7 +77,7 @@ public struct LogReader: Sendable {
         for instance in instances where progress.launch == nil && !placed.contains(instance) {
             try await receive(.notice("\(instance) is on no node"))
         }
-        let agents = AgentLogs(connectTimeout: connectTimeout)
+        let agents = AgentLogs(as: client, connectTimeout: connectTimeout)
         defer { Task { await agents.close() } }
         let merge = LogMerge(
             agents: agents, tail: progress.isCaughtUp ? 0 : tail ?? 0, showsUnfinished: !follow, progress: progress,

@@ -22,20 +22,22 @@ extension LaunchStore {
             if case .alive(let node) = ParsedKey(key: kv.key) { alive.insert(node) }
         }
         let agents = nodes.filter { alive.contains($0.key) }.mapValues(\.value.agentAddress)
-        return await Recording(asking: agents, subjects: subjects, metrics: metrics, lastMilliseconds: lastMilliseconds)
+        return await Recording(
+            asking: agents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: lastMilliseconds)
     }
 }
 
 extension Recording {
     /// Asks agents, whose addresses are given by node. Empty sets mean all.
     public init(
-        asking agents: [String: String], subjects: Set<String>, metrics: Set<String> = [], lastMilliseconds: Int64
+        asking agents: [String: String], as store: EtcdClient, subjects: Set<String>, metrics: Set<String> = [],
+        lastMilliseconds: Int64
     ) async {
         self = await withTaskGroup(of: AgentAnswer.self) { group in
             var recording = Recording()
             for (index, (node, address)) in agents.enumerated() {
                 if index >= 64 { await group.next()?.add(to: &recording) }
-                let agent = FeedbackClient(address: address, subjects: subjects, metrics: metrics)
+                let agent = FeedbackClient(of: node, at: address, as: store, subjects: subjects, metrics: metrics)
                 group.addTask { await AgentAnswer(of: node, agent, lastMilliseconds: lastMilliseconds) }
             }
             for await answer in group { answer.add(to: &recording) }

@@ -1,0 +1,48 @@
+import EtcdClient
+import LaunchModel
+
+/// Finds out which bundles the engine has given a node a reason to have.
+package struct BundleNeeds {
+    private let client: EtcdClient
+    private let node: String
+
+    package init(of node: String, in client: EtcdClient) {
+        self.client = client
+        self.node = node
+    }
+
+    /// Whether an assignment or a preflight of the node names the bundle.
+    package func includes(_ digest: String) async throws -> Bool {
+        let orders = try await orders()
+        if orders.assigned.contains(digest) { return true }
+        // The node writes its result into a preflight, and could change the digest too. So the assembly must name it.
+        for assembly in orders.preflights[digest] ?? [] {
+            let value = try await client.get(.key(Keys.specification(assembly))).first?.value ?? []
+            let components = (try? AssemblySpecification(json: value))?.components ?? []
+            if components.contains(where: { $0.files?.digest == digest }) { return true }
+        }
+        return false
+    }
+
+    /// Returns all such digests, for the node itself.
+    func all() async throws -> Set<String> {
+        let orders = try await orders()
+        return orders.assigned.union(orders.preflights.keys)
+    }
+
+    /// - Returns: for the preflights, the assemblies by digest.
+    private func orders() async throws -> (assigned: Set<String>, preflights: [String: Set<String>]) {
+        var assigned: Set<String> = []
+        var preflights: [String: Set<String>] = [:]
+        for stored in try await client.get(.prefix(Keys.agent(node))).kvs {
+            if case .assignment = ParsedKey(key: stored.key) {
+                if let files = try? Assignment(json: stored.value).component.files { assigned.insert(files.digest) }
+            } else if let id = Preflight.ID(key: String(decoding: stored.key, as: UTF8.self)),
+                let files = try? Preflight(json: stored.value).component.files
+            {
+                preflights[files.digest, default: []].insert(id.instance.assembly)
+            }
+        }
+        return (assigned, preflights)
+    }
+}
