@@ -1,5 +1,6 @@
 import EtcdClient
 import HostPort
+import Isolation
 import LaunchModel
 import Logging
 import NodeFiles
@@ -100,7 +101,11 @@ public final class Agent: Sendable {
         let runtimes = Runtimes(process: process, others: try Parts.runtimes(context, process: process))
         let collection = LogCollection(context)
         let parts = try Parts.all(context) + [collection]
-        let runs = RunSupervisor(context, runtimes: runtimes, parts: parts, collection: collection) {
+        let isolation = Isolation(context)
+        let gaps = await isolation?.start() ?? []
+        let runs = RunSupervisor(
+            context, runtimes: runtimes, parts: parts, collection: collection, isolation: isolation
+        ) {
             inbox.post(.plan($0))
         }
         let standing = claims.claim.standing
@@ -110,7 +115,8 @@ public final class Agent: Sendable {
             )
         }
         let loop = NodeLoop(context, runs: runs, inbox: inbox, standing: standing)
-        let preflights = PreflightLoop(PreflightChecks(context: context, runtimes: runtimes, parts: parts))
+        let preflights = PreflightLoop(
+            PreflightChecks(context: context, runtimes: runtimes, parts: parts, needsPermissions: runs.isolates))
         let metrics = MetricsPart(loop: loop, dataDirectory: data.path)
         do {
             // Adoption comes first, because it must not depend on an answer from the store.
@@ -122,8 +128,9 @@ public final class Agent: Sendable {
                 group.addTask { await loop.run() }
                 for part in parts { group.addTask { await part.run() } }
                 group.addTask { await preflights.run() }
+                group.addTask { await isolation?.run() }
                 group.addTask {
-                    try await self.listenAndRegister(context, runtimes, parts + [metrics]) { news in
+                    try await self.listenAndRegister(context, runtimes, parts + [metrics], gaps: gaps) { news in
                         self.noteSecrets(in: news)
                         inbox.post(.news(news))
                         preflights.receive(news)
@@ -147,14 +154,14 @@ public final class Agent: Sendable {
 
     /// Starts the agent's service, and keeps the node registered with that service's address.
     private func listenAndRegister(
-        _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart],
+        _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart], gaps: [IsolationGap],
         tell: @escaping @Sendable (Registrar.News) -> Void
     ) async throws {
         let service = try await listen(context, parts)
         logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
         let registrar = Registrar(
             client: context.client, configuration: configuration, data: data, claims: claims,
-            describe: { await self.record(port: service.port, runtimes) },
+            describe: { await self.record(port: service.port, runtimes, gaps: gaps) },
             logger: logger, tell: tell)
         let result: Result<Void, any Error>
         do { result = .success(try await registrar.run()) } catch { result = .failure(error) }
@@ -178,7 +185,7 @@ public final class Agent: Sendable {
         }
     }
 
-    private func record(port: Int, _ runtimes: Runtimes) async -> NodeRecord {
+    private func record(port: Int, _ runtimes: Runtimes, gaps: [IsolationGap]) async -> NodeRecord {
         let host = configuration.advertiseServiceHost ?? configuration.advertiseHost
         var record = NodeRecord(
             name: configuration.nodeName, address: configuration.advertiseHost,
@@ -188,6 +195,7 @@ public final class Agent: Sendable {
         var features = [Feature.revisions]
         for runtime in runtimes.all { features += await runtime.features() }
         record.features = features.map(\.rawValue) + Capability.names(of: .agent) + NodeFiles.features(configuration)
+        record.isolationGaps = gaps.isEmpty ? nil : gaps
         return record
     }
 }

@@ -70,7 +70,7 @@ actor NodeLoop {
         self.runs = runs
         self.inbox = inbox
         logger = context.logger
-        plan = NodePlan(.current, keep: context.configuration.keep, standing: standing)
+        plan = NodePlan(.current, keep: context.configuration.keep, standing: standing, isolates: runs.isolates)
         keptBook = KeptBook(node: node)
     }
 
