@@ -174,7 +174,11 @@ addWing(
         ),
         .target(name: "Bolt", dependencies: ["ByteCoding"]),
         .target(
-            name: "Snapshots", dependencies: ["Bolt", "ByteCoding", "Digests", "MemberIdentity", "Replica", "Storage"]),
+            name: "Snapshots",
+            dependencies: [
+                "Certificates", "Sealing", "Trust", "Bolt", "ByteCoding", "Digests", "MemberIdentity", "Replica",
+                "Storage",
+            ]),
         .target(name: "Backups", dependencies: ["MemberRuntime", "MonotonicWait", "Snapshots", logging]),
         .target(name: "Transport", dependencies: ["HostPort", "Retry", "ByteCoding", "Raft", "TLS", logging] + nio),
         .target(name: "StateTransfer", dependencies: ["ByteCoding", "Raft", "Storage", "Transport", logging]),
@@ -233,6 +237,7 @@ addWing(
         .target(
             name: "Server",
             dependencies: [
+                "Sealing",
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
                 "DiscoveryProtocol", "EtcdAPI", "TLS", "Certificates", "EtcdClient", "Trust", "TrustService",
                 "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
@@ -262,7 +267,7 @@ addWing(
         .target(
             name: "Trust",
             dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient", "GRPC", "TLS"] + nio),
-        .target(name: "Sealing", dependencies: ["Certificates", "EtcdAPI", "EtcdClient", "Trust"]),
+        .target(name: "Sealing", dependencies: ["AtomicFiles", "Certificates", "EtcdAPI", "EtcdClient", "Trust"]),
         .target(
             name: "LocalCredentials",
             dependencies: [
@@ -272,6 +277,12 @@ addWing(
         .testTarget(
             name: "LocalCredentialsTests",
             dependencies: ["Certificates", "EtcdClient", "LocalCredentials", "Trust", logging]),
+        .testTarget(
+            name: "SealingTests",
+            dependencies: [
+                "Certificates", "EtcdClient", "LaunchModel", "Lifecycle", "SeededRandom", "StoredSecrets",
+                "TestSupport", "Trust", "Sealing",
+            ]),
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .target(name: "Securing", dependencies: ["Certificates", "EtcdClient", "Trust"]),
         .testTarget(name: "SecuringTests", dependencies: ["Certificates", "Securing", "SeededRandom", "Trust"]),
@@ -301,7 +312,7 @@ addWing(
                 "TOSCAMapping",
                 "TOSCAModel", "TextFile", yams,
             ]),
-        .target(name: "EventStream", dependencies: ["EtcdClient", "LaunchModel", "MessageQueues"]),
+        .target(name: "EventStream", dependencies: ["Sealing", "EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
         .target(name: "StoredSecrets", dependencies: ["LaunchModel", "SecretHiding"]),
         .testTarget(name: "StoredSecretsTests", dependencies: ["LaunchModel", "SeededRandom", "StoredSecrets"]),
@@ -342,6 +353,7 @@ addWing(
         .target(
             name: "Engine",
             dependencies: [
+                "Sealing",
                 "EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", "SecretHiding", "StoredSecrets",
                 logging,
             ]),
@@ -365,6 +377,7 @@ addWing(
         .target(
             name: "NodeFiles",
             dependencies: [
+                "Sealing",
                 "AgentAPI", "BundleTransfer", "Certificates", "EtcdClient", "GRPC", "LaunchModel", "NodeKit", "TLS",
                 "Trust",
             ]),
@@ -400,6 +413,7 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
+                "Sealing",
                 "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
                 "HostPort", "Isolation", "LaunchModel", "LifecycleRunner", "NodeFiles", "NodeKit", "NodeMessaging",
                 "Prometheus", "Retry", "RunModel", "SecretHiding", "StatusPages", "StoredSecrets", "TLS", "Telemetry",
@@ -472,6 +486,7 @@ addWing(
         .target(
             name: "Accounts",
             dependencies: [
+                "EtcdClient", "Sealing",
                 "AccountModel", "AssemblySources", "CArgon2", "LaunchModel", "REST", "Refusals", "SQL", logging,
             ]),
         .testTarget(name: "AccountModelTests", dependencies: ["AccountModel", "LaunchModel", "SeededRandom"]),
@@ -554,6 +569,7 @@ addWing(
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
+                "Sealing",
                 "CAMP", "HostPort", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
@@ -565,6 +581,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
+                "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC",
@@ -574,6 +591,7 @@ addWing(
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
+                "Sealing",
                 "HostPort", "TimeText", "HealthExport", "LaunchModel",
                 "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
                 "LocalCredentials", "StandardLog", "StoreFlags", argumentParser, logging,
