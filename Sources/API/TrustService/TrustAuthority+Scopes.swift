@@ -33,7 +33,7 @@ extension TrustAuthority {
         switch caller.identity {
         case .component: []
         case .machine(let machine) where machine.role == .worker: []
-        case .program(.engine, _): [.node, .assembly, .secret, .requests]
+        case .program(.engine, _): [.node, .assembly, .events, .secret, .requests]
         case .program(.analytics, _): [.assembly, .secret, .analytics]
         case .program(.gateway, _): Set(Scope.Kind.allCases)
         default: caller.isRoot ? Set(Scope.Kind.allCases) : []
@@ -53,7 +53,7 @@ extension TrustAuthority {
         }
     }
 
-    /// The stored secrets that a node's components use, and the lifecycle records of their assemblies.
+    /// The stored secrets that a node's components use, and the events and lifecycle records of their assemblies.
     ///
     /// Preflights count for nothing, because the node itself writes to them.
     private func scopes(assignedTo node: String, _ sealingKeys: [SecretKey]) async throws -> Set<Scope> {
@@ -64,7 +64,7 @@ extension TrustAuthority {
         var scopes: Set<Scope> = []
         for record in try await store.getAsStored(.prefix(prefix), options: GetOptions()).kvs {
             let assembly = record.key.dropFirst(prefix.utf8.count).prefix { $0 != UInt8(ascii: ".") }
-            scopes.insert(Scope(.lifecycle, String(decoding: assembly, as: UTF8.self)))
+            scopes.formUnion([.events, .lifecycle].map { Scope($0, String(decoding: assembly, as: UTF8.self)) })
             let opened = SealedValue(record.value).flatMap { sealed in
                 keys.key(of: own, id: sealed.keyID).flatMap { sealed.open(named: record.key, by: $0) }
             }

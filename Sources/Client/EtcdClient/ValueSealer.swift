@@ -25,6 +25,11 @@ protocol RecordHolder {
 }
 
 extension EtcdClient {
+    package var valueSealer: (any ValueSealer)? { options.sealer }
+
+    /// A client that does not is no client of a secure cluster.
+    package var usesTLS: Bool { givenEndpoints.contains(where: \.usesTLS) }
+
     /// - Parameter isOfWrite: the store was changed, which an error must say.
     func opened<Answer: RecordHolder>(_ answer: Answer, timeout: Duration?, isOfWrite: Bool = false) async throws
         -> Answer

@@ -7,8 +7,10 @@ package struct Scope: Hashable, Sendable, Codable {
     package enum Kind: String, Sendable, Codable, CaseIterable {
         /// A node's assignments, preflights and reports.
         case node
-        /// An assembly's specification, revisions, files, state, events, former secrets and CAMP origin.
+        /// An assembly's specification, revisions, files, state, former secrets and CAMP origin.
         case assembly
+        /// An assembly's events, which its components can read through their agent.
+        case events
         /// One stored secret and its record. The name is `ASSEMBLY/SECRET`.
         case secret
         /// The records that the hosts of an assembly's TOSCA scripts exchange.
@@ -18,7 +20,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case plans
         /// The analytics' record, which has its token.
         case analytics
-        /// The gateway's catalogue, which is stored in its database.
+        /// The gateway's catalogue, uploads and signing keys, which are stored in its database.
         case catalogue
     }
 
@@ -46,6 +48,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "agents", let node) where rest.hasPrefix("assignments/") || rest.hasPrefix("preflights/"):
             self.init(.node, node)
         case ("megam", "reports", let node): self.init(.node, node)
+        case ("megam", "assemblies", let assembly) where rest.hasPrefix("events/"): self.init(.events, assembly)
         case ("megam", "assemblies", let assembly) where Self.sealedRecords.contains(rest.prefix { $0 != "/" }):
             self.init(.assembly, assembly)
         case ("megam", "secrets", let assembly) where parts.count == 4,
@@ -59,9 +62,9 @@ package struct Scope: Hashable, Sendable, Codable {
         }
     }
 
-    /// States, events and requests quote commands and the last lines of logs.
+    /// States, like events and requests, quote commands and the last lines of logs.
     private static let sealedRecords: Set<Substring> = [
-        "spec", "revisions", "sources", "former-secrets", "camp", "state", "events",
+        "spec", "revisions", "sources", "former-secrets", "camp", "state",
     ]
 
     /// A user who may read all of these ranges gets the scope's key. Nil if no right of the store gives it.
@@ -69,6 +72,7 @@ package struct Scope: Hashable, Sendable, Codable {
         switch kind {
         case .node: [.prefix("/megam/agents/\(name)/"), .prefix("/megam/reports/\(name)/")]
         case .assembly: [.prefix("/megam/assemblies/\(name)/")]
+        case .events: [.prefix("/megam/assemblies/\(name)/events/")]
         case .secret: [.key("/megam/secrets/\(name)")]
         case .lifecycle: [.prefix("/app/\(name)/lifecycle/")]
         case .requests: [.prefix("/megam/requests/")]

@@ -29,22 +29,39 @@ package final class Sealer: Sendable {
 
     package init() {}
 
+    /// Whether the cluster is known to seal. That holds from the first sealed value that was read or written.
+    package var isActive: Bool { state.withLock { $0.rule?.keyID != nil } }
+
+    /// Returns the id of the key that seals what is written, and fetches the scope's key; nil if the cluster does not seal.
+    ///
+    /// - Parameter refreshing: asks the cluster even if it has answered before.
+    package func keyID(for scope: Scope, by client: EtcdClient, refreshing: Bool, timeout: Duration?) async throws
+        -> String?
+    {
+        let known = refreshing ? nil : state.withLock { $0.rule }
+        let rule = if let known { known } else { try await ask(for: [scope], client, timeout: timeout) }
+        if let id = rule.keyID { try await fetchKeys([(scope, id)], client, timeout: timeout) }
+        return rule.keyID
+    }
+
     /// Seals a value that is stored outside the store. It stays plain in an open cluster.
     ///
-    /// No transaction can compare the state for such a value, so this asks the cluster each time.
-    package func seal(_ plain: [UInt8], named name: String, in scope: Scope, by client: EtcdClient) async throws
-        -> [UInt8]
+    /// No transaction can compare the state for such a value, so its owner must seal it again after a migration or a rotation.
+    package func seal(_ plain: [UInt8], named name: String, in scope: Scope, by client: EtcdClient, timeout: Duration?)
+        async throws -> [UInt8]
     {
-        guard let id = try await ask(for: [scope], client, timeout: nil).keyID else { return plain }
+        guard let id = try await keyID(for: scope, by: client, refreshing: false, timeout: timeout) else {
+            return plain
+        }
         return try seal(plain, named: Array(name.utf8), in: scope, keyID: id)
     }
 
-    /// Opens a value that is stored outside the store. Returns a plain one as it is, and nil for one that does not open.
-    package func open(_ stored: [UInt8], named name: String, in scope: Scope, by client: EtcdClient) async throws
-        -> [UInt8]?
+    /// Opens a single value. Returns a plain one as it is, and nil for one that does not open.
+    package func open(_ stored: [UInt8], named name: String, in scope: Scope, by client: EtcdClient, timeout: Duration?)
+        async throws -> [UInt8]?
     {
         guard let sealed = SealedValue(stored) else { return stored }
-        try await fetchKeys([(scope, sealed.keyID)], client, timeout: nil)
+        try await fetchKeys([(scope, sealed.keyID)], client, timeout: timeout)
         return key(of: scope, id: sealed.keyID).flatMap { sealed.open(named: Array(name.utf8), by: $0) }
     }
 

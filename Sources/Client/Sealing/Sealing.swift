@@ -20,6 +20,11 @@ extension EtcdClientOptions {
     package mutating func sealSecrets() { sealer = Sealer() }
 }
 
+extension EtcdClient {
+    /// Nil unless the client's options have ``EtcdClientOptions/sealSecrets()``.
+    package var sealer: Sealer? { valueSealer as? Sealer }
+}
+
 extension Stage {
     /// Whether values are written sealed. At an earlier stage some readers have no identity, and keys would travel without TLS.
     package var sealsValues: Bool { self >= .closed }

@@ -40,6 +40,14 @@ package struct Keyring: Sendable, Codable {
         version += 1
     }
 
+    /// Keeps keys that came after this version, as a restore of an older backup finds them. They only open.
+    package mutating func remember(_ later: [SecretKey]) {
+        let known = Set(sealingKeys)
+        // The cluster's first key stays first.
+        if formerSealingKeys.isEmpty, !known.isSuperset(of: later) { formerSealingKeys = [sealingKey] }
+        formerSealingKeys += later.filter { !known.contains($0) }
+    }
+
     package mutating func announce(_ next: Authority) throws {
         guard rotation == .none else { throw TrustRefusal.rotationUnderWay }
         successions.append(try Succession(from: authority.key, to: next.key.publicKey))

@@ -83,7 +83,8 @@ extension MachineTrust {
     package func adopt(_ sealed: SealedKeyring, at now: Date = Date()) throws -> Bool {
         guard let held = keyring else { return false }
         guard sealed.version > held.version else { return true }
-        guard let newer = sealed.open(with: held.sealingKey) ?? sealed.open(asVoter: key) else { return false }
+        guard let newer = held.sealingKey(id: sealed.keyID).flatMap(sealed.open(with:)) ?? sealed.open(asVoter: key)
+        else { return false }
         try change { membership in
             guard newer.version > membership.version else { return }
             membership.keyring = newer

@@ -28,9 +28,9 @@ package enum TrustKeys {
 package enum Stage: Int, Sendable, Codable, Comparable {
     /// Machines have certificates. Ports accept both plain and TLS connections, and plain ones are dialled.
     case admitted = 1
-    /// TLS is dialled. Values are sealed, and runs begin with their own users and credentials. Plain callers still get in.
+    /// TLS is dialled, and runs begin with their own users and credentials. Plain callers still get in.
     case encrypted
-    /// Ports accept only TLS, and rights follow from identities.
+    /// Ports accept only TLS, rights follow from identities, and values are sealed.
     case closed
     /// No run and no history of the open cluster is left.
     case secure

@@ -22,8 +22,11 @@ struct BackupFolder {
     }
 
     /// Writes a backup and reads it back with all checks of a restore.
+    ///
+    /// - Parameter checked: gets the figures of the file.
     func write(
-        _ source: SnapshotSource<StateReader>, time: Int, checkCancellation: @escaping () throws -> Void
+        _ source: SnapshotSource<StateReader>, time: Int, checked: (SnapshotSummary) -> Void = { _ in },
+        checkCancellation: @escaping () throws -> Void
     ) throws -> Backup {
         let backup = Backup(time: time, revision: source.revision)
         let file = try PartialSnapshot(at: path + "/" + prefix + "next.part", for: path(of: backup))
@@ -33,9 +36,11 @@ struct BackupFolder {
         }
         try file.publish { path in
             let written = try SnapshotFile(path, checkCancellation: checkCancellation)
-            guard written.hasChecksum, try max(1, written.check().revision) == source.revision else {
+            let summary = try written.check()
+            guard written.hasChecksum, max(1, summary.revision) == source.revision else {
                 throw SnapshotError("\(path) does not hold what was written; check its disk")
             }
+            checked(summary)
         }
         return backup
     }

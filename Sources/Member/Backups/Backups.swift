@@ -90,7 +90,10 @@ package final class Backups: Sendable {
         guard port.status.leadership.leader != .none else {
             throw SnapshotError("this member has no leader, so its state may be old; `snapshot save` still works")
         }
-        let backup = try folder.write(port.snapshotSource(), time: now.wall) { [self] in
+        let backup = try folder.write(port.snapshotSource(), time: now.wall) { summary in
+            guard let reminder = summary.trust.reminder else { return }
+            logger.warning("\(reminder)")
+        } checkCancellation: { [self] in
             if isStopped.load(ordering: .relaxed) { throw CancellationError() }
         }
         logger.info("wrote a backup", metadata: ["file": "\(folder.path(of: backup))"])

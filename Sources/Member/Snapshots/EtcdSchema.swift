@@ -42,13 +42,18 @@ enum EtcdSchema {
         return (Revision(main: main, sub: sub), suffix != nil)
     }
 
-    static func checkRecord(_ bytes: UnsafeRawBufferPointer, at revision: Revision, tombstone: Bool) throws {
+    /// Returns the decoded record; nil for an empty one.
+    @discardableResult
+    static func checkRecord(_ bytes: UnsafeRawBufferPointer, at revision: Revision, tombstone: Bool) throws
+        -> KeyValueRecord?
+    {
         // `etcdutl snapshot restore --bump-revision` leaves an empty record. It stays, because HashKV covers it.
-        if bytes.isEmpty, !tombstone { return }
+        if bytes.isEmpty, !tombstone { return nil }
         guard let record = try? KeyValueRecord(decoding: bytes), !record.key.isEmpty,
             0...revision.main ~= record.createRevision, 0...Revision.highestRestored.main ~= record.version,
             tombstone || (record.modRevision == revision.main && record.createRevision > 0 && record.version > 0)
         else { throw BoltError.damaged("the record of revision \(revision.main) is malformed") }
+        return record
     }
 
     /// Protobuf's `leasepb.Lease`: ID 1, TTL 2, RemainingTTL 3.

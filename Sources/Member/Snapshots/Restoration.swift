@@ -12,8 +12,26 @@ package struct Restoration {
     private static let start = (index: LogIndex(1000), term: Term(1))
     private static let batchBytes = 1 << 20
 
-    private let member: MemberID
-    private let founders: [MemberAttributes]
+    /// The restored member's place in a secure cluster, whose peers have other URLs and so other ids.
+    package struct SecurePlace {
+        let member: MemberID
+        let founders: [MemberAttributes]
+        let install: () throws -> Void
+
+        /// - Parameter install: writes the machine's trust. It runs before the member's data appears, which would else
+        ///   start as an open cluster's.
+        package init(member: MemberID, founders: [MemberAttributes], install: @escaping () throws -> Void) {
+            self.member = member
+            self.founders = founders
+            self.install = install
+        }
+    }
+
+    private var member: MemberID
+    private var founders: [MemberAttributes]
+    /// Is called after the checks and before any write, and returns nil for an open cluster. Without it, the snapshot of a
+    /// secure cluster is refused.
+    package var securePlace: ((SnapshotTrust) throws -> SecurePlace?)?
     package var skipsChecksum = false
     /// Leaves the users and roles behind and switches logins off, which opens the store to everybody.
     package var dropsAuth = false
@@ -43,6 +61,18 @@ package struct Restoration {
         from file: SnapshotFile, creating create: (MemberIdentity, (MemberStorage) throws -> Void) throws -> Void
     ) throws -> (summary: SnapshotSummary, clusterID: UInt64, revision: Int64) {
         let summary = try check(file)
+        guard let place = try securePlace?(summary.trust) else { return try write(summary, from: file, create) {} }
+        var secure = self
+        secure.member = place.member
+        secure.founders = place.founders
+        return try secure.write(summary, from: file, create, then: place.install)
+    }
+
+    private func write(
+        _ summary: SnapshotSummary, from file: SnapshotFile,
+        _ create: (MemberIdentity, (MemberStorage) throws -> Void) throws -> Void,
+        then finish: @escaping () throws -> Void
+    ) throws -> (summary: SnapshotSummary, clusterID: UInt64, revision: Int64) {
         let revision = max(1, summary.revision) + revisionBump
         let compacted = revisionBump > 0 ? revision : summary.compactedRevision
         let identity = MemberIdentity(clusterID: clusterID(summary, compacted: compacted), memberID: member)
@@ -50,6 +80,7 @@ package struct Restoration {
             guard try fill(storage, from: file, compacted: compacted) == summary else {
                 throw SnapshotError("\(file.path) changed while it was read; restore from a copy that nothing writes")
             }
+            try finish()
         }
         return (summary, identity.clusterID, revision)
     }
@@ -60,6 +91,11 @@ package struct Restoration {
             throw SnapshotError(
                 "\(file.path) has no SHA-256 at its end; if it is a copy of etcd's member/snap/db, add --skip-hash-check"
             )
+        }
+        guard !summary.trust.isSecure || securePlace != nil else {
+            throw SnapshotError(
+                "\(file.path) is of a secure cluster, and would start as an open one; restore its snapshot into an empty "
+                    + "directory by `gulpctl snapshot restore --sealing-key FILE`")
         }
         if let obstacle = summary.authObstacle, !dropsAuth {
             throw SnapshotError(

@@ -19,6 +19,7 @@ package struct SnapshotSummary: Equatable, Sendable {
     package private(set) var alarms = 0
     /// The users and roles, and whether logins were on.
     package private(set) var auth = AuthState()
+    package private(set) var trust = SnapshotTrust()
     /// Why `auth` lacks some of the file's users or roles; nil if it has all.
     private(set) var authObstacle: String?
     /// -1 if the store was never compacted.
@@ -62,7 +63,9 @@ package struct SnapshotSummary: Equatable, Sendable {
         case .key:
             let (revision, tombstone) = try EtcdSchema.decodeRevision(key)
             guard revision > lastEvent else { throw BoltError.damaged("revision \(revision.main) is out of order") }
-            try EtcdSchema.checkRecord(value, at: revision, tombstone: tombstone)
+            if let record = try EtcdSchema.checkRecord(value, at: revision, tombstone: tombstone) {
+                trust.apply(record, tombstone: tombstone)
+            }
             lastEvent = revision
             return .event(revision, tombstone: tombstone, record: value)
         case .lease: return .lease(try EtcdSchema.decodeLease(key, value))

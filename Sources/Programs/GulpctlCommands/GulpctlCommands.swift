@@ -70,7 +70,7 @@ package enum Gulpctl {
         MemberCommands.command, EndpointCommands.command, CompactionCommand.command, DefragmentCommand.command,
         AlarmCommands.command, MoveLeaderCommand.command, MirrorCommand.command, CheckCommands.command,
         AuthCommands.command, UserCommands.command, UserRoleCommands.command,
-        JoinURLCommand.command, CredentialsCommands.command, AuthorityCommands.command,
+        JoinURLCommand.command, CredentialsCommands.command, AuthorityCommands.command, SealingKeyCommands.command,
         DiscoveryCommands.command, SnapshotCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 

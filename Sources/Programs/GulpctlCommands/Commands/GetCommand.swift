@@ -1,5 +1,8 @@
 import EtcdAPI
+import EtcdClient
+import Foundation
 import GoValues
+import Sealing
 
 /// `gulpctl get`.
 enum GetCommand {
@@ -19,13 +22,15 @@ enum GetCommand {
             .bool("keys-only", "leave the values out"),
             .bool("count-only", "only count the keys; needs --write-out=fields"),
             .bool("print-value-only", "only the values; needs --write-out=simple"),
+            .bool("unseal", "open the values that a secure cluster has sealed; they may hold secrets"),
         ],
         run: run)
 
     private static func run(_ invocation: Invocation) async throws {
         let request = try request(invocation.flags)
         var (format, connection) = try invocation.open()
-        let response = try await connection.call(.range, request)
+        var response = try await connection.call(.range, request)
+        if invocation.flags.bool("unseal") { try await unseal(&response.kvs, connection, invocation) }
         if request.countOnly, !(format is FieldsFormat) {
             throw CommandFailure("--count-only is only for `--write-out=fields`", .badArguments)
         }
@@ -37,6 +42,25 @@ enum GetCommand {
             format = simple
         }
         invocation.console.write(try format.bytes(response))
+    }
+
+    private static func unseal(
+        _ records: inout [Mvccpb_KeyValue], _ connection: any EtcdConnection, _ invocation: Invocation
+    )
+        async throws
+    {
+        let client = try await connection.makeClient()
+        defer { Task { await client.close() } }
+        let sealer = Sealer()
+        for (index, record) in records.enumerated() {
+            guard let scope = Scope(key: record.key) else { continue }
+            let name = String(decoding: record.key, as: UTF8.self)
+            let plain = try await sealer.open(Array(record.value), named: name, in: scope, by: client, timeout: nil)
+            if plain == nil {
+                invocation.remark("WARNING: \(name) stays sealed: it is damaged, or this user gets no key for it")
+            }
+            records[index].value = plain.map { Data($0) } ?? record.value
+        }
     }
 
     /// The flags are checked in etcdctl's order, so that of several mistakes the same one is named.

@@ -2,6 +2,7 @@ import GulpdFlags
 import MemberIdentity
 import Replica
 import Snapshots
+import Trust
 
 /// `gulpctl snapshot restore` and `import`, which read the same format.
 enum RestoreCommand {
@@ -14,7 +15,7 @@ enum RestoreCommand {
             details: """
                 Takes all revisions, leases, users and roles, but no alarms or members. Run it once for each member, with
                 the same FILE, --initial-cluster, token and --bump-revision. It overwrites nothing, and writes nothing
-                if FILE is damaged.
+                if FILE is damaged. A secure cluster's snapshot needs --sealing-key, unless the data directory is one of its voters'.
                 """,
             flags: [
                 .string("name", "default", "the member's name"),
@@ -29,22 +30,34 @@ enum RestoreCommand {
                 .bool("set-aside", "accept a stopped member in the directory, and keep its files in set-aside/ there"),
                 .bool("without-auth", "leave the users and roles behind, and open the store to everybody"),
                 .int("initial-memory-map-size", "accepted for etcdutl's sake; changes nothing"),
-            ]
+            ] + SecureRestore.flags
         ) { try run($0, path: $0.fileArgument(or: "snapshot \(word) requires exactly one argument")) }
     }
 
     private static func run(_ invocation: Invocation, path: String) throws {
         let settings = try settings(invocation)
-        let (summary, cluster, revision) = try restoration(settings, invocation.flags).run(
+        var restoration = try restoration(settings, invocation.flags)
+        let secure = try SecureRestore(invocation, path: path, settings: settings)
+        var trust: RestoredTrust?
+        restoration.securePlace = { snapshot in
+            trust = try secure.trust(for: snapshot)
+            guard let trust else { return nil }
+            let own = trust.stage >= .encrypted ? try settings.advertisingTLS() : settings
+            let (member, founders) = founders(own)
+            return .init(member: member, founders: founders) { try trust.install(hosts: own.certifiedHosts) }
+        }
+        let (summary, cluster, revision) = try restoration.run(
             from: SnapshotFile(path), dataDirectory: settings.dataDirectory, walDirectory: settings.logDirectory)
         // etcdutl prints nothing on standard output.
         let report = invocation.console.writeError
         let (users, roles) = (summary.auth.userNames.count, summary.auth.roleNames.count)
         if invocation.flags.bool("without-auth"), users + roles > 0 {
-            report(
-                "WARNING: the snapshot's users (\(users)) and roles (\(roles)) were not taken: everybody who reaches "
-                    + "the store can read and write every key\n")
+            let effect =
+                trust == nil
+                ? "everybody who reaches the store can read and write every key" : "no person has any right"
+            report("WARNING: the snapshot's users (\(users)) and roles (\(roles)) were not taken: \(effect)\n")
         }
+        for line in secure.remarks(on: summary.trust, trust) { invocation.remark(line) }
         if summary.alarms > 0 {
             report("WARNING: the old cluster had active alarms (\(summary.alarms)), which were not taken\n")
         }
@@ -76,19 +89,23 @@ enum RestoreCommand {
             throw CommandFailure(
                 "--bump-revision and --mark-compacted go together; give both or neither", .badArguments)
         }
-        let founders = settings.initialCluster.founders(token: settings.initialClusterToken)
-        guard let own = founders.first(where: { $0.name == settings.name }) else {
-            preconditionFailure("checkFounding has found the member's name")
-        }
-        var restoration = Restoration(
-            member: own.id,
-            founders: founders.map {
-                MemberAttributes(id: $0.id, name: $0.name, peerURLs: $0.peerURLs.map(\.text), clientURLs: [])
-            })
+        let (member, founders) = founders(settings)
+        var restoration = Restoration(member: member, founders: founders)
         restoration.skipsChecksum = flags.bool("skip-hash-check")
         restoration.setsMemberAside = flags.bool("set-aside")
         restoration.dropsAuth = flags.bool("without-auth")
         restoration.revisionBump = flags.int("bump-revision")
         return restoration
+    }
+
+    private static func founders(_ settings: MemberConfiguration) -> (own: MemberID, all: [MemberAttributes]) {
+        let founders = settings.initialCluster.founders(token: settings.initialClusterToken)
+        guard let own = founders.first(where: { $0.name == settings.name }) else {
+            preconditionFailure("checkFounding has found the member's name")
+        }
+        let all = founders.map {
+            MemberAttributes(id: $0.id, name: $0.name, peerURLs: $0.peerURLs.map(\.text), clientURLs: [])
+        }
+        return (own.id, all)
     }
 }

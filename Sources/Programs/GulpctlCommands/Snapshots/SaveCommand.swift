@@ -1,7 +1,9 @@
 import EtcdClient
 import Glibc
+import Sealing
 import Snapshots
 import Storage
+import Trust
 
 /// `gulpctl snapshot save` and `export`, which write the same format.
 enum SaveCommand {
@@ -54,6 +56,13 @@ enum SaveCommand {
         try file.publish { try SnapshotFile($0).checkChecksum() }
     }
 
+    /// The reads are serializable, because a snapshot needs no leader.
+    private static func remindOfKey(_ client: EtcdClient, _ invocation: Invocation) async {
+        guard let state = try? await client.trustState(isSerializable: true) else { return }
+        let export = try? await client.lastKeyExport(isSerializable: true)
+        if let reminder = KeyExport.reminder(for: state, last: export) { invocation.remark("WARNING: \(reminder)") }
+    }
+
     /// As in etcdctl, a failed download ends with the status `interrupted`.
     private static func download(to path: String, _ invocation: Invocation) async throws {
         let endpoints = invocation.options.endpoints
@@ -80,6 +89,7 @@ enum SaveCommand {
             defer { tasks.cancelAll() }
             return await tasks.nextResult()
         }
+        if case .success = outcome, client.usesTLS { await remindOfKey(client, invocation) }
         await client.close()
         if case .failure(let error) = outcome { throw CommandFailure(CommandFailure(error).text, .interrupted) }
     }
