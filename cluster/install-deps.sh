@@ -158,7 +158,7 @@ unpack_promtool() {
 # the list that it was made from; it is written last.
 install_debian() {
     local root=.build-packages/bookworm
-    local list=systemd-sysv,adduser,iproute2,python3,libarchive13,libargon2-1,libcrypt1,libjemalloc2,libnghttp2-14,libpq5,librocksdb7.8,libsqlite3-0,libssl3,libsystemd0
+    local list=systemd-sysv,adduser,iproute2,nftables,python3,libarchive13,libargon2-1,libcrypt1,libjemalloc2,libnghttp2-14,libpq5,librocksdb7.8,libsqlite3-0,libssl3,libsystemd0
     [ "$(cat $root.list 2>/dev/null)" != $list ] || return 0
     echo "making a bare Debian in $root"
     mkdir -p .build-packages

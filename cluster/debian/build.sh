@@ -140,7 +140,7 @@ make_gulpd() {
     unit gulpd gulpd.service
     unit gulpd gulpd-member.service
     defaults gulpd gulpd 644
-    documents gulpd docs/{discovery,operating,self-repair,store,troubleshooting}.md cluster/cloud-init.yaml
+    documents gulpd docs/{connecting,discovery,operating,self-repair,store,troubleshooting}.md cluster/cloud-init.yaml
     install -D -m 644 cluster/prometheus-alerts.yaml "$work/gulpd/usr/share/gulpd/prometheus-alerts.yaml"
     # /etc/default/gulpd names this path. If that file changed, dpkg would stop every upgrade to ask about the machine's own settings in it.
     mkdir "$work/gulpd/usr/share/doc/gulp"
