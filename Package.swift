@@ -335,6 +335,7 @@ addWing(
             dependencies: [
                 "Bundles", "LaunchModel", "Lifecycle", "SeededRandom", "TOSCA", "TOSCAMapping", "TOSCAModel",
             ]),
+        .target(name: "AdmissionReader", dependencies: ["Certificates", "EtcdClient", "Planning", "Trust"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
@@ -342,8 +343,8 @@ addWing(
         .target(
             name: "Operations",
             dependencies: [
-                "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel",
-                "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "StoredSecrets",
+                "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
+                "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "StoredSecrets",
                 "Trust", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
@@ -353,7 +354,7 @@ addWing(
         .target(
             name: "Engine",
             dependencies: [
-                "Sealing",
+                "AdmissionReader", "Sealing",
                 "EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", "SecretHiding", "StoredSecrets",
                 logging,
             ]),
@@ -459,7 +460,7 @@ addWing(
             name: "LiveView",
             dependencies: [
                 "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
-                "SecretHiding", "StoredSecrets", logging,
+                "AdmissionReader", "Planning", "SecretHiding", "StoredSecrets", logging,
             ]),
         .testTarget(
             name: "LiveViewTests",
@@ -569,7 +570,7 @@ addWing(
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
-                "Sealing",
+                "Sealing", "TimeText",
                 "CAMP", "HostPort", "Page",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",

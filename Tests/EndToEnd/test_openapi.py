@@ -138,6 +138,8 @@ def tour(platform: Platform) -> Tour:
     for line in sorted(tour.left):
         if re.match("GET|PATCH|PUT .*members|POST .*(plan|policy-test|stream)", line):
             call(line)
+    for action in ("grant", "revoke", "set-quota"):
+        call(f"POST /v2/organisations/{{organisation}}/{action}", organisation=made["organisations"]["name"])
     call("POST /v2/queues/{name}/{queue}/retry", {"position": 1})
     call("POST /v2/queues/{name}/{queue}/discard")
     call("DELETE /v2/queues/{name}/{queue}")

@@ -39,6 +39,17 @@ public struct Redaction: Sendable {
         self.init(secrets: SecretInputs.values(of: revisions)) { _ in true }
     }
 
+    /// Returns the digests of the files that may hold a secret input, whole and as the history shortens them.
+    ///
+    /// A template's inputs are packed with its scripts, so a reader who has the template could test a guess by the digest.
+    package static func revealingDigests(of revisions: [AssemblySpecification]) -> Set<String> {
+        let digests = revisions.flatMap { revision -> [String] in
+            let packed = revision.components.filter { $0.runsLifecycle == true }.compactMap(\.files?.digest)
+            return packed.isEmpty || SecretInputs.values(of: [revision]).isEmpty ? [] : packed
+        }
+        return Set(digests + digests.map { String($0.prefix(12)) })
+    }
+
     /// Whether there is no secret to hide.
     public var isEmpty: Bool { filter.values.isEmpty }
 
@@ -77,6 +88,7 @@ public struct Redaction: Sendable {
 
     private func hide(_ tree: JSONTree, field: String = "", isFree: Bool = false, strangers: Set<String>) -> JSONTree {
         switch tree {
+        case .text(let text) where field == "digest" && filter.values.contains(text): return .text(Self.mark)
         case .text(let text) where isFree || !Self.structuralFields.contains(field[...]):
             let hidden = hide(text, strangers: strangers)
             return hidden == text || (!isFree && Timestamp(rfc3339: text) != nil) ? tree : .text(hidden)
@@ -87,6 +99,8 @@ public struct Redaction: Sendable {
             if !isFree, case .text(let name)? = fields[Self.holderField], strangers.contains(name) {
                 fields[Self.holderField] = nil
             }
+            // The engine's digests of endpoints would confirm a guess of a secret among the outputs.
+            if !isFree, field == "notes" { fields["published"] = nil }
             for (key, value) in fields { fields[key] = hide(value, field: key, isFree: isFree, strangers: strangers) }
             return .object(fields)
         default: return tree

@@ -1,3 +1,4 @@
+import AdmissionReader
 import EtcdClient
 import LaunchModel
 import Logging
@@ -23,6 +24,8 @@ actor LeaderLoop {
     private var commits: [Step.Subject: Task<Void, Never>] = [:]
     private var reads: [RevisionRead: Task<Void, Never>] = [:]
     private var watch: Watch?
+    /// Nothing is planned before it is known whether the cluster is secure.
+    private var hasAdmissions = false
     private var failure: (any Error)?
     private let signals: AsyncStream<Void>
     private let wake: AsyncStream<Void>.Continuation
@@ -52,6 +55,7 @@ actor LeaderLoop {
         }
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.follow() }
+            group.addTask { try await self.followAdmissions() }
             group.addTask { try await self.planAgainAndAgain() }
             defer { group.cancelAll() }
             try await group.next()
@@ -81,6 +85,23 @@ actor LeaderLoop {
             }
             try Task.checkCancellation()
         }
+    }
+
+    private func followAdmissions() async throws {
+        var backOff = BackOff.reachingStore
+        while true {
+            do {
+                try await client.followAdmissions { @Sendable in await self.adopt($0) }
+            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
+                try await Task.sleep(for: backOff.nextWithJitter())
+            }
+        }
+    }
+
+    private func adopt(_ admissions: Admissions) {
+        view.admissions = admissions
+        hasAdmissions = true
+        wake.yield()
     }
 
     /// Reads all keys at one revision, in pages. Planning pauses meanwhile, because the old view gets no updates.
@@ -160,7 +181,7 @@ actor LeaderLoop {
     private var uptime: Int64 { (ContinuousClock.now - start).milliseconds }
 
     private func plan() {
-        guard let watch else { return }
+        guard let watch, hasAdmissions else { return }
         guard view.isWhole else {
             watch.requestProgress()
             setTimer(start + .milliseconds(uptime + 100))

@@ -41,7 +41,11 @@ public struct LaunchStore: Sendable {
         if let expectation, let found = inventory.specifications[expectation.name] {
             try expectation.check(launch: found.createRevision, revision: found.value.revisionNumber)
         }
-        return (inventory, keys)
+        // A dry run must know which instances count against a quota.
+        if inventory.rules.values.contains(where: { $0.value.quota != Quota() }) {
+            try await addOwnerships(to: &inventory)
+        }
+        return (try await checked(inventory, readFrom: ranges), keys)
     }
 
     /// The names of all assemblies, in order.

@@ -4,6 +4,7 @@ import LaunchModel
 enum Obstacle: Sendable, Hashable {
     case isLost
     case isUnreadable
+    case isNotAdmitted
     case isDraining
     case isExcluded
     case policy(String, PlaceRule)
@@ -24,6 +25,7 @@ enum Obstacle: Sendable, Hashable {
         switch self {
         case .isLost: Cause(.nodeLost)
         case .isUnreadable: Cause(.nodeUnreadable)
+        case .isNotAdmitted: Cause(.nodeNotAdmitted)
         case .isDraining: Cause(.nodeDraining)
         case .isExcluded: Cause(.nodeHasInstance)
         case .policy(let name, let rule): Cause(.nodeRuledOut, policy: name, name: "\(rule.kind)", detail: rule.by)

@@ -16,6 +16,10 @@ public struct Placement: Sendable {
         public var record: NodeRecord?
         public var isAlive: Bool
         public var isDraining: Bool
+        /// false for a node of a secure cluster that its authority does not know.
+        public var isAdmitted = true
+        /// The cluster is secure, so the agent must heed permissions.
+        public var needsPermissions = false
         public var used = Resources()
         /// How often each instance occupies the node, by assembly.
         var held: [String: [InstanceID: Int]] = [:]
@@ -103,6 +107,10 @@ public struct Placement: Sendable {
             let obstacle: Obstacle? =
                 if node.isDraining && only == nil {
                     .isDraining
+                } else if !node.isAdmitted {
+                    .isNotAdmitted
+                } else if node.needsPermissions && !record.has(Capability.permissions) {
+                    .hasOldAgent
                 } else if excluding.contains(node.name) {
                     .isExcluded
                 } else {

@@ -26,6 +26,12 @@ extension Placement {
             }
         }
 
+        /// Makes a refusal that holds for every node.
+        package init(_ cause: Cause) {
+            self.cause = cause
+            found = [:]
+        }
+
         /// Returns one cause for equal obstacles, with the number of nodes. Nodes that lack capacity are described by
         /// the one with the most.
         private static func grouped(_ obstacles: [Obstacle]) -> [Cause] {

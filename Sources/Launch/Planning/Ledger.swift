@@ -6,17 +6,27 @@ struct Ledger: Sendable {
     private(set) var placement: Placement
     /// The assemblies that occupy each node.
     private(set) var tenants: [String: Set<String>] = [:]
-    private var claims: [String: Set<Step.Reservation>] = [:]
+    private(set) var claims: [String: Set<Step.Reservation>] = [:]
+    /// The sums of the claims, by organisation and assembly.
+    private var usage: [String: [String: Usage]] = [:]
+    /// The organisation under which `usage` has each assembly.
+    private var organisations: [String: String] = [:]
 
     /// Starts with the view's nodes, all empty.
     init(_ view: ClusterView = ClusterView()) {
         placement = Placement(
-            nodes: Set(view.nodes.keys).union(view.alive.keys).map {
-                Placement.Node(
-                    name: $0, record: view.nodes[$0]?.value, isAlive: view.alive[$0] != nil,
-                    isDraining: view.drains.contains($0))
+            nodes: Set(view.nodes.keys).union(view.alive.keys).map { name in
+                var node = Placement.Node(
+                    name: name, record: view.nodes[name]?.value.map { view.admissions.checked($0, of: name) },
+                    isAlive: view.alive[name] != nil, isDraining: view.drains.contains(name))
+                node.isAdmitted = view.admissions.admits(name)
+                node.needsPermissions = view.admissions.isEnforced
+                return node
             })
     }
+
+    /// Returns the usage of each assembly of an organisation.
+    func usage(of organisation: String) -> [String: Usage] { usage[organisation] ?? [:] }
 
     /// Sets the room that an assembly occupies: that of its assignments and of its steps in flight.
     @discardableResult
@@ -29,6 +39,12 @@ struct Ledger: Sendable {
             merged.set(claim.instance, claim.node, to: known?.covering(claim) ?? claim)
         }
         let (old, new) = (claims[name] ?? [], Set(merged.values.flatMap(\.values)))
+        if let former = organisations.removeValue(forKey: name) { usage.set(former, name, to: nil) }
+        if !new.isEmpty {
+            let organisation = view?.organisation ?? Ownership.standard
+            organisations[name] = organisation
+            usage.set(organisation, name, to: new.reduce(Usage()) { $0 + Usage(ofInstance: $1.resources) })
+        }
         guard old != new else { return (false, false) }
         claims[name] = new.isEmpty ? nil : new
         let (freed, taken) = (old.subtracting(new), new.subtracting(old))

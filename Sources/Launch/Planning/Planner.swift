@@ -109,7 +109,7 @@ public struct Planner: Sendable {
         let chores = [status(view, nodes, now), RequestQueue.prune(view.endedRequests)].compactMap(\.self)
         plan.steps = Array(chores.filter { !busy.contains($0.subject) }.prefix(limit))
         while plan.steps.count < limit, let name = agenda.next(skipping: busy) {
-            planAssembly(name, view.assemblies[name], nodes, reserved: reservations[.assembly(name)] ?? [], now, &plan)
+            planAssembly(name, in: view, nodes, reserved: reservations[.assembly(name)] ?? [], now, &plan)
         }
         // A step may fail without any change of the view, so its assembly stays due.
         for case .assembly(let name) in plan.steps.map(\.subject) { agenda.add(name) }
@@ -149,10 +149,10 @@ public struct Planner: Sendable {
     }
 
     private mutating func planAssembly(
-        _ name: String, _ view: AssemblyView?, _ nodes: NodesNow, reserved: [Step.Reservation], _ now: Time,
+        _ name: String, in cluster: ClusterView, _ nodes: NodesNow, reserved: [Step.Reservation], _ now: Time,
         _ plan: inout Plan
     ) {
-        guard let view else {
+        guard let view = cluster.checkedAssembly(name) else {
             (clocks[name], blockers[name], reasonWrittenAt[name]) = (nil, nil, nil)
             return agenda.wait(name, until: nil, forRoom: false)
         }
@@ -162,7 +162,9 @@ public struct Planner: Sendable {
             name: name, view: view, engine: leader, now: now.wall,
             clocks: Clocks(continuing: clocks[name] ?? [:], at: now.uptime))
         let round = Round(
-            draft, nodes: nodes, placement: ledger.placement, queue: RequestQueue(claim: claim, now: now.wall),
+            draft, nodes: nodes, placement: ledger.placement,
+            allowance: Allowance(of: name, in: cluster, ledger: ledger), notesRemovals: cluster.admissions.since != nil,
+            queue: RequestQueue(claim: claim, now: now.wall),
             configuration: configuration)
         plan.rounds += 1
         (clocks[name], blockers[name]) = (round.draft.clocks.starts, round.outcome?.blockers)

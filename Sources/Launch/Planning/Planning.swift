@@ -7,7 +7,7 @@
 ///   ClusterView ──changes──▶ Planner ──one assembly──▶ AssemblyPlanning ──edits──▶ StepDraft ──▶ Step
 ///                             ├ Agenda: which assemblies need a look
 ///                             ├ Liveness: lost nodes and the brake
-///                             └ Ledger: the room on the nodes
+///                             └ Ledger: the room on the nodes, and each organisation's usage
 /// ```
 ///
 /// `State/` holds the engine's copy of the keys under `/megam/` and the steps in flight, and decides nothing.

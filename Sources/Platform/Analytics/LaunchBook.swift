@@ -67,6 +67,7 @@ struct LaunchBook {
         var stored = SecretIndex()
         for kv in [3, 4].flatMap({ result.get($0)?.kvs ?? [] }) { stored.apply(kv.value, at: kv.keyText) }
         let secrets = SecretInputs.values(of: specifications).union(stored.values(of: assembly))
+            .union(Redaction.revealingDigests(of: specifications))
         var launch = Launch(
             number: current.createRevision, organisation: Ownership.standard,
             redaction: Redaction(secrets: secrets) { _ in true },

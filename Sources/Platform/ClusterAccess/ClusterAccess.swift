@@ -15,7 +15,7 @@ import Operations
 /// Each command is written once against this protocol. The methods mean what those of `LaunchStore` mean. Through a
 /// gateway they throw `GatewayError`, see only the caller's organisations, and hide secret inputs. Methods that wait
 /// or follow go on where they were after an outage of the store or of the gateway.
-public protocol Cluster: SecretAccess, Sendable {
+public protocol Cluster: SecretAccess, OrganisationAccess, Sendable {
     /// Takes a warning as soon as it is known.
     typealias Warn = @Sendable (String) -> Void
 
@@ -28,7 +28,8 @@ public protocol Cluster: SecretAccess, Sendable {
     /// A gateway decides by itself about loopback addresses.
     func why(_ name: String, probesLoopback: Bool) async throws -> Explanation
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched
-    func plan(_ file: GivenFile) async throws -> Plan
+    /// - Parameter organisation: counts only if the assembly is not launched.
+    func plan(_ file: GivenFile, organisation: String?) async throws -> Plan
     func update(_ file: GivenFile, warn: Warn) async throws -> Revised
     func plan(_ inputs: GivenInputs) async throws -> Plan
     func update(_ inputs: GivenInputs, warn: Warn) async throws -> Revised

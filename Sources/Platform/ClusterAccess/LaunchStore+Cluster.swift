@@ -25,10 +25,12 @@ extension LaunchStore: Cluster {
         }
     }
 
-    public func plan(_ file: GivenFile) async throws -> Plan { try await plan(loadNext(file).loaded) }
+    public func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
+        try await plan(loadNext(file).loaded, organisation: organisation)
+    }
 
-    func plan(_ loaded: LoadedAssembly) async throws -> Plan {
-        var plan = try await plan(loaded.specification, source: loaded.source)
+    func plan(_ loaded: LoadedAssembly, organisation: String? = nil) async throws -> Plan {
+        var plan = try await plan(loaded.specification, source: loaded.source, organisation: organisation)
         plan.warnings = loaded.warnings + plan.warnings
         return plan
     }

@@ -21,8 +21,10 @@ extension RemoteCluster {
         return launched
     }
 
-    func plan(_ file: GivenFile) async throws -> Plan {
-        try await gateway.send(.post, ["plan"], body: readNext(file).body, mayRepeat: true)
+    func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
+        var body = try await readNext(file).body
+        body.upload.organisation = organisation
+        return try await gateway.send(.post, ["plan"], body: body, mayRepeat: true)
     }
 
     func update(_ file: GivenFile, warn: Warn) async throws -> Revised {

@@ -12,6 +12,14 @@ struct Grant: Sendable {
     /// It names the caller, and refuses any other launch of the name.
     let store: LaunchStore
 
+    /// true for a name that is not launched, whose stored secrets may be another organisation's.
+    var isForFreeName = false
+
+    /// - Parameter secrets: the secrets of a file that is not stored yet.
+    func redaction(in snapshot: ClusterSnapshot, and secrets: Set<String>) -> Redaction {
+        isForFreeName ? snapshot.redaction(ofFile: secrets, named: name) : snapshot.redaction(of: name, and: secrets)
+    }
+
     func assemblySnapshot() throws -> AssemblySnapshot {
         guard let viewed = AssemblySnapshot(name, in: snapshot) else {
             throw LaunchStore.notFound(name, among: [name]).problem
@@ -81,11 +89,11 @@ extension Launches {
     func perform<Answer: Codable>(
         _ grant: Grant, secrets: Set<String> = [], _ body: (LaunchStore) async throws -> Answer
     ) async throws -> Answer {
-        let earlier = grant.snapshot.redaction(of: grant.name, and: secrets)
+        let earlier = grant.redaction(in: grant.snapshot, and: secrets)
         let answer = try await explaining(hiding: earlier) { try await body(grant.store) }
         // Somebody may have stored a new secret meanwhile. A change that is made must not fail for lack of a snapshot.
         let later = try? await view.current()
-        return try (later?.redaction(of: grant.name, and: secrets) ?? earlier).hide(in: answer)
+        return try (later.map { grant.redaction(in: $0, and: secrets) } ?? earlier).hide(in: answer)
     }
 
     /// Changes the assembly that the path names.

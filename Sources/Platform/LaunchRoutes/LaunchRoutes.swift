@@ -48,7 +48,7 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
-            nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes,
+            nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
         ].flatMap(\.self)
     }
 }

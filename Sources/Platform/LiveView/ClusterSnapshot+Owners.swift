@@ -68,6 +68,7 @@ extension ClusterSnapshot {
                 let all =
                     [inventory.specifications[name]].compactMap(\.self) + (inventory.revisions[name] ?? [:]).values
                 return SecretInputs.values(of: all.map(\.value)).union(storedSecrets.values(of: name))
+                    .union(Redaction.revealingDigests(of: all.map(\.value)))
             } ?? storedSecrets.values(of: name)
         secrets.formUnion(further)
         if entries[name] == nil { secrets.formUnion(departed[name]?.secrets ?? []) }
@@ -75,6 +76,17 @@ extension ClusterSnapshot {
         return Redaction(secrets: secrets) { [organisations = inventory.organisations] in
             $0 == name || organisations[$0] ?? Ownership.standard == own
         }
+    }
+
+    /// Returns the redaction for a file whose name is not launched. It leaves out the secrets that are stored under the
+    /// name, because they may be another organisation's, and their mark in an answer would confirm a guess.
+    public func redaction(ofFile secrets: Set<String>, named name: String) -> Redaction {
+        Redaction(secrets: secrets) { $0 == name }
+    }
+
+    /// Returns an organisation's permissions, quota and usage.
+    public func status(ofOrganisation name: String) -> OrganisationStatus {
+        memo.value(name) { memo.value { Survey(inventory) }.status(ofOrganisation: name) }
     }
 
     /// Redacts an event that was written at a revision.

@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import Operations
+import Planning
 import SecretHiding
 import StoredSecrets
 
@@ -18,7 +19,13 @@ public struct ClusterSnapshot: Sendable {
     private static let mostDeparted = 1_000
 
     public internal(set) var revision: Int64 = 0
-    public private(set) var inventory = Inventory()
+    /// The records as they are stored.
+    private var records = Inventory()
+    private var admissions = Admissions()
+    /// The records, without a worker's claims to labels or instances that it was not given.
+    public var inventory: Inventory { admissions.isEnforced ? memo.value { records.checked(by: admissions) } : records }
+    /// Whether organisations are walls.
+    public var isSecure: Bool { admissions.isEnforced }
     /// By the assembly's name.
     public private(set) var entries: [String: Entry] = [:]
     /// For results that depend on any record.
@@ -47,37 +54,49 @@ public struct ClusterSnapshot: Sendable {
         } ?? Inventory()
     }
 
+    /// Takes over what the authority has recorded, which may change any result.
+    mutating func adopt(_ admissions: Admissions) {
+        guard admissions != self.admissions else { return }
+        self.admissions = admissions
+        forgetResults(of: Array(entries.keys))
+    }
+
+    private mutating func forgetResults(of names: [String]) {
+        for name in names { entries[name]?.memo = Memo() }
+        memo = Memo(capacity: 1_024)
+    }
+
     /// Applies a put, or a deletion for nil, and returns why the value cannot be read.
     mutating func apply(_ kv: KeyValue?, at key: [UInt8]) -> String? {
         let parsed = ParsedKey(key: key)
-        if parsed == nil { applySecret(kv, at: String(decoding: key, as: UTF8.self)) }
-        let owned = parsed == nil ? Ownership.assembly(ofKey: String(decoding: key, as: UTF8.self)) : nil
-        guard parsed != nil || owned != nil else { return nil }
+        let text = String(decoding: key, as: UTF8.self)
+        if parsed == nil { applySecret(kv, at: text) }
+        let owned = parsed == nil ? Ownership.assembly(ofKey: text) : nil
+        guard let concerned = parsed == nil ? assemblies(concernedByNewer: text) : [] else { return nil }
         switch parsed {
         case .revision(let name, let number) where kv == nil:
-            keepSecrets(of: inventory.revisions[name]?[number]?.value, name)
+            keepSecrets(of: records.revisions[name]?[number]?.value, name)
         case .specification(let name) where kv?.createRevision != entries[name]?.launch:
-            keepSecrets(of: inventory.specifications[name]?.value, name)
+            keepSecrets(of: records.specifications[name]?.value, name)
             entries[name] = kv.map { Entry(launch: $0.createRevision) }
         default: break
         }
-        inventory.remove(key)
-        if let kv { inventory.add([kv]) }
+        records.remove(key)
+        if let kv { records.add([kv]) }
         // A damaged record must not hand the assembly to `default`. No organisation has the empty name.
-        if let owned, kv != nil, inventory.organisations[owned] == nil { inventory.organisations[owned] = "" }
+        if let owned, kv != nil, records.organisations[owned] == nil { records.organisations[owned] = "" }
         switch parsed {
         case .specification(let name), .revision(let name, _): entries[name]?.revisionsMemo = Memo()
         default: break
         }
-        for name in owned.map({ [$0] }) ?? assemblies(concernedBy: parsed) { entries[name]?.memo = Memo() }
-        memo = Memo(capacity: 1_024)
-        return inventory.complaints.popLast()
+        forgetResults(of: concerned + assemblies(concernedBy: parsed))
+        return records.complaints.popLast()
     }
 
     private mutating func applySecret(_ kv: KeyValue?, at key: String) {
         guard let name = SecretIndex.assembly(ofKey: key) else { return }
         // A destroy deletes these keys before the specification.
-        if kv == nil { keepSecrets(of: inventory.specifications[name]?.value, name) }
+        if kv == nil { keepSecrets(of: records.specifications[name]?.value, name) }
         storedSecrets.apply(kv?.value, at: key)
         entries[name]?.revisionsMemo = Memo()
         entries[name]?.memo = Memo()
@@ -98,11 +117,17 @@ public struct ClusterSnapshot: Sendable {
         }
     }
 
+    /// Returns nil for a key that the inventory does not keep.
+    private func assemblies(concernedByNewer key: String) -> [String]? {
+        if OrganisationRules.organisation(ofKey: key) != nil { return Array(entries.keys) }
+        return (Ownership.assembly(ofKey: key) ?? FormerAssignment.ID(key: key)?.instance.assembly).map { [$0] }
+    }
+
     private func assemblies(concernedByNode node: String) -> [String] {
-        let present = inventory.assignments.keys.filter { $0.node == node }.map(\.instance.assembly)
-        let former = inventory.kept[node]?.keys.map(\.instance.assembly) ?? []
+        let present = records.assignments.keys.filter { $0.node == node }.map(\.instance.assembly)
+        let former = records.kept[node]?.keys.map(\.instance.assembly) ?? []
         // The reasons of an assembly that lacks a place name every node.
-        let others = inventory.states.mapValues(\.value).filter { _, record in
+        let others = records.states.mapValues(\.value).filter { _, record in
             record.reason != nil || record.hindrances != nil || record.formerNodes?.contains(node) == true
         }
         return present + former + others.keys

@@ -1,6 +1,8 @@
+import AdmissionReader
 import EtcdClient
 import LaunchModel
 import Logging
+import Planning
 
 /// # LiveView: a gateway's one copy of `/megam/`, and what people are shown of it
 ///
@@ -93,7 +95,9 @@ public actor LiveView {
             changed += page.kvs.filter { gone.removeValue(forKey: $0.key) != $0.hashValue }
             for kv in page.kvs where kv.modRevision > newest?.modRevision ?? 0 { newest = kv }
         }
+        let admissions = try await client.admissions()
         // Nothing is awaited from here on, so nobody sees a mixture of two states.
+        snapshot.adopt(admissions)
         witnesses = newest.map { [$0.key: $0] } ?? [:]
         for key in gone.keys { apply(nil, at: key) }
         for kv in changed.sorted(by: { $0.modRevision < $1.modRevision }) { apply(kv, at: kv.key) }
@@ -111,6 +115,7 @@ public actor LiveView {
         self.wakeUp = wakeUp
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await self.applyChanges(of: watch) }
+            group.addTask { try await self.client.followAdmissions { await self.adopt($0) } }
             group.addTask {
                 for await _ in questions {
                     try await self.confirm(with: watch)
@@ -129,6 +134,8 @@ public actor LiveView {
             try await group.next()
         }
     }
+
+    private func adopt(_ admissions: Admissions) { snapshot.adopt(admissions) }
 
     private func applyChanges(of watch: Watch) async throws {
         for try await update in watch {

@@ -38,6 +38,9 @@ public struct RefusalCause: Codable, Hashable, Sendable {
         case inUse = "in-use"
         case protected
         case limitReached = "limit-reached"
+        case permissionMissing = "permission-missing"
+        case quotaExceeded = "quota-exceeded"
+        case resourceUndeclared = "resource-undeclared"
         case beingDestroyed = "being-destroyed"
         case unreadable
         case upgradeNeeded = "upgrade-needed"
@@ -55,7 +58,7 @@ public struct RefusalCause: Codable, Hashable, Sendable {
     /// The kind of thing that a refusal is about.
     public enum Subject: String, Codable, Sendable, CaseIterable {
         case assembly, component, instance, revision, policy, request, node, volume, queue, group, secret, files
-        case organisation, person, member, key, plan, upload, path, parameter, field
+        case organisation, person, member, key, plan, upload, path, parameter, field, quota
         case sshKey = "ssh-key"
         case catalogueEntry = "catalogue-entry"
         case other
@@ -72,8 +75,13 @@ public struct RefusalCause: Codable, Hashable, Sendable {
     /// The role that the caller lacks.
     public var role: String?
     public var organisation: String?
-    /// Bytes for `too-large`, and a count for `limit-reached`.
+    /// The permission that the organisation lacks.
+    public var permission: String?
+    /// Bytes for `too-large`, a count for `limit-reached`, and millicores, bytes or instances for `quota-exceeded`.
     public var limit: Int?
+    /// The amount of a quota that is in use, and the further amount that was refused.
+    public var used: Int?
+    public var needed: Int?
     /// A change got no answer, so it may have been made.
     public var mayHaveBeenDone: Bool?
 

@@ -13,6 +13,11 @@ private let seeds = ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].fla
         #expect(SeededRun.failure(seed: seed) == nil)
     }
 
+    @Test(arguments: 1...(seeds + 1) / 2)
+    func quotasAndPermissionsHoldAndForgedRecordsChangeNothing(seed: UInt64) {
+        #expect(SeededRun.failure(seed: seed, hasRules: true) == nil)
+    }
+
     /// Launches, updates, rolls back, and lets an update fail. The engine is killed twice at the chosen steps: with the
     /// step in flight, and again once its successor has committed the step.
     ///

@@ -84,6 +84,13 @@ extension LaunchStore {
         }
     }
 
+    func requireEngine(with capability: Capability, for subject: String) async throws {
+        guard let leader = try await inventory(Inventory.engineRanges).leader(lacking: capability.name) else { return }
+        throw OperationError(
+            .refused, "\(subject) needs a newer megamd than \(leader), which leads; \(NextStep(.upgradeEngine).text)",
+            cause: .init(.upgradeNeeded))
+    }
+
     func requireUpgrade(for subject: String) async throws {
         if let complaint = try await upgradeComplaint(about: subject) {
             throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))

@@ -25,6 +25,7 @@ extension LaunchStore {
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
         if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
         try await requireCapabilities(for: specification)
+        try await requireRules(for: specification, organisation: organisation, replacing: nil)
         let secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         try await prepare()
         var specification = specification

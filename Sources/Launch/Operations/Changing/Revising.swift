@@ -57,7 +57,12 @@ extension LaunchStore {
             result.warnings = draft.pinWarnings
             result.changed = !draft.specification.hasContent(of: assembly.specification)
             if result.changed { try await requireUpgrade(for: "a new revision of \(name)") }
-            if result.changed, cause != .cancel { try await requireCapabilities(for: draft.specification) }
+            if result.changed, cause != .cancel {
+                try await requireCapabilities(for: draft.specification)
+                try await requireRules(
+                    for: draft.specification, organisation: assembly.organisation, replacing: assembly,
+                    changesRuns: cause != .scale && cause != .policy)
+            }
             try await prepare()
             // A destroy that comes in between changes `wanted`.
             let unchanged = Transaction.if(

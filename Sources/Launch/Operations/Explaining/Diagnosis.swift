@@ -100,6 +100,9 @@ struct Diagnosis {
         guard !homeless.isEmpty else { return }
         let planned = dryRun.findings(of: name)
         for instance in homeless {
+            if let cause = planned.ruleRefusals[instance] {
+                findings.append(Finding(.notPlaced, cause, instance: instance))
+            }
             guard let refusal = planned.placementRefusals[instance] else { continue }
             var cause = Cause(.notPlaced, instance: instance, because: [refusal.cause])
             let needs = assembly.steered.component(instance.component)?.requirements.resources

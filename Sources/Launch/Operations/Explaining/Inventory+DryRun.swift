@@ -4,7 +4,7 @@ import Planning
 
 extension Inventory {
     /// The ranges that a ``DryRun`` needs, besides those of the assemblies that it plans for.
-    static let clusterRanges: [KeyRange] = [Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains].map {
+    static let clusterRanges: [KeyRange] = [Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains, Keys.organisations].map {
         .prefix($0)
     }
 
@@ -22,6 +22,13 @@ extension Inventory {
             assembly.steering = steerings[name].map(copy)
             assemblies[name] = assembly
         }
+        for (name, organisation) in organisations {
+            assemblies[name, default: .init()].ownership = .init(Ownership(organisation: organisation))
+        }
+        for (slot, note) in formerAssignments {
+            assemblies[slot.instance.assembly, default: .init()].formerAssignments.set(
+                slot.instance, slot.node, to: .init(note))
+        }
         for (slot, stored) in assignments {
             assemblies[slot.instance.assembly, default: .init()].assignments.set(
                 slot.instance, slot.node, to: copy(stored))
@@ -31,13 +38,14 @@ extension Inventory {
                 slot.instance, slot.node, to: .init(report))
         }
         for (node, records) in volumes {
-            for (id, record) in records where !isDoomed(id, on: node) {
+            for (id, record) in records where !isDoomed(id, on: node) && !foreignKeys.contains(Keys.volume(node, id)) {
                 assemblies[id.instance.assembly, default: .init()].volumes.set(id, node, to: .init(record))
             }
         }
-        let view = ClusterView(
+        var view = ClusterView(
             revision: revision, nodes: nodes.mapValues(copy), alive: presences.mapValues { .init($0) },
-            drains: Set(drains.keys), assemblies: assemblies)
+            drains: Set(drains.keys), assemblies: assemblies, rules: rules.mapValues(copy))
+        view.admissions = admissions
         return DryRun(view, at: .now)
     }
 }

@@ -41,16 +41,22 @@ public struct Plan: Codable, Sendable {
     public var changes: [FieldChange] = []
     public var instances: [Step] = []
     public var warnings: [String] = []
+    /// The reasons for which the organisation's permissions or quota will refuse the change; nil for none.
+    public var refusals: [Cause]?
 }
 
 extension LaunchStore {
     /// Foresees a launch or an update. It writes nothing.
-    public func plan(_ file: AssemblySpecification, source: RevisionSource = RevisionSource()) async throws -> Plan {
+    ///
+    /// - Parameter organisation: that of a launch; nil for `default`.
+    public func plan(_ file: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil) async throws -> Plan {
         try file.requireSound()
         let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges)
         var plan = Plan(name: file.name)
         var (goal, novelty) = (file, file.firstNewerField)
-        if let assembly = Assembly(file.name, in: inventory) {
+        let current = Assembly(file.name, in: inventory)
+        let owner = current == nil ? organisation : current?.organisation
+        if let assembly = current {
             try assembly.wanted?.refuseDestroyed(file.name)
             let draft = try await draft(file, replacing: assembly, keepingBuilds: source.keepsBuilds)
             goal = draft.specification
@@ -66,10 +72,15 @@ extension LaunchStore {
         }
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
         if let complaint = try await capabilityComplaint(about: goal) { plan.warnings.append(complaint) }
+        if plan.changed {
+            let objections = try await objections(to: goal, organisation: owner, replacing: current)
+            plan.refusals = objections.isEmpty ? nil : objections
+            plan.warnings += objections.map { "this will be refused: \($0.sentence)" }
+        }
         let dryRun = inventory.dryRun
-        let forecast = dryRun.forecast(goal, isChange: plan.changed)
+        let forecast = dryRun.forecast(goal, isChange: plan.changed, organisation: owner)
         plan.instances = forecast.fates.map { Plan.Step($0, as: goal.component($0.instance.component), dryRun) }
-        plan.warnings += try await preflightWarnings(about: goal, plan.instances, in: inventory)
+        plan.warnings += try await preflightWarnings(about: goal, plan.instances, in: inventory, organisation: owner ?? Ownership.standard)
         if forecast.isApproximate {
             plan.warnings.append("the plan replaces several instances at once, so the engine may choose other nodes")
         }

@@ -16,6 +16,11 @@ public struct Survey: Sendable {
     /// Returns the assembly's row of `megam list`.
     public func summary(of assembly: Assembly) -> AssemblySummary { AssemblySummary(assembly, census) }
 
+    /// Returns an organisation's permissions, quota and usage.
+    public func status(ofOrganisation name: String) -> OrganisationStatus {
+        OrganisationStatus(name, in: inventory, dryRun)
+    }
+
     /// Returns the findings of `megam why`, without trying any port.
     public func explanation(of assembly: Assembly) -> Explanation {
         Explanation(assembly, Diagnosis(assembly, inventory, dryRun).findings)

@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Planning
 
 /// A record with its revisions.
 public struct Stored<Value: Record>: Sendable {
@@ -50,6 +51,14 @@ public struct Inventory: Sendable {
     public var volumes: [String: [VolumeRecord.ID: VolumeRecord]] = [:]
     public var drains: [String: Drain] = [:]
     public var deletions: [String: Set<Deletion.Subject>] = [:]
+    /// By organisation.
+    public var rules: [String: Stored<OrganisationRules>] = [:]
+    var formerAssignments: [Slot: FormerAssignment] = [:]
+    /// The revisions that created the reports, volumes and kept directories, by key.
+    var createRevisions: [String: Int64] = [:]
+    /// ``checked(by:tokens:)`` sets these two. The keys are those of volumes and directories that do not count.
+    package internal(set) var admissions = Admissions()
+    var foreignKeys: Set<String> = []
     /// A sentence for each value that cannot be read.
     public var complaints: [String] = []
 
@@ -63,7 +72,12 @@ public struct Inventory: Sendable {
     }
 
     private mutating func add(_ kv: KeyValue) throws(RecordError) {
-        switch ParsedKey(key: kv.key) {
+        let parsed = ParsedKey(key: kv.key)
+        switch parsed {
+        case .report, .volume, .kept: createRevisions[kv.keyText] = kv.createRevision
+        default: break
+        }
+        switch parsed {
         case .specification(let name): specifications[name] = try stored(kv)
         case .wanted(let name): wanted[name] = try stored(kv)
         case .state(let name): states[name] = try stored(kv)
@@ -87,13 +101,20 @@ public struct Inventory: Sendable {
         case .engineCandidate: engineCandidates[kv.key] = kv
         case .adoption: break
         case nil:
-            guard let name = Ownership.assembly(ofKey: kv.keyText) else { return }
-            organisations[name] = try Ownership(json: kv.value).organisation
+            if let name = Ownership.assembly(ofKey: kv.keyText) {
+                organisations[name] = try Ownership(json: kv.value).organisation
+            } else if let name = OrganisationRules.organisation(ofKey: kv.keyText) {
+                rules[name] = try stored(kv)
+            } else if let id = FormerAssignment.ID(key: kv.keyText) {
+                formerAssignments[Slot(instance: id.instance, node: id.node)] = try FormerAssignment(json: kv.value)
+            }
         }
     }
 
     /// Takes a key's record out.
     public mutating func remove(_ key: [UInt8]) {
+        let text = String(decoding: key, as: UTF8.self)
+        createRevisions[text] = nil
         switch ParsedKey(key: key) {
         case .specification(let name): specifications[name] = nil
         case .wanted(let name): wanted[name] = nil
@@ -116,7 +137,11 @@ public struct Inventory: Sendable {
         case .engineCandidate: engineCandidates[key] = nil
         case .adoption: break
         case nil:
-            if let name = Ownership.assembly(ofKey: String(decoding: key, as: UTF8.self)) { organisations[name] = nil }
+            if let name = Ownership.assembly(ofKey: text) { organisations[name] = nil }
+            if let name = OrganisationRules.organisation(ofKey: text) { rules[name] = nil }
+            if let id = FormerAssignment.ID(key: text) {
+                formerAssignments[Slot(instance: id.instance, node: id.node)] = nil
+            }
         }
     }
 

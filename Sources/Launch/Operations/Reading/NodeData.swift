@@ -11,7 +11,7 @@ public struct NodeData: Codable, Sendable {
         case kept
         /// A person has ordered its deletion, and its node has not carried that out yet.
         case deleting
-        /// It is of another cluster than the store.
+        /// It is of another cluster than the store, or a worker has it of an instance that was never assigned there.
         case foreign
         /// The node's disk has lost the volume. Its instance waits until it is back or a person deletes it.
         case missing
@@ -51,7 +51,7 @@ extension Inventory {
         kept.sorted { $0.key < $1.key }.flatMap { node, directories in
             directories.sorted { $0.key < $1.key }.map { id, directory in
                 let orders = deletions[node] ?? []
-                let isForeign = directory.cluster != nil && directory.cluster != cluster?.id
+                let isForeign = (directory.cluster != nil && directory.cluster != cluster?.id) || foreignKeys.contains(Keys.kept(node, id))
                 let isOrdered =
                     orders.contains(.directory(id)) || (!isForeign && orders.contains(.assembly(id.instance.assembly)))
                 return NodeData(
@@ -69,6 +69,7 @@ extension Inventory {
 
     private func state(of id: VolumeRecord.ID, _ volume: VolumeRecord, on node: String) -> NodeData.State {
         if volume.isMissing != true, isInUse(id, on: node) { return .inUse }
+        if foreignKeys.contains(Keys.volume(node, id)), !isDoomed(id, on: node) { return .foreign }
         return isDoomed(id, on: node) ? .deleting : volume.isMissing == true ? .missing : .kept
     }
 

@@ -114,8 +114,10 @@ extension AssemblyPlanning {
             roster.attach(to: instance) { $0.compares += held.map { .init(key: Keys.alive($0.node), modRevision: 0) } }
             // An instance that may run without the store keeps its first assignment until the replacement runs. Any
             // other loses it at once: the node's lease has expired, so the instance does not run there.
-            let staysBehind = !isAlone && !component.hasVolumes && old.assignment.run
+            let hasQuota = allowance.refusal(of: instance, running: component, beside: held.first) == nil
+            let staysBehind = !isAlone && !component.hasVolumes && old.assignment.run && hasQuota
             for holding in held.dropFirst(staysBehind ? 1 : 0) { remove(holding, because: nil) }
+            allowance.charge(instance, for: roster[instance])
             let kind: Cause.Kind = staysBehind && held.count == 1 ? .rescuedBeside : .rescued
             roster.emit(of: new, Cause(kind, instance: instance, node: node, from: old.node))
         }

@@ -14,6 +14,10 @@ extension AssemblyPlanning {
         for (instance, component) in unassigned where component.onDisconnect == .stop {
             if let reason = formerRun(of: instance, component) { return waitToPlace(reason) }
         }
+        if let (instance, reason) = refusalByRules(ofAll: unassigned) {
+            progress.refusals[instance] = reason
+            return refuseLaunch(reason, instance)
+        }
         let before = roster
         var refused: [InstanceID] = []
         // It goes on after a refusal, so that a person learns of every component that does not fit.
@@ -22,6 +26,10 @@ extension AssemblyPlanning {
         }
         guard let instance = refused.first, let reason = progress.refusals[instance] else { return nil }
         roster = before
+        return refuseLaunch(reason, instance)
+    }
+
+    private func refuseLaunch(_ reason: Cause, _ instance: InstanceID) -> Outcome {
         var outcome = Outcome(.preerror, reason: reason)
         if draft.old != .preerror { outcome.emit(.preerror, reason, instance) }
         return outcome
@@ -51,6 +59,11 @@ extension AssemblyPlanning {
     }
 
     private mutating func placeAnew(_ instance: InstanceID, _ component: ComponentSpecification) -> Bool {
+        // The advice on volumes would mislead if the rules are the reason.
+        if let refusal = refusalByRules(instance, component) {
+            progress.refusals[instance] = refusal
+            return false
+        }
         let volume = view.newestVolume(of: instance, component)
         // Without an assignment, an order to move names the token of the volume.
         let order = goal.wanted.moves?["\(instance)"].flatMap { $0.withoutData && $0.token == volume?.token ? $0 : nil }
@@ -62,6 +75,7 @@ extension AssemblyPlanning {
             return false
         case .success(let node):
             let new = create(instance, component, on: node, after: nil)
+            allowance.charge(instance, for: [new])
             guard draft.notes.removedJobs?.contains(instance) == true else { return true }
             let isExcused = goal.isRestoring && component.restart.when != .always
             roster.change(new) {
@@ -80,6 +94,7 @@ extension AssemblyPlanning {
     )
         -> Result<String, Placement.Refusal>
     {
+        if let refusal = refusalByRules(instance, component) { return .failure(Placement.Refusal(refusal)) }
         var taken = Set(view.assignments[instance]?.map(\.key) ?? [])
         if let leaving { taken.insert(leaving) }
         let found = placement.place(instance, component, in: goal.specification, only: only, excluding: taken)

@@ -42,11 +42,14 @@ extension AssemblyPlanning {
         // Passes on other nodes are kept, so that a choice that wavers between two nodes comes to an end.
         var orders = (view.preflights[instance] ?? [:]).compactMapValues(\.value).filter {
             $0.value.replaces == old.token && $0.value.component.runsLike(component)
+                && $0.value.permissions == allowance.permissions
                 && ($0.key == node || $0.value.result?.hasPassed == true)
         }
-        let order =
+        var order =
             orders[node]
             ?? Preflight(replaces: old.token, component: component, ports: portsToCheck(of: component, on: node))
+        order.permissions = allowance.permissions
+        order.organisation = allowance.permissions == nil ? nil : allowance.organisation
         orders[node] = order
         progress.preflights[instance] = orders
         if order.result?.hasPassed == true { return .passed }

@@ -39,7 +39,10 @@ extension AssemblyPlanning {
     func reasonAgainstOverlap(_ old: Holding, _ component: ComponentSpecification) -> Cause.Kind? {
         guard old.isRunning else { return old.isCompleted ? .completedBefore : .notRunning }
         if old.component.restart.when == .never || old.isJob || component.isJob == true { return .jobRunsAlone }
-        guard let first = [component, old.component].first(where: \.stopsFirst) else { return nil }
+        guard let first = [component, old.component].first(where: \.stopsFirst) else {
+            return allowance.refusal(of: old.instance, running: component, beside: old) == nil
+                ? nil : .noQuotaForSecondRun
+        }
         return first.hasVolumes ? .hasVolume : first.fixedPorts.isEmpty ? .stopsOnDisconnect : .hasFixedPort
     }
 
@@ -48,6 +51,11 @@ extension AssemblyPlanning {
         _ old: Holding, to node: String, as component: ComponentSpecification, _ turn: inout Turn, isUpdate: Bool,
         because reason: Cause
     ) {
+        if let lack = lackOfSecondRun(beside: old, component, turn) {
+            if turn.hasExtraOverlap { return waitForTurn(old, turn) }
+            progress.blockers[old.instance] = Cause(.cannotMove, because: [reason, lack])
+            return
+        }
         let overlaps = mayOverlap(old, component)
         // A new version must prove itself before more instances get it. Any other overlap costs nothing.
         let isSafe = overlaps && (old.component.runsLike(component) || goal.isRestoring)
@@ -68,6 +76,7 @@ extension AssemblyPlanning {
             remove(old, retiring: isUpdate, because: nil)
             roster.emit(of: new, Cause(.moved, instance: old.instance, node: node, from: old.node, because: [reason]))
         }
+        allowance.charge(old.instance, for: roster[old.instance])
     }
 
     /// Ends the overlap of two assignments, once it is clear which of them stays.

@@ -146,6 +146,8 @@ extension AssemblyPlanning {
                 }
             } else if let reason = formerRun(of: instance, holding.component, on: holding.node) {
                 progress.waits[instance] = reason
+            } else if !holding.isCompleted, let missing = allowance.missingPermission(of: holding.component) {
+                progress.refusals[instance] = missing
             } else {
                 roster.change(holding) { $0.assignment.run = true }
             }

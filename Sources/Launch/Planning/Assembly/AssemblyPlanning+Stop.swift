@@ -12,6 +12,7 @@ extension AssemblyPlanning {
         }
         keepJobsCompleted()
         if !isStopping { tidyPlaces() }
+        passOnPermissions()
         draft.unpublish(except: needed)
         draft.edits += roster.edits
 

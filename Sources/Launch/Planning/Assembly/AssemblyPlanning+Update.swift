@@ -29,6 +29,13 @@ extension AssemblyPlanning {
         // Skip the search for a node while the instance must wait anyway.
         var probe = turn
         guard admit(old, &probe, ignoringStuck: overlaps && goal.isRestoring) else { return }
+        if let refusal = refusalByRules(instance, component) {
+            // The old runs of the extra trials give their quota back soon.
+            return turn.hasExtraOverlap ? waitForTurn(old, turn) : refuseUpdate(of: old, refusal, turn)
+        }
+        if let lack = lackOfSecondRun(beside: old, component, turn) {
+            return turn.hasExtraOverlap ? waitForTurn(old, turn) : refuseUpdate(of: old, lack, turn)
+        }
         let pin = pin(of: old, component)
         let obstacle = obstacleInPlace(old, component)
         let mayStay = obstacle == nil && pin ?? old.node == old.node
@@ -90,6 +97,7 @@ extension AssemblyPlanning {
         new.notes.completion = directory.completion(of: old)
         new.notes.isPresumedJob = old.presumesJob(for: turn.component)
         roster.change(old) { $0 = new }
+        allowance.charge(old.instance, for: [new])
         var event = old.cause(.replacedInPlace, because: Cause(reason))
         event.revision = goal.number
         roster.emit(of: new, event)
@@ -129,6 +137,10 @@ extension AssemblyPlanning {
         let leaving = progress.needsRoomOfSurplus ? [] : surplus.flatMap { roster[$0] }
         guard !leaving.isEmpty else { return }
         let own = roster[instance]
+        let staying = turn.rule.maxUnavailable == 0 ? own.last : nil
+        guard objection(to: turn.component, for: instance) == nil,
+            allowance.without(surplus).refusal(of: instance, running: turn.component, beside: staying) == nil
+        else { return }
         let pin =
             own.last.map { self.pin(of: $0, turn.component) } ?? view.newestVolume(of: instance, turn.component)?.node
         var trial = placement

@@ -11,6 +11,7 @@ struct AssemblyPlanning {
     let nodes: NodesNow
     let configuration: Planner.Configuration
     var placement: Placement
+    var allowance: Allowance
     var draft: StepDraft
     var roster: Roster
     var directory: Directory
@@ -22,6 +23,8 @@ struct AssemblyPlanning {
         var refusals: [InstanceID: Cause] = [:]
         /// Placement's whole answer, for the first refused instance of each component and for those tied to a node.
         var placementRefusals: [InstanceID: Placement.Refusal] = [:]
+        /// The answer of the organisation's rules, for the first instance of each component that they refuse.
+        var ruleRefusals: [InstanceID: Cause] = [:]
         var refusedComponents: Set<String> = []
         /// Why an instance is not replaced or moved.
         var blockers: [InstanceID: Cause] = [:]
@@ -48,7 +51,8 @@ struct AssemblyPlanning {
 
     var name: String { draft.name }
 
-    init(_ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement, configuration: Planner.Configuration) {
+    init(_ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement, allowance: Allowance, configuration: Planner.Configuration) {
+        self.allowance = allowance
         view = draft.view
         self.draft = draft
         self.goal = goal
@@ -86,6 +90,7 @@ struct AssemblyPlanning {
             (roster, directory) = before
             progress.preflights = [:]
         }
+        passOnPermissions()
         var outcome = runOutcome()
         describeRollout(&outcome, wayBack)
         emitHealth(&outcome)

@@ -9,14 +9,17 @@ struct Removal {
     private var view: AssemblyView { draft.view }
 
     /// Deletes the keys of an assembly that has no specification.
-    func clearLeftovers() -> Step? {
+    func clearLeftovers(notingRemovals: Bool) -> Step? {
         var step = Step(.assembly(name))
         step.compares = [.init(key: Keys.specification(name), modRevision: 0)]
         let lost = lostReports.map { (Keys.report($0.node, $0.instance), $0.modRevision) }
-        let keys = (assignmentKeys.map { ($0.key, $0.modRevision) } + lost).prefix(Step.maximumOperations - 30)
+        let notes = view.idleNotes(nodes).map { ($0.key, $0.modRevision) }
+        let used = assignmentKeys.map { ($0.key, $0.modRevision) } + lost
+        let keys = (used.isEmpty ? notes : used).prefix((Step.maximumOperations - 30) / (notingRemovals ? 2 : 1))
         if !keys.isEmpty {
             step.compares += keys.map { .init(key: $0.0, modRevision: $0.1) }
             step.deletes = keys.map { .key($0.0) }
+            if notingRemovals { step.puts = view.notes(onDeleting: keys.map(\.0)) }
             return step
         }
         // The agents delete their own reports. A lone `wanted` key stays, because it is the beginning of a launch.

@@ -8,8 +8,10 @@ struct Round {
     /// The next step; nil if there is nothing to do now.
     private(set) var step: Step?
 
+    /// - Parameter notesRemovals: the cluster is secure, so each removed assignment leaves a note.
     init(
-        _ empty: StepDraft, nodes: NodesNow, placement: Placement, queue: RequestQueue,
+        _ empty: StepDraft, nodes: NodesNow, placement: Placement, allowance: Allowance, notesRemovals: Bool,
+        queue: RequestQueue,
         configuration: Planner.Configuration
     ) {
         draft = empty
@@ -18,7 +20,7 @@ struct Round {
         var goal: Goal?
         var preflights: [InstanceID: [String: Preflight]] = [:]
         if view.specification == nil {
-            step = removal.clearLeftovers()
+            step = removal.clearLeftovers(notingRemovals: notesRemovals)
         } else if view.wanted?.value?.state == .destroyed || draft.old == .destroying || draft.old == .destroyed {
             step = removal.lastStep()
             if step == nil { outcome = removal.destroy() }
@@ -30,7 +32,7 @@ struct Round {
             outcome = refused
         } else if let specification = view.specification?.value, let wanted = view.wanted?.value {
             var planning = AssemblyPlanning(
-                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement,
+                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement, allowance: allowance,
                 configuration: configuration)
             outcome = planning.plan()
             (draft, goal) = (planning.draft, planning.goal)
@@ -44,7 +46,13 @@ struct Round {
         if let outcome {
             // The answers come last, so that no request ends before its work is written.
             draft.edits += orders + answers
+            for (index, edit) in draft.edits.enumerated() where notesRemovals {
+                draft.edits[index].puts += view.notes(onDeleting: edit.deletes)
+            }
             step = draft.step(outcome)
+            if step?.reservations.isEmpty == false || allowance.permissions != nil {
+                step?.compares.append(allowance.rulesUnchanged)
+            }
         } else if !answers.isEmpty || !orders.isEmpty {
             step = step ?? draft.emptyStep()
             // Only deletions are left here, and the next round has those that do not fit.

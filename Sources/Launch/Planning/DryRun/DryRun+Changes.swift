@@ -22,8 +22,10 @@ extension DryRun {
 
     /// Foresees a launch or an update. A stopped assembly is taken to be started.
     ///
-    /// - Parameter file: a sound specification. It becomes the next revision unless `isChange` is false.
-    package func forecast(_ file: AssemblySpecification, isChange: Bool = true) -> Forecast {
+    /// - Parameters:
+    ///   - file: a sound specification. It becomes the next revision unless `isChange` is false.
+    ///   - organisation: that of a launch; nil for `default`.
+    package func forecast(_ file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> Forecast {
         let (name, revision) = (file.name, view.revision + 1)
         let old = view.assemblies[name]
         var start = view
@@ -34,6 +36,10 @@ extension DryRun {
         if isChange {
             let launch = old?.specification?.createRevision ?? revision
             start.apply(Keys.specification(name), .put(next.json, createRevision: launch), at: revision)
+        }
+        if let organisation, old?.specification == nil {
+            let ownership = Ownership(organisation: organisation).json
+            start.apply(Keys.organisation(name), .put(ownership, createRevision: revision), at: revision)
         }
         start.apply(Keys.wanted(name), .put(wanted.json, createRevision: revision), at: revision)
         start.advance(to: revision)

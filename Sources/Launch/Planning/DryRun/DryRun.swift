@@ -11,6 +11,8 @@ package struct DryRun: Sendable {
         package var blockers: [InstanceID: Cause] = [:]
         /// Placement's whole answer, for the first refused instance of each component and for those with volumes.
         package var placementRefusals: [InstanceID: Placement.Refusal] = [:]
+        /// The answer of the organisation's rules, for the first instance of each component that they refuse.
+        package var ruleRefusals: [InstanceID: Cause] = [:]
     }
 
     package let view: ClusterView
@@ -43,6 +45,9 @@ package struct DryRun: Sendable {
     /// The assemblies that have an instance on a node that has not completed.
     package func tenants(of node: String) -> Set<String> { ledger.tenants[node] ?? [] }
 
+    /// Returns the usage of each assembly of an organisation, as its quota counts it.
+    package func usage(of organisation: String) -> [String: Usage] { ledger.usage(of: organisation) }
+
     /// Returns an instance's assignments, the oldest first.
     package func holdings(of instance: InstanceID) -> [Holding] {
         view.assemblies[instance.assembly]?.holdings(of: instance) ?? []
@@ -50,18 +55,18 @@ package struct DryRun: Sendable {
 
     /// Plans one round for an assembly, and returns its reasons in place of its step.
     package func findings(of name: String) -> Findings {
-        guard let assembly = view.assemblies[name] else { return Findings() }
+        guard let assembly = view.checkedAssembly(name) else { return Findings() }
         let draft = StepDraft(name: name, view: assembly, engine: "", now: now, clocks: Clocks(at: 0))
         guard let specification = assembly.specification?.value, specification.complaint(named: name) == nil else {
             return Findings()
         }
         let goal = Goal(specification, assembly.wanted?.value ?? Wanted(.running), assembly)
         var planning = AssemblyPlanning(
-            draft, goal: goal, nodes: nodes, placement: placement, configuration: Self.configuration)
+            draft, goal: goal, nodes: nodes, placement: placement, allowance: Allowance(of: name, in: view, ledger: ledger), configuration: Self.configuration)
         _ = planning.plan()
         let progress = planning.progress
         return Findings(
             refusals: progress.refusals, blockers: progress.waits.merging(progress.blockers) { _, blocker in blocker },
-            placementRefusals: progress.placementRefusals)
+            placementRefusals: progress.placementRefusals, ruleRefusals: progress.ruleRefusals)
     }
 }

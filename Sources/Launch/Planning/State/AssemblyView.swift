@@ -6,11 +6,14 @@ public struct AssemblyView: Sendable, Hashable {
     public var wanted: Stored<Wanted>?
     public var record: Stored<AssemblyRecord>?
     public var steering: Stored<Steering>?
+    package var ownership: Stored<Ownership>?
     /// Sequence numbers of the events that are kept.
     public var events: Set<Int> = []
     /// The assignments, by instance and node.
     public var assignments: [InstanceID: [String: Stored<Assignment>]] = [:]
     public var reports: [InstanceID: [String: Stored<Report>]] = [:]
+    /// In a secure cluster, the instances that nodes have had, by instance and node.
+    package var formerAssignments: [InstanceID: [String: Stored<FormerAssignment>]] = [:]
     /// The preflights, by instance and node.
     var preflights: [InstanceID: [String: Stored<Preflight>]] = [:]
     /// The directories of this assembly that each node keeps.
@@ -26,6 +29,9 @@ public struct AssemblyView: Sendable, Hashable {
     package var supplied: [Int: Stored<AssemblySpecification>] = [:]
 
     package init() {}
+
+    /// An unreadable record must not give the permissions of `default`, and no organisation has the empty name.
+    var organisation: String { ownership.map { $0.value?.organisation ?? "" } ?? Ownership.standard }
 
     /// The policy manager's decisions; nil unless they are about this launch.
     public var currentSteering: Steering? {
@@ -68,7 +74,8 @@ public struct AssemblyView: Sendable, Hashable {
     var isEmpty: Bool {
         specification == nil && wanted == nil && record == nil && steering == nil && events.isEmpty
             && assignments.isEmpty && reports.isEmpty && keepers.isEmpty && volumes.isEmpty && volumeOrders.isEmpty
-            && requests.isEmpty && preflights.isEmpty && history.notes.isEmpty
+            && requests.isEmpty && preflights.isEmpty && history.notes.isEmpty && ownership == nil
+            && formerAssignments.isEmpty
     }
 }
 

@@ -14,6 +14,10 @@ public struct ClusterView: Sendable {
     /// The view contains all changes up to this revision.
     public private(set) var revision: Int64
     package private(set) var drains: Set<String> = []
+    /// By organisation.
+    package private(set) var rules: [String: Stored<OrganisationRules>] = [:]
+    /// They come from other keys, by a watch of their own.
+    package var admissions = Admissions() { didSet { if admissions != oldValue { changes.concernAll = true } } }
     /// The instances that each node reports as live.
     package private(set) var liveRuns: [String: Set<InstanceID>] = [:]
     /// The requests to drain that have not ended, by node and id.
@@ -25,7 +29,7 @@ public struct ClusterView: Sendable {
     /// The parts of the view that have changed since the planner last asked.
     package struct Changes: Sendable {
         package var assemblies: Set<String> = []
-        /// A node has changed or the view is new, which concerns every assembly.
+        /// A node or an organisation's rules have changed, or the view is new, which concerns every assembly.
         package var concernAll = true
     }
     private var changes = Changes()
@@ -44,14 +48,18 @@ public struct ClusterView: Sendable {
     /// Makes a view of records that were read already, for a ``DryRun``.
     package init(
         revision: Int64, nodes: [String: Stored<NodeRecord>], alive: [String: Stored<NodePresence>],
-        drains: Set<String>, assemblies: [String: AssemblyView]
+        drains: Set<String>, assemblies: [String: AssemblyView], rules: [String: Stored<OrganisationRules>] = [:]
     ) {
+        self.rules = rules
         self.revision = revision
         self.nodes = nodes
         self.alive = alive
         self.drains = drains
         self.assemblies = assemblies
     }
+
+    /// Returns an assembly with only those records of workers that count.
+    func checkedAssembly(_ name: String) -> AssemblyView? { assemblies[name]?.checked(by: admissions) }
 
     /// Makes the next planner look at everything, as it does with a fresh read.
     mutating func markAllChanged() { changes.concernAll = true }
@@ -63,7 +71,9 @@ public struct ClusterView: Sendable {
     /// until the watch delivers them.
     public mutating func begin(with read: ClusterView) {
         let committed = committed
+        let admissions = admissions
         self = read
+        self.admissions = admissions
         self.committed = committed
         forgotten = committed
     }
@@ -77,18 +87,24 @@ public struct ClusterView: Sendable {
     /// Applies one change.
     public mutating func apply(_ key: String, _ change: Change, at modRevision: Int64) {
         let parsed = ParsedKey(key: Array(key.utf8))
-        let preflight = parsed == nil ? Preflight.ID(key: key) : nil
-        guard modRevision > (revisions[key] ?? 0), parsed != nil || preflight != nil else { return }
+        let newer = parsed == nil ? NewerKey(key) : nil
+        guard modRevision > (revisions[key] ?? 0), parsed != nil || newer != nil else { return }
         revisions[key] = modRevision
         let exists = change != .delete
         func stored<Value>() -> Stored<Value>? {
             guard case .put(let json, let createRevision) = change else { return nil }
             return Stored(json: json, createRevision: createRevision, modRevision: modRevision)
         }
-        if let preflight {
-            changeAssembly(preflight.instance.assembly) {
-                $0.preflights.set(preflight.instance, preflight.node, to: stored())
-            }
+        switch newer {
+        case .preflight(let id):
+            changeAssembly(id.instance.assembly) { $0.preflights.set(id.instance, id.node, to: stored()) }
+        case .formerAssignment(let id):
+            changeAssembly(id.instance.assembly) { $0.formerAssignments.set(id.instance, id.node, to: stored()) }
+        case .ownership(let name): changeAssembly(name) { $0.ownership = stored() }
+        case .rules(let organisation):
+            rules[organisation] = stored()
+            changes.concernAll = true
+        case nil: break
         }
         switch parsed {
         case .engineStatus: status = stored()
@@ -212,6 +228,28 @@ public struct ClusterView: Sendable {
             guard let assembly = assemblies[name] else { return [] }
             return [Keys.specification(name), Keys.wanted(name), Keys.state(name)].filter { createRevision($0) != nil }
                 + assembly.events.map { Keys.event(name, $0) }
+        }
+    }
+}
+
+/// The keys that the released enum ``ParsedKey`` does not know.
+private enum NewerKey {
+    case preflight(Preflight.ID)
+    case formerAssignment(FormerAssignment.ID)
+    case ownership(assembly: String)
+    case rules(organisation: String)
+
+    init?(_ key: String) {
+        if let id = Preflight.ID(key: key) {
+            self = .preflight(id)
+        } else if let id = FormerAssignment.ID(key: key) {
+            self = .formerAssignment(id)
+        } else if let name = Ownership.assembly(ofKey: key) {
+            self = .ownership(assembly: name)
+        } else if let name = OrganisationRules.organisation(ofKey: key) {
+            self = .rules(organisation: name)
+        } else {
+            return nil
         }
     }
 }

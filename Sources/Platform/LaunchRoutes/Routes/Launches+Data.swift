@@ -80,9 +80,10 @@ extension Launches {
         let snapshot = try await snapshot()
         let found: [ListedQueue]
         if let name {
-            found = try await perform(grant(.viewer, on: name, to: call.caller, evenIfDestroyed: true)) {
-                try await $0.queues(of: name, named: queue, group: group)
-            }
+            let grant = try await grant(.viewer, on: name, to: call.caller, evenIfDestroyed: true)
+            // An error quotes only the caller's own words. A mark in their place would confirm a guessed secret.
+            let listed = try await explaining { try await grant.store.queues(of: name, named: queue, group: group) }
+            found = try await perform(grant) { _ in listed }
         } else {
             found = try await explaining { try await store(as: call.caller).queues() }
                 .filter { call.caller.scope.includes(snapshot.owner(of: $0.assembly)) }

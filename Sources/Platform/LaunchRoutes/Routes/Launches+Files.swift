@@ -1,5 +1,6 @@
 import AssemblySources
 import BundleTransfer
+import EtcdClient
 import LaunchModel
 import LaunchRequests
 import LiveView
@@ -58,7 +59,7 @@ extension Launches {
         try await requireNoForeignData(name, for: nil, caller)
         var store = store(as: caller)
         store.expectation = Expectation(name, launch: nil)
-        return Grant(name: name, organisation: "", snapshot: snapshot, store: store)
+        return Grant(name: name, organisation: "", snapshot: snapshot, store: store, isForFreeName: true)
     }
 
     /// Returns the organisation of a launch, in which the caller is an operator.
@@ -87,6 +88,7 @@ extension Launches {
     }
 
     /// A launch finds the volumes and queues that its name has left, so those keep the name for their organisation.
+    /// In a secure cluster its other keys under `/app/` do so too.
     ///
     /// - Parameter organisation: that of the launch; nil for any in which the caller operates.
     func requireNoForeignData(_ name: String, for organisation: String?, _ caller: Caller) async throws {
@@ -95,15 +97,29 @@ extension Launches {
         let mayInherit = owner.map { $0 == (organisation ?? $0) && caller.may(.operator, in: $0) } ?? caller.isAdmin
         guard !mayInherit, Names.complaint(about: name) == nil else { return }
         let volumes = snapshot.data.filter {
-            $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting
+            $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting && $0.state != .foreign
         }
         let queues = try await explaining { try await MessageQueues(client, assembly: name).statuses() }
-        if volumes.isEmpty, queues.isEmpty { return }
+        var left = "volumes or queues"
+        if volumes.isEmpty, queues.isEmpty {
+            guard snapshot.isSecure, try await hasOwnKeys(name) else { return }
+            left = "keys under \(Keys.application(name))"
+        }
         guard let owner else {
-            throw Self.taken(name, " by old volumes or queues; ask an admin to launch it or to delete them, or")
+            throw Self.taken(name, " by old \(left); ask an admin to launch it or to delete them, or")
         }
         guard caller.may(.viewer, in: owner) else { throw Self.taken(name) }
-        throw Self.taken(name, " by volumes or queues of the organisation \(owner); launch it there, delete them, or")
+        throw Self.taken(name, " by \(left) of the organisation \(owner); launch it there, delete them, or")
+    }
+
+    /// Stored secrets do not count, because their records name their organisation.
+    private func hasOwnKeys(_ name: String) async throws -> Bool {
+        var options = GetOptions()
+        options.countOnly = true
+        let prefixes = [Keys.application(name), Keys.application(name) + "secrets/"]
+        let read = Transaction().then(prefixes.map { .get(.prefix($0), options: options) })
+        let counts = try await explaining { try await client.commit(read) }
+        return counts.get(0)?.count != counts.get(1)?.count
     }
 
     private static func taken(_ name: String, _ explanation: String = ";") -> Problem {
@@ -136,8 +152,16 @@ extension Launches {
 
     private func plan(_ call: Call, _ file: NextFile) async throws -> Plan {
         let (loaded, grant) = try await load(file) { try await grantPlan(of: $0, to: call.caller) }
+        var organisation: String?
+        if grant.isForFreeName {
+            // A caller with several organisations need not choose one for a plan.
+            let own = call.caller.roles.filter { $0.value >= .operator }.keys.min()
+            let usual = call.caller.may(.operator, in: Ownership.standard) ? nil : own
+            organisation = file.upload.organisation ?? usual
+            try call.caller.require(.operator, in: organisation ?? Ownership.standard)
+        }
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
-            var plan = try await store.plan(loaded.specification, source: loaded.source)
+            var plan = try await store.plan(loaded.specification, source: loaded.source, organisation: organisation)
             plan.warnings = loaded.warnings + plan.warnings
             return plan
         }
@@ -183,7 +207,7 @@ extension Launches {
             if let grant { return (loaded, grant) }
             return (loaded, try await grantFor(loaded.specification.name))
         } catch {
-            let redaction = grant.map { $0.snapshot.redaction(of: $0.name, and: upload.secrets) } ?? upload.redaction
+            let redaction = grant.map { $0.redaction(in: $0.snapshot, and: upload.secrets) } ?? upload.redaction
             return try await explaining(hiding: redaction) { throw error }
         }
     }

@@ -130,10 +130,8 @@ extension Launches {
         guard let span = Parameters.timeAgo(order.since ?? "1d") else {
             throw Problem.invalid("since", "must be an age such as 1h, or a time in the past")
         }
-        // A viewer could otherwise have `${password}` quoted back in any field of a policy.
-        var specification = viewed.assembly.specification
-        specification.inputs = specification.inputs.mapValues(viewed.redaction.hide)
-        return try await explaining(hiding: viewed.redaction) {
+        let (specification, redaction) = try Self.replayed(viewed, for: call.caller)
+        return try await explaining(hiding: redaction) {
             let trial = try await ReadingThreads.run { [specification, proposed] in
                 try PolicyTrial(
                     specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
@@ -151,12 +149,35 @@ extension Launches {
                     metrics: trial.metrics, lastMilliseconds: span)
             }
             let (replayed, lacks) = try await Replays.run(trial, on: recording)
-            return try viewed.redaction.hide(
+            return try redaction.hide(
                 in: TrialResult(
                     from: replayed.from, until: replayed.until, decisions: replayed.decisions,
                     warnings: warnings + lacks, gaps: recording.gaps))
         }
     }
+
+    /// Returns the specification for a replay, and the redaction for its answer.
+    ///
+    /// The answer quotes the caller's own text, where a mark would confirm a guessed secret. So a viewer's replay runs on
+    /// a specification without secrets, and its answer stays as it is.
+    private static func replayed(_ viewed: AssemblySnapshot, for caller: Caller) throws -> (
+        AssemblySpecification, Redaction
+    ) {
+        let organisation = viewed.assembly.organisation ?? Ownership.standard
+        var specification = viewed.assembly.specification
+        if caller.may(.operator, in: organisation) {
+            // `${password}` could otherwise be quoted back in pieces.
+            specification.inputs = specification.inputs.mapValues(viewed.redaction.hide)
+            return (specification, viewed.redaction)
+        }
+        for index in specification.components.indices { specification.components[index].files?.digest = noDigest }
+        specification = try viewed.redaction.hide(in: specification)
+        // A secret in a field such as the image leaves no valid specification.
+        if specification.complaint() != nil { try caller.require(.operator, in: organisation) }
+        return (specification, Redaction([]))
+    }
+
+    private static let noDigest = String(repeating: "0", count: 64)
 
     private static func parse(recording text: String) throws -> Recording {
         guard text.utf8.count(where: { $0 == UInt8(ascii: "\n") }) <= 500_000 else {

@@ -5,8 +5,8 @@ import REST
 
 struct OrganisationsCommand: ParsableCommand {
     static let configuration = command(
-        "organisations", "List, add and remove organisations and their members.",
-        [List.self, Add.self, Remove.self, Members.self, SetMember.self, RemoveMember.self])
+        "organisations", "Manage organisations with their members, permissions and quotas.",
+        [List.self, Add.self, Remove.self, Members.self, SetMember.self, RemoveMember.self, Show.self, Grant.self, Revoke.self, SetQuota.self])
 
     struct List: AccountCommand {
         static let configuration = command("list", "List your organisations.")

@@ -11,12 +11,20 @@ struct PlanCommand: StoreCommand {
     )
 
     @OptionGroup var next: UpdateSource
+    @Option(help: "The organisation, if the assembly is not launched yet (default: \"default\", or else your first one).")
+    var organisation: String?
     @OptionGroup var global: GlobalOptions
+
+    func validate() throws {
+        if let complaint = organisation.flatMap(Names.complaint(about:)) {
+            throw ValidationError("--organisation: \(complaint)")
+        }
+    }
 
     func run(in session: Session) async throws {
         let plan =
             switch try await next.open(in: session) {
-            case .file(let file): try await session.cluster.plan(file)
+            case .file(let file): try await session.cluster.plan(file, organisation: organisation)
             case .inputs(let inputs): try await session.cluster.plan(inputs)
             }
         try session.print(plan) {

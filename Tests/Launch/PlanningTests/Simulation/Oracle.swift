@@ -5,7 +5,7 @@ import LaunchModel
 /// Judges each transaction of an engine by the store before and after it. It shares no code with the planner.
 struct Oracle {
     /// An assignment in the store, with the report on the run that it wants.
-    private struct Seat {
+    struct Seat {
         var node: String
         var token: Int64
         var assignment: Assignment
@@ -49,6 +49,8 @@ struct Oracle {
             !step.deletes.contains(.application(name)) || wanted?.deletesVolumes == true, "nobody wanted /app/ deleted")
         let all = seats(after)
         judgeRoom(all)
+        let hasRules = before.admissions.isEnforced || before.entries[Keys.rules(of: before.organisation(of: name))] != nil
+        if hasRules { judgeRules(of: name, old: seats(before), new: all, before: before) }
         let (old, new) = (seats(before, of: name), all.filter { $0.instance.assembly == name })
         completedJobs.formUnion(old.filter(\.isDone).map(\.instance))
         completedJobs = completedJobs.filter { job in all.contains { $0.instance == job } }
@@ -146,14 +148,17 @@ struct Oracle {
     private mutating func judgeEnd(of seat: Seat, old: [Seat], new: [Seat], _ goal: AssemblySpecification) {
         let own = new.filter { $0.instance == seat.instance }
         let same = own.first { $0.token == seat.token }
-        let isProven = own.allSatisfy { $0.component.command != "lucky" || seat.component.command == "lucky" }
+        let rules: OrganisationRules? = before.value(Keys.rules(of: before.organisation(of: goal.name)))
+        // A quota may leave no capacity for the new run beside the old one.
+        let mayPause = rules?.quota ?? Quota() != Quota() && goal.component(seat.instance.component)?.update?.maxUnavailable != 0
+        let isProven = mayPause || own.allSatisfy { $0.component.command != "lucky" || seat.component.command == "lucky" }
         require(
             isProven || !isGentle || same != nil || seat.component.stopsFirst || seat.component.restart.when != .always,
             "\(seat.instance) is given up for a run that does not stay healthy")
         guard isGentle, same?.serves != true,
             same?.assignment.restart ?? seat.assignment.restart == seat.assignment.restart
         else { return }
-        if same == nil, goal.instances.contains(seat.instance), !seat.component.stopsFirst,
+        if same == nil, !mayPause, goal.instances.contains(seat.instance), !seat.component.stopsFirst,
             seat.component.restart.when == .always
         {
             require(

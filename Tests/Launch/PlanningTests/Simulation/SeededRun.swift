@@ -9,15 +9,19 @@ struct SeededRun {
     private static let names = ["a", "b"]
     private var cluster: SimulatedCluster
     private var dice: Dice
+    /// The cluster is secure. An admin changes permissions and quotas, and a worker forges records.
+    private let hasRules: Bool
 
     /// Returns the first broken rule; nil if the run passes.
-    static func failure(seed: UInt64) -> String? {
-        var run = SeededRun(cluster: SimulatedCluster(seed: seed), dice: Dice(seed: ~seed))
+    static func failure(seed: UInt64, hasRules: Bool = false) -> String? {
+        var run = SeededRun(cluster: SimulatedCluster(seed: seed), dice: Dice(seed: ~seed), hasRules: hasRules)
+        if hasRules { run.cluster.secure() }
         run.cluster.oracle.isGentle = seed % 2 == 1
-        if seed.isMultiple(of: 3) { run.cluster.agents[1].downgrade(&run.cluster.store) }
+        if seed.isMultiple(of: 3), !hasRules { run.cluster.agents[1].downgrade(&run.cluster.store) }
         for _ in 0..<900 where run.cluster.oracle.complaints.isEmpty {
             run.actAsUser()
             run.causeFault()
+            if hasRules { run.actAsAdminAndLiar() }
             run.cluster.tick()
         }
         if run.cluster.oracle.complaints.isEmpty { run.calmDown() }
@@ -50,11 +54,13 @@ struct SeededRun {
 
     private mutating func update(_ name: String) {
         var dice = Dice(seed: dice.next())
+        let hasRules = hasRules
         cluster.revise(name) { content in
             for index in content.components.indices where dice.one(in: 2) {
                 content.components[index].arguments = ["\(dice.next())"]
                 let faults = ["sick", "crash", "absent", content.components[index].isJob == true ? "late" : "lucky"]
                 content.components[index].command = dice.one(in: 4) ? faults[dice.number(0...3)] : "run"
+                if hasRules { content.components[index].user = dice.one(in: 4) ? "root" : nil }
                 if dice.one(in: 3) {
                     content.components[index].requirements.resources.millicores = 100 * Int64(dice.number(0...5))
                 }
@@ -108,6 +114,19 @@ struct SeededRun {
         }
     }
 
+    private mutating func actAsAdminAndLiar() {
+        let (amount, coin) = (Int64(dice.number(2...12)), dice.one(in: 2))
+        switch dice.number(0...299) {
+        case 0...3: cluster.changeRules { $0.quota.instances = amount }
+        case 4, 5: cluster.changeRules { $0.quota.millicores = coin ? nil : 150 * amount }
+        case 6...8: cluster.changeRules { $0.permissions = coin ? [] : [.root] }
+        case 9, 10:
+            let name = Self.names[dice.number(0...1)]
+            cluster.forgeRecords(of: InstanceID(assembly: name, component: coin ? "db" : "alone", index: 0))
+        default: break
+        }
+    }
+
     private mutating func causeFault() {
         if dice.one(in: 200) { cluster.elect() }
         guard !cluster.oracle.isGentle else { return }
@@ -127,6 +146,7 @@ struct SeededRun {
     /// Ends the faults, adds capacity for all, fixes the files and starts what has failed.
     private mutating func calmDown() {
         cluster.isCalm = true
+        if hasRules { cluster.changeRules { $0 = OrganisationRules(permissions: [.root]) } }
         cluster.agents.append(SimulatedAgent(name: "n9", millicores: 0))
         for index in cluster.agents.indices { cluster.agents[index].enlarge(&cluster.store) }
         for name in Self.names where wanted(name) == .running { cluster.want(name, .running) }
@@ -167,6 +187,7 @@ struct SeededRun {
         guard let goal = store.goal(name) else {
             let keys = store.entries.keys.filter {
                 $0.split { "/.:".contains($0) }.contains(name[...]) && !$0.hasPrefix(Keys.volumes)
+                    && !$0.hasPrefix(Keys.reports("liar")) && !($0.hasPrefix(Keys.formerAssignments) && $0.contains(".db."))
             }
             let directories = cluster.agents.flatMap(\.directories).filter { $0.instance.assembly == name }
             return require(keys.isEmpty && runs.isEmpty && directories.isEmpty, "has left \(keys) \(directories)")

@@ -14,6 +14,8 @@ struct SimulatedStore {
 
     private(set) var entries: [String: Entry] = [:]
     private(set) var revision: Int64 = 1
+    /// An engine reads them when it is elected.
+    var admissions = Admissions()
     /// The keys of the assignments, parsed.
     private(set) var assigned: [String: (node: String, instance: InstanceID)] = [:]
     private(set) var history: [(revision: Int64, key: String, change: ClusterView.Change)] = []
@@ -101,6 +103,7 @@ struct SimulatedStore {
     /// Everything at this moment.
     func readAll() -> ClusterView {
         var view = ClusterView()
+        view.admissions = admissions
         for (key, entry) in entries {
             view.apply(key, .put(entry.value, createRevision: entry.createRevision), at: entry.modRevision)
         }

@@ -1,9 +1,12 @@
-// Organisations and their members.
+// Organisations with their members, quotas and permissions.
 
-import { change, download, getList, path } from "../base/api.js";
+import { assemblyLink } from "../base/address.js";
+import { change, download, get, getList, path } from "../base/api.js";
+import { h } from "../base/draw.js";
 import { assemblies } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { isAdmin, may, roles } from "../base/session.js";
+import { bytes, figure } from "../base/words.js";
 import { ask, confirmLoss, report } from "../parts/dialog.js";
 import { button, checkbox, choice, field, rowButton } from "../parts/forms.js";
 import { aside, head, link, loaded, section, table } from "../parts/layout.js";
@@ -47,10 +50,94 @@ function askMember(organisation, member) {
   });
 }
 
+/** The permissions with a fixed name, and what each allows. */
+const permissions = {
+  root: "run processes as root or any other user",
+  "node-files": "take secrets from the files of a node",
+  "outside-keys": "take secrets from keys outside the assembly",
+  "container-engine": "run containers as any user, with the engine's capabilities",
+  metadata: "reach the cloud's metadata addresses",
+};
+
+/** @param {string} organisation */
+function askGrant(organisation) {
+  ask({
+    title: `Grant ${organisation} a permission`,
+    body: () => [
+      field("Permission", "permission", { required: true, list: "permissions" }, "Choose one, or write user:NAME for a single user."),
+      h("datalist", { id: "permissions" }, Object.entries(permissions).map(([value, text]) => h("option", { key: value, value }, text))),
+      h("p", {}, "Most permissions let its operators take over the nodes that run their components."),
+    ],
+    verb: "Grant",
+    submit: ({ permission }) => change("POST", path`organisations/${organisation}/grant`, { permissions: [permission.trim()] }),
+  });
+}
+
+/** @param {OrganisationStatus} status */
+function askQuota({ name, quota: { millicores, memoryBytes, instances } }) {
+  // The rounded form of the table would change the quota when it is sent back.
+  const memory = memoryBytes && memoryBytes % 2 ** 20 === 0 ? `${memoryBytes / 2 ** 20}MiB` : memoryBytes;
+  ask({
+    title: `The quota of ${name}`,
+    body: () => [
+      field("Cores", "cores", { value: `${millicores === undefined ? "" : millicores / 1000}` }, "Such as 8 or 0.5."),
+      field("Memory", "memory", { value: `${memory ?? ""}` }, "Such as 16GiB."),
+      field("Instances", "instances", { value: `${instances ?? ""}`, inputmode: "numeric" }),
+      h("p", {}, "An empty field sets no limit. A lower quota stops nothing."),
+    ],
+    verb: "Save",
+    submit: values => change("POST", path`organisations/${name}/set-quota`,
+      Object.fromEntries(Object.entries(values).map(([key, text]) => [key, text.trim() || "none"]))),
+  });
+}
+
+/** @param {OrganisationStatus} status */
+function quotaSection(status) {
+  const cores = (/** @type {number} */ millicores) => figure(millicores / 1000);
+  /** @type {[string, keyof Usage, (amount: number) => string][]} */
+  const amounts = [["Cores", "millicores", cores], ["Memory", "memoryBytes", bytes], ["Instances", "instances", figure]];
+  return section("Quota", [
+    table(amounts, ([title]) => title, {
+      Resource: ([title]) => title,
+      "In use.number": ([, key, write]) => write(status.usage[key]),
+      "Quota.number": ([, key, write]) => {
+        const limit = status.quota[key];
+        return limit === undefined ? "none" : write(limit);
+      },
+    }),
+    table(status.assemblies, share => share.assembly, {
+      Assembly: ({ assembly, lacks }) => [
+        link(assemblyLink(assembly), assembly),
+        status.needsPermissions && lacks.length > 0 && aside(`Gets no new run without ${lacks.join(", ")}.`),
+      ],
+      "Cores.number": ({ usage }) => cores(usage.millicores),
+      "Memory.number": ({ usage }) => bytes(usage.memoryBytes),
+      "Instances.number": ({ usage }) => figure(usage.instances),
+    }),
+  ], isAdmin() && button("Set quota…", () => askQuota(status), { class: "slim" }));
+}
+
+/** @param {OrganisationStatus} status */
+function permissionSection({ name, permissions: granted, needsPermissions }) {
+  const revoke = (/** @type {string} */ permission) => confirmLoss("Revoke", permission,
+    "Runs that need it go on until they end, and do not start again.",
+    () => change("POST", path`organisations/${name}/revoke`, { permissions: [permission] }));
+  return section("Permissions", [
+    !needsPermissions && aside("This cluster is open, so its components need no permissions."),
+    table(granted, permission => permission, {
+      Permission: permission => permission,
+      "Its components may": permission => /** @type {Values} */ (permissions)[permission] ?? "run processes as this user",
+      ".actions": isAdmin() && (permission => rowButton("Revoke…", permission, () => revoke(permission))),
+    }, "None are granted."),
+  ], isAdmin() && button("Grant…", () => askGrant(name), { class: "slim" }));
+}
+
 /** @param {Visit} visit @returns {Draw} */
 export function organisationView({ signal, name }) {
   /** @type {Loaded<List<Member>>} */
   const members = new Resource(signal, () => getList(path`organisations/${name}/members`));
+  /** @type {Loaded<OrganisationStatus>} */
+  const status = new Resource(signal, () => get(path`organisations/${name}`), 5);
   const remove = () => confirmLoss("Delete", name, "Its members lose their roles. It must be empty.", async () => {
     await change("DELETE", path`organisations/${name}`);
     location.hash = "#/people";
@@ -69,5 +156,6 @@ export function organisationView({ signal, name }) {
           () => change("DELETE", path`organisations/${name}/members/${member.email}`))),
       ]),
     }, "No members yet.")),
+    loaded(status, "the quota and the permissions", value => [quotaSection(value), permissionSection(value)]),
   ];
 }

@@ -1,0 +1,65 @@
+import AdmissionReader
+import EtcdClient
+import LaunchModel
+import Planning
+
+/// Checks the records that the workers of a secure cluster write, as the engine does.
+extension Inventory {
+    /// Returns the inventory without the claims of workers to labels or instances that they were not given.
+    ///
+    /// Such a volume or directory stays listed as foreign, because after a restore of the store it may hold real data.
+    ///
+    /// - Parameter tokens: those of the assignments, if the inventory lacks them.
+    package func checked(by admissions: Admissions, tokens: [Slot: Int64] = [:]) -> Inventory {
+        var checked = self
+        checked.admissions = admissions
+        guard admissions.isEnforced else { return checked }
+        func counts(_ key: String, about instance: InstanceID, on node: String) -> Bool {
+            let slot = Slot(instance: instance, node: node)
+            let token = tokens[slot] ?? assignments[slot]?.createRevision ?? formerAssignments[slot]?.token
+            return admissions.tokenLimit(on: node, created: createRevisions[key] ?? .max, assigned: token) != nil
+        }
+        for (name, stored) in nodes { checked.nodes[name]?.value = admissions.checked(stored.value, of: name) }
+        checked.reports = reports.filter { slot, _ in
+            counts(Keys.report(slot.node, slot.instance), about: slot.instance, on: slot.node)
+        }
+        for (node, records) in volumes {
+            for id in records.keys where !counts(Keys.volume(node, id), about: id.instance, on: node) {
+                checked.foreignKeys.insert(Keys.volume(node, id))
+            }
+        }
+        for (node, directories) in kept {
+            for id in directories.keys where !counts(Keys.kept(node, id), about: id.instance, on: node) {
+                checked.foreignKeys.insert(Keys.kept(node, id))
+                // Nobody reads the logs of a directory without this time.
+                checked.kept[node]?[id]?.until = nil
+            }
+        }
+        return checked
+    }
+}
+
+extension LaunchStore {
+    /// Checks an inventory that has records of nodes or rules. An open cluster costs one small read for it.
+    func checked(_ inventory: Inventory, readFrom ranges: [KeyRange]) async throws -> Inventory {
+        let prefixes = [Keys.nodes, Keys.reports, Keys.volumes, Keys.kept, Keys.organisations]
+        guard ranges.contains(where: { range in prefixes.contains { range.key.starts(with: $0.utf8) } }) else {
+            return inventory
+        }
+        let admissions = try await client.admissions()
+        guard admissions.isEnforced, !inventory.createRevisions.isEmpty else { return inventory.checked(by: admissions) }
+        // An assignment is replaced by its note in one transaction, so this later read has one of the two.
+        var keysOnly = GetOptions()
+        keysOnly.keysOnly = true
+        let read = try await client.commit(
+            Transaction().then(.get(.prefix(Keys.agents), options: keysOnly), .get(.prefix(Keys.formerAssignments))))
+        var tokens: [Slot: Int64] = [:]
+        for kv in read.get(0)?.kvs ?? [] {
+            guard case .assignment(let node, let instance) = ParsedKey(key: kv.key) else { continue }
+            tokens[Slot(instance: instance, node: node)] = kv.createRevision
+        }
+        var inventory = inventory
+        inventory.add(read.get(1)?.kvs ?? [])
+        return inventory.checked(by: admissions, tokens: tokens)
+    }
+}

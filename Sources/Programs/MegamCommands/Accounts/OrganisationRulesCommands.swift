@@ -1,0 +1,95 @@
+import ArgumentParser
+import LaunchModel
+import Operations
+
+/// The commands for permissions and quotas. These are in the store, so the commands also work without a gateway.
+extension OrganisationsCommand {
+    private static let permissionHelp: ArgumentHelp =
+        "root, user:NAME, node-files, outside-keys, container-engine or metadata."
+
+    struct Show: StoreCommand {
+        static let configuration = command("show", "Show an organisation's permissions, quota and usage.")
+
+        @Argument(help: "The organisation.") var organisation = Ownership.standard
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            let status = try await session.cluster.organisation(organisation)
+            try session.print(status) { status.permissionLine + "\n\n" + status.table.text(within: session.console.width) }
+        }
+    }
+
+    struct Grant: StoreCommand {
+        static let configuration = command("grant", "Grant permissions, which components need in a secure cluster.")
+
+        @Argument(help: "The organisation.") var organisation: String
+        @Argument(help: permissionHelp) var permissions: [String]
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            let status = try await session.cluster.grant(permissions, to: organisation)
+            session.report(status, status.permissionLine)
+        }
+    }
+
+    struct Revoke: StoreCommand {
+        static let configuration = command("revoke", "Revoke permissions. Runs that need one do not start again.")
+
+        @Argument(help: "The organisation.") var organisation: String
+        @Argument(help: permissionHelp) var permissions: [String]
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            let status = try await session.cluster.revoke(permissions, from: organisation)
+            session.report(status, status.permissionLine)
+            guard status.needsPermissions else { return }
+            session.warn(
+                status.assemblies.filter { !$0.lacks.isEmpty }.map {
+                    "\($0.assembly) needs \($0.lacks.joined(separator: ", ")): its present runs go on, and no new one "
+                        + "starts; megam stop \($0.assembly) ends them"
+                })
+        }
+    }
+
+    struct SetQuota: StoreCommand {
+        static let configuration = command("set-quota", "Limit what an organisation's instances may reserve together.")
+
+        @Argument(help: "The organisation.") var organisation: String
+        @Option(help: "Such as 8 or 0.5; none removes the limit.") var cores: String?
+        @Option(help: "Such as 16GiB; none removes the limit.") var memory: String?
+        @Option(help: "A number; none removes the limit.") var instances: String?
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            let change = QuotaChange(cores: cores, memory: memory, instances: instances)
+            let status = try await session.cluster.setQuota(of: organisation, to: change)
+            session.tell { try session.print(status) { status.table.text(within: session.console.width) } }
+            if status.quota.refusal(of: status.usage, beside: Usage(), organisation: organisation) != nil {
+                session.warn(["\(organisation) uses more than its quota; nothing is stopped, but it cannot grow"])
+            }
+        }
+    }
+}
+
+extension OrganisationStatus {
+    fileprivate var permissionLine: String {
+        let list = permissions.isEmpty ? "none" : permissions.joined(separator: ", ")
+        return printable("permissions of \(name): \(list)" + (needsPermissions ? "" : " (an open cluster needs none)"))
+    }
+
+    fileprivate var table: Table {
+        var table = Table("ASSEMBLY", "CORES", "MEMORY", "INSTANCES", "LACKS")
+        func add(_ title: String, _ usage: Usage, lacks: [String] = []) {
+            table.add(
+                title, Words.cores(usage.millicores), Words.bytes(usage.memoryBytes), "\(usage.instances)",
+                lacks.joined(separator: ", "))
+        }
+        for share in assemblies { add(share.assembly, share.usage, lacks: share.lacks) }
+        add("(all)", usage)
+        table.add(
+            "(quota)", quota.millicores.map(Words.cores) ?? "none", quota.memoryBytes.map(Words.bytes) ?? "none",
+            quota.instances.map { "\($0)" } ?? "none", "")
+        if assemblies.allSatisfy(\.lacks.isEmpty) { table.remove(column: "LACKS") }
+        return table
+    }
+}
