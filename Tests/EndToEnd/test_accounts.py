@@ -97,9 +97,11 @@ def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: S
     a, b = starters.map(Gateway.start, [Gateway(site.processes, site.store.endpoints, database) for _ in range(2)])
     wait_for(lambda: "token=" not in a.log_text(), 30, "the link")
     link = re.search(re.escape(a.url) + r"/#/login\?token=(\w+)", a.log_text())[1]
+    wait_for(lambda: "token=" not in b.log_text(), 30, "the other gateway's link")
     assert not is_in(a.url, link)
     answers = together(lambda gateway: log_in(gateway.url, token=link), [a, b] * 3)
     assert sorted(answer.status_code for answer in answers) == [201] + [401] * 5
+    assert log_in(b.url, token=re.search(r"token=(\w+)", b.log_text())[1]).status_code == 401
 
     ada = Client(a.url, next(answer for answer in answers if answer.ok).json()["token"])
     ada.ok("PATCH", "/v2/people/admin@localhost", json={"email": " Ada@Example.org"})
@@ -164,6 +166,31 @@ def test_logins_are_limited_by_email_and_by_the_address_that_a_trusted_proxy_nam
     assert [status(second.url, f"p{n}", f"192.0.2.{n}, 192.0.2.1") for n in (4, 5)] == [401, 429]
     assert status(platform.url, "p6", "192.0.2.1") == 401
     assert [entry["address"] for entry in platform.admin.items("/v2/audit", by="(unknown)")[:2]] == ["127.0.0.1", "192.0.2.1"]
+
+
+def test_logins_from_ipv6_are_limited_by_network_and_more_loosely_by_site(second: Gateway) -> None:
+    def status(address: str) -> int:
+        login = {"email": "six@example.org", "password": "wrong"}
+        return Client(second.url).post("/v2/session", json=login, headers={"X-Forwarded-For": address}).status_code
+
+    assert [status(f"2001:db8:1:0::{host}") for host in range(1, 7)] == [401] * 5 + [429]
+    assert [status(f"2001:db8:1:{network}::1") for network in range(1, 17)] == [401] * 15 + [429]
+    assert status("2001:db8:2::1") == 401
+
+
+def test_the_audit_is_kept_unless_a_retention_is_set(platform: Platform) -> None:
+    def is_kept(name: str) -> bool:
+        return bool(platform.admin.items("/v2/audit", subject=name))
+
+    old, recent = organisation(platform), organisation(platform)
+    sql(platform, f"UPDATE audit SET time = time - {91 * 86_400_000} WHERE subject = '{old}'")
+    platform.add_gateway().kill()
+    assert is_kept(old)
+    shortening = platform.add_gateway("--audit-retention", "90d")
+    wait_for(lambda: is_kept(old), 60, "the old entry to be deleted")
+    shortening.kill()
+    assert is_kept(recent)
+    assert "at least a day" in run(program("megam-gateway"), "--audit-retention", "6m", expect=2)
 
 
 @pytest.mark.parametrize("end", ["logout", "revoke", "disable", "remove"])

@@ -6,20 +6,25 @@ import SQL
 struct Attempt {
     /// A digest, because people sometimes type their password in place of their email.
     private let account: String
-    private let address: String
+    private let network: ClientNetwork
 
     init(email: String, address: String) {
         account = Cryptography.digest(of: email)
-        self.address = address
+        network = ClientNetwork(address)
     }
 
     /// Counts the try, or throws if there were too many. It does not look whether the account exists.
     func admit(in sql: Transaction) throws {
         // A single address reaches its own limit long before it can lock a person out everywhere.
-        let limits: [(Statement, Int64)] = [
+        let address = network.name
+        var limits: [(Statement, Int64)] = [
             ("account = \(account) AND address = \(address)", 5), ("account = \(account)", 50),
             ("address = \(address)", 50),
         ]
+        // A /48 may be one attacker's or a whole provider's, so its limits are looser.
+        if let site = network.sitePrefix.map({ $0 + "%" }) {
+            limits += [("account = \(account) AND address LIKE \(site)", 20), ("address LIKE \(site)", 200)]
+        }
         for (condition, limit) in limits {
             let blocking = try sql.run(
                 """
@@ -33,9 +38,9 @@ struct Attempt {
         try sql.run("INSERT INTO attempts VALUES (\(account), \(address), \(now + 5 * minute))")
     }
 
-    /// Forgets this try and the earlier ones from the same address.
+    /// Forgets this try and the earlier ones from the same network.
     func succeed(in sql: Transaction) throws {
-        try sql.run("DELETE FROM attempts WHERE account = \(account) AND address = \(address)")
+        try sql.run("DELETE FROM attempts WHERE account = \(account) AND address = \(network.name)")
     }
 }
 

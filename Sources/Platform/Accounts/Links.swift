@@ -3,6 +3,9 @@ import LaunchModel
 import REST
 import SQL
 
+/// Marks a link that a gateway has printed at its start. A link has no other use for the column of a key's name.
+private let firstRunMark = "first run"
+
 extension Accounts {
     /// Returns a link that logs in once within a day. Without an email it is for the oldest admin.
     public func loginLink(email: String?, baseURL: String) async throws -> String {
@@ -14,13 +17,16 @@ extension Accounts {
         }
     }
 
-    /// Waits for the database, and returns a link if nobody has ever logged in.
+    /// Waits for the database, and returns a link if nobody has ever logged in. The first login ends all such links.
     public func firstLink(baseURL: String) async -> String? {
         while !Task.isCancelled {
             do {
                 return try await database.write { sql in
                     if try sql.finds("SELECT 1 FROM people WHERE last_login_at IS NOT NULL LIMIT 1") { return nil }
-                    return try sql.invite(sql.oldestAdmin(), days: 1, baseURL: baseURL).link
+                    let invitation = try sql.invite(sql.oldestAdmin(), days: 1, baseURL: baseURL)
+                    let digest = Cryptography.digest(of: invitation.token)
+                    try sql.run("UPDATE credentials SET key_name = \(firstRunMark) WHERE digest = \(digest)")
+                    return invitation.link
                 }
             } catch {
                 try? await Task.sleep(for: .seconds(1))
@@ -58,6 +64,11 @@ extension Transaction {
                 cause: .init(.credentialEnded))
         }
         return try row.integer("person")
+    }
+
+    /// Each start of each gateway has printed a link into a log, where it must not stay valid.
+    func endFirstRunLinks() throws {
+        try run("DELETE FROM credentials WHERE kind = 'link' AND key_name = \(firstRunMark)")
     }
 
     fileprivate func oldestAdmin() throws -> Int64 {

@@ -3,7 +3,6 @@ import LaunchModel
 import REST
 import SQL
 
-/// The request to log in: a link's token, or an email with its password.
 private let sessionLife = 14 * day
 
 extension Accounts {
@@ -104,6 +103,7 @@ extension Transaction {
             // A link is the way back for a person who has forgotten their password.
             try run("UPDATE credentials SET may_reset_until = \(now + 60 * minute) WHERE digest = \(session.digest)")
         }
+        try endFirstRunLinks()
         try run("UPDATE people SET last_login_at = \(now) WHERE id = \(id)")
         return NewSession(token: session.token, person: try person(id), expiresAt: Timestamp(milliseconds: end))
     }

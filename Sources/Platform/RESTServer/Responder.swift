@@ -29,7 +29,7 @@ final class Responder: Sendable {
         let start = ContinuousClock.now
         let head = head(of: request, on: channel)
         let writer = ReplyWriter(channel: channel, stallTimeout: TimeAmount(configuration.idleTimeout))
-        let body = BodyReader(request, writer: writer)
+        let body = BodyReader(request, from: head.peer, writer: writer)
         let (reply, route) = await answer(head, body, on: channel)
         metrics.count(route, status: reply.status, duration: .now - start)
         logger.debug(
@@ -72,7 +72,7 @@ final class Responder: Sendable {
             return (ClusterPort.refusal, nil)
         }
         if let reply = browsers.intercept(head) { return (reply, nil) }
-        return await table.answer(head, readBody: body.read) { [logger] error in
+        return await table.answer(head, readBody: body.read, identify: body.identify) { [logger] error in
             logger.error("failed to answer \(head.method) \(head.path)", metadata: ["error": "\(error)"])
         }
     }

@@ -41,6 +41,9 @@ struct Flags: ParsableArguments {
     @Option(help: .init("Closes a connection that neither asks nor reads. (default: 75s)", valueName: "duration"))
     var idleTimeout: String?
 
+    @Option(help: .init("Deletes older entries of the audit, such as 90d. (default: keeps all)", valueName: "age"))
+    var auditRetention: String?
+
     @Option(help: .init("Serves the page's files from here instead of the built-in ones.", valueName: "directory"))
     var pageDir: String?
 

@@ -35,6 +35,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
 
     // People and their credentials.
     let accounts = try await settings.openAccounts(logger)
+    if let age = settings.auditRetentionMilliseconds { parts.tasks.append { await accounts.expireAudit(after: age) } }
     parts.add(accounts)
 
     // Assemblies and nodes.

@@ -9,6 +9,7 @@ import Logging
 import REST
 import RESTServer
 import StoreFlags
+import TimeText
 
 /// The checked values of the flags, of their variables in the environment, or the defaults.
 struct Settings: Sendable {
@@ -19,6 +20,8 @@ struct Settings: Sendable {
     /// The hosts of `--cluster-certificate`; empty without it.
     let certifiedHosts: [String]
     let database: String
+    /// nil to keep the whole audit.
+    let auditRetentionMilliseconds: Int64?
     let pageDirectory: String?
     let logLevel: Logger.Level
     /// Empty if none are named.
@@ -50,6 +53,9 @@ struct Settings: Sendable {
         endpoints = try Given("endpoints", flags.endpoints).list("HOST:PORT") { try? EtcdEndpoint($0) }
         store = flags.store
         database = Given("database", flags.database).text ?? Self.defaultDatabase
+        // The lower limit keeps 6m, meant as months, from deleting the audit.
+        auditRetentionMilliseconds = try Given("audit-retention", flags.auditRetention)
+            .value("an age of at least a day, such as 90d") { TimeText.age($0).flatMap { $0 >= 86_400_000 ? $0 : nil } }
         pageDirectory = Given("page-dir", flags.pageDir).text
         let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]
         logLevel = try Given("log-level", flags.logLevel).value(or: "info", "debug, info, warn or error") { levels[$0] }

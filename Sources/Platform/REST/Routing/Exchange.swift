@@ -7,18 +7,20 @@ struct Exchange {
     private let head: CallHead
     private let captures: [PathPattern.Capture]
     private let body: LazyBody
+    private let identify: @Sendable (Caller) -> Void
     private let report: @Sendable (any Error) -> Void
     private var audit: AuditedCall
     private var takenUpload: (id: String, caller: Caller)?
 
     init(
         _ table: RouteTable, _ route: Route, _ head: CallHead, captures: [PathPattern.Capture],
-        readBody: @escaping RouteTable.ReadBody, report: @escaping @Sendable (any Error) -> Void
+        readBody: @escaping RouteTable.ReadBody, identify: @escaping @Sendable (Caller) -> Void, report: @escaping @Sendable (any Error) -> Void
     ) {
         self.table = table
         self.route = route
         self.head = head
         self.captures = captures
+        self.identify = identify
         self.report = report
         body = LazyBody { try await readBody(route.maxBodyBytes) }
         let names = captures.compactMap { try? Arguments.decode($0.value, field: $0.name) }
@@ -53,6 +55,7 @@ struct Exchange {
             guard let authenticator = table.authenticator else { throw Problem.unauthorized("nobody can log in here") }
             caller = try await authenticator.authenticate(head) { [body] in try await body.bytes() }
             (audit.who, audit.credential) = (caller.email, caller.credential)
+            identify(caller)
             try caller.require(route.access)
         }
         let arguments = try Arguments(
