@@ -344,7 +344,8 @@ addWing(
             name: "Operations",
             dependencies: [
                 "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
-                "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry", "StoredSecrets",
+                "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry",
+                "StoredSecrets",
                 "Trust", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),

@@ -6,7 +6,8 @@ import Testing
 extension SimulatedCluster {
     fileprivate func cause(_ kind: Cause.Kind, of name: String = "a") -> Cause? {
         let record = state(name)
-        return ([record?.cause].compactMap(\.self) + (record?.blockers ?? [:]).values).compactMap { $0.first(kind) }.first
+        return ([record?.cause].compactMap(\.self) + (record?.blockers ?? [:]).values).compactMap { $0.first(kind) }
+            .first
     }
 
     fileprivate mutating func settle() {
@@ -40,7 +41,8 @@ extension SimulatedCluster {
 
     @Test func aPolicyScalesUpToTheQuotaAndALowerOneStopsNothing() {
         let rule = ScaleRule(metric: "cpu", target: 1, minimum: 1, maximum: 4)
-        var cluster = SimulatedCluster.calm([part("web")], policies: [Policy(name: "p", components: ["web"], scale: rule)])
+        var cluster = SimulatedCluster.calm(
+            [part("web")], policies: [Policy(name: "p", components: ["web"], scale: rule)])
         cluster.changeRules { $0.quota.instances = 3 }
         cluster.steer("a") { $0.counts["web"] = 4 }
         cluster.settle()
@@ -138,7 +140,8 @@ extension SimulatedCluster {
 
         cluster.changeRules { $0.permissions = [] }
         cluster.settle()
-        #expect(cluster.runs("a").count == 1 && permissions(cluster) == [[]] && cluster.cause(.permissionRevoked) != nil)
+        #expect(
+            cluster.runs("a").count == 1 && permissions(cluster) == [[]] && cluster.cause(.permissionRevoked) != nil)
         for state in [Wanted.State.stopped, .running] {
             cluster.want("a", state)
             cluster.settle()

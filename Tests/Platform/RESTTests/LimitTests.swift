@@ -12,7 +12,8 @@ struct LimitTests {
 
     @Test func theNetworksOfASiteShareAPrefix() throws {
         let prefix = try #require(ClientNetwork("2001:db8:1:2::1").sitePrefix)
-        #expect(["2001:db8:1:ffff::", "2001:db8:10::"].map { ClientNetwork($0).name.hasPrefix(prefix) } == [true, false])
+        #expect(
+            ["2001:db8:1:ffff::", "2001:db8:10::"].map { ClientNetwork($0).name.hasPrefix(prefix) } == [true, false])
         #expect(ClientNetwork("192.0.2.1").sitePrefix == nil)
     }
 

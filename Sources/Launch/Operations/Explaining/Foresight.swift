@@ -4,11 +4,15 @@ import LaunchModel
 extension LaunchStore {
     /// Returns warnings for a plan about preflights that will fail or will not take place, as far as the store shows it.
     /// The plan's steps show a fixed port that another instance holds, and the pinning warns of images.
-    func preflightWarnings(about file: AssemblySpecification, _ steps: [Plan.Step], in cluster: Inventory, organisation: String) async throws
+    func preflightWarnings(
+        about file: AssemblySpecification, _ steps: [Plan.Step], in cluster: Inventory, organisation: String
+    ) async throws
         -> [String]
     {
         // A plan must not show which keys exist beyond an organisation's reach.
-        let seesAll = !cluster.admissions.isEnforced || cluster.rules[organisation]?.value.permissions.allows(.outsideKeys) == true
+        let seesAll =
+            !cluster.admissions.isEnforced
+            || cluster.rules[organisation]?.value.permissions.allows(.outsideKeys) == true
         var warnings = try await missingSecrets(of: file, below: seesAll ? "" : Keys.application(file.name))
         let stopping = steps.filter { $0.action == .replaceInPlace || $0.action == .move }.compactMap(\.to)
         let old = Set(stopping).filter { cluster.nodes[$0]?.value.has(Capability.preflights) == false }.sorted()
@@ -22,7 +26,9 @@ extension LaunchStore {
 
     private func missingSecrets(of file: AssemblySpecification, below prefix: String) async throws -> [String] {
         let secrets = file.components.flatMap { component in
-            (component.secrets ?? []).filter { $0.source == .key && $0.location.utf8.starts(with: prefix.utf8) }.map { (component: component.name, secret: $0) }
+            (component.secrets ?? []).filter { $0.source == .key && $0.location.utf8.starts(with: prefix.utf8) }.map {
+                (component: component.name, secret: $0)
+            }
         }
         var keysOnly = GetOptions()
         keysOnly.keysOnly = true

@@ -4,7 +4,9 @@ import Planning
 
 extension Inventory {
     /// The ranges that a ``DryRun`` needs, besides those of the assemblies that it plans for.
-    static let clusterRanges: [KeyRange] = [Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains, Keys.organisations].map {
+    static let clusterRanges: [KeyRange] = [
+        Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains, Keys.organisations,
+    ].map {
         .prefix($0)
     }
 

@@ -49,7 +49,9 @@ extension LaunchStore {
     /// Foresees a launch or an update. It writes nothing.
     ///
     /// - Parameter organisation: that of a launch; nil for `default`.
-    public func plan(_ file: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil) async throws -> Plan {
+    public func plan(
+        _ file: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil
+    ) async throws -> Plan {
         try file.requireSound()
         let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges)
         var plan = Plan(name: file.name)
@@ -80,7 +82,8 @@ extension LaunchStore {
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed, organisation: owner)
         plan.instances = forecast.fates.map { Plan.Step($0, as: goal.component($0.instance.component), dryRun) }
-        plan.warnings += try await preflightWarnings(about: goal, plan.instances, in: inventory, organisation: owner ?? Ownership.standard)
+        plan.warnings += try await preflightWarnings(
+            about: goal, plan.instances, in: inventory, organisation: owner ?? Ownership.standard)
         if forecast.isApproximate {
             plan.warnings.append("the plan replaces several instances at once, so the engine may choose other nodes")
         }

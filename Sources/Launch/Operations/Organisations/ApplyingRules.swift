@@ -54,7 +54,8 @@ extension Quota {
             var usage = Usage()
             for component in specification?.components ?? [] {
                 for index in 0..<min(max(0, component.count), AssemblySpecification.maximumInstances) {
-                    let held = dryRun.holdings(of: InstanceID(assembly: goal.name, component: component.name, index: index))
+                    let held = dryRun.holdings(
+                        of: InstanceID(assembly: goal.name, component: component.name, index: index))
                     if held.contains(where: { $0.isCompleted && $0.component.runsLike(component) }) { continue }
                     usage += Usage(ofInstance: component.requirements.resources)
                 }
@@ -66,7 +67,8 @@ extension Quota {
         let growth = wanted.beyond(usage(of: before))
         // An assembly that waits for quota may be made smaller, even if it still does not fit.
         let grown = Quota(
-            millicores: growth.millicores > 0 ? millicores : nil, memoryBytes: growth.memoryBytes > 0 ? memoryBytes : nil,
+            millicores: growth.millicores > 0 ? millicores : nil,
+            memoryBytes: growth.memoryBytes > 0 ? memoryBytes : nil,
             instances: growth.instances > 0 ? instances : nil)
         var cause = grown.refusal(
             of: wanted.beyond(shares[goal.name] ?? Usage()), beside: shares.values.reduce(Usage(), +),

@@ -37,7 +37,8 @@ public struct QuotaChange: Codable, Sendable {
             throw OperationError(.invalid, "\(field): \(error), or none", cause: .init(.invalid, .field, field))
         }
         guard limit >= 0 else {
-            throw OperationError(.invalid, "\(field): must be 0 or more, or none", cause: .init(.invalid, .field, field))
+            throw OperationError(
+                .invalid, "\(field): must be 0 or more, or none", cause: .init(.invalid, .field, field))
         }
         return limit
     }

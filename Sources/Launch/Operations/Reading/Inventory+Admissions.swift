@@ -47,7 +47,9 @@ extension LaunchStore {
             return inventory
         }
         let admissions = try await client.admissions()
-        guard admissions.isEnforced, !inventory.createRevisions.isEmpty else { return inventory.checked(by: admissions) }
+        guard admissions.isEnforced, !inventory.createRevisions.isEmpty else {
+            return inventory.checked(by: admissions)
+        }
         // An assignment is replaced by its note in one transaction, so this later read has one of the two.
         var keysOnly = GetOptions()
         keysOnly.keysOnly = true

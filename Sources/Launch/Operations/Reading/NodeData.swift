@@ -51,7 +51,9 @@ extension Inventory {
         kept.sorted { $0.key < $1.key }.flatMap { node, directories in
             directories.sorted { $0.key < $1.key }.map { id, directory in
                 let orders = deletions[node] ?? []
-                let isForeign = (directory.cluster != nil && directory.cluster != cluster?.id) || foreignKeys.contains(Keys.kept(node, id))
+                let isForeign =
+                    (directory.cluster != nil && directory.cluster != cluster?.id)
+                    || foreignKeys.contains(Keys.kept(node, id))
                 let isOrdered =
                     orders.contains(.directory(id)) || (!isForeign && orders.contains(.assembly(id.instance.assembly)))
                 return NodeData(

@@ -78,7 +78,9 @@ struct Allowance {
     /// Returns the allowance as it will be when these instances are gone.
     func without(_ instances: [InstanceID]) -> Allowance {
         var rest = self
-        for instance in instances { rest.used = rest.used.beyond(rest.charges.removeValue(forKey: instance) ?? Usage()) }
+        for instance in instances {
+            rest.used = rest.used.beyond(rest.charges.removeValue(forKey: instance) ?? Usage())
+        }
         return rest
     }
 }

@@ -51,7 +51,10 @@ struct AssemblyPlanning {
 
     var name: String { draft.name }
 
-    init(_ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement, allowance: Allowance, configuration: Planner.Configuration) {
+    init(
+        _ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement, allowance: Allowance,
+        configuration: Planner.Configuration
+    ) {
         self.allowance = allowance
         view = draft.view
         self.draft = draft

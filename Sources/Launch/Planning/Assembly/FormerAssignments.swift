@@ -8,7 +8,8 @@ extension AssemblyView {
             guard case .assignment(let node, let instance) = ParsedKey(key: Array(key.utf8)),
                 let token = assignments[instance]?[node]?.createRevision
             else { return nil }
-            return Step.Put(key: FormerAssignment.ID(instance, on: node).key, value: FormerAssignment(token: token).json)
+            return Step.Put(
+                key: FormerAssignment.ID(instance, on: node).key, value: FormerAssignment(token: token).json)
         }
     }
 

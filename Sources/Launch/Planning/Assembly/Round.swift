@@ -32,7 +32,8 @@ struct Round {
             outcome = refused
         } else if let specification = view.specification?.value, let wanted = view.wanted?.value {
             var planning = AssemblyPlanning(
-                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement, allowance: allowance,
+                draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement,
+                allowance: allowance,
                 configuration: configuration)
             outcome = planning.plan()
             (draft, goal) = (planning.draft, planning.goal)

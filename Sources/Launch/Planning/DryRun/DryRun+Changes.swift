@@ -25,7 +25,8 @@ extension DryRun {
     /// - Parameters:
     ///   - file: a sound specification. It becomes the next revision unless `isChange` is false.
     ///   - organisation: that of a launch; nil for `default`.
-    package func forecast(_ file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> Forecast {
+    package func forecast(_ file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> Forecast
+    {
         let (name, revision) = (file.name, view.revision + 1)
         let old = view.assemblies[name]
         var start = view

@@ -62,7 +62,8 @@ package struct DryRun: Sendable {
         }
         let goal = Goal(specification, assembly.wanted?.value ?? Wanted(.running), assembly)
         var planning = AssemblyPlanning(
-            draft, goal: goal, nodes: nodes, placement: placement, allowance: Allowance(of: name, in: view, ledger: ledger), configuration: Self.configuration)
+            draft, goal: goal, nodes: nodes, placement: placement,
+            allowance: Allowance(of: name, in: view, ledger: ledger), configuration: Self.configuration)
         _ = planning.plan()
         let progress = planning.progress
         return Findings(

@@ -14,7 +14,8 @@ struct Exchange {
 
     init(
         _ table: RouteTable, _ route: Route, _ head: CallHead, captures: [PathPattern.Capture],
-        readBody: @escaping RouteTable.ReadBody, identify: @escaping @Sendable (Caller) -> Void, report: @escaping @Sendable (any Error) -> Void
+        readBody: @escaping RouteTable.ReadBody, identify: @escaping @Sendable (Caller) -> Void,
+        report: @escaping @Sendable (any Error) -> Void
     ) {
         self.table = table
         self.route = route

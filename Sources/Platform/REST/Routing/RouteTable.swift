@@ -56,7 +56,8 @@ public struct RouteTable: Sendable {
     ///   - identify: gets the caller as soon as they are known. A signed body is read before that.
     ///   - report: gets the errors that are answered with 500.
     public func answer(
-        _ head: CallHead, readBody: @escaping ReadBody, identify: @escaping @Sendable (Caller) -> Void = { _ in }, report: @escaping @Sendable (any Error) -> Void
+        _ head: CallHead, readBody: @escaping ReadBody, identify: @escaping @Sendable (Caller) -> Void = { _ in },
+        report: @escaping @Sendable (any Error) -> Void
     ) async -> (reply: Reply, route: Route?) {
         let segments = PathPattern.segments(of: head.path)
         let method = head.onlyReads ? .get : Route.Method(rawValue: head.method)
@@ -67,7 +68,8 @@ public struct RouteTable: Sendable {
             if route.pattern.kinds.last == .rest, route.method != method || !allowed.isEmpty { continue }
             if route.method == method {
                 let run: @Sendable () async -> Reply = {
-                    var exchange = Exchange(self, route, head, captures: captures, readBody: readBody, identify: identify, report: report)
+                    var exchange = Exchange(
+                        self, route, head, captures: captures, readBody: readBody, identify: identify, report: report)
                     return await exchange.run()
                 }
                 // A change is not cancelled half way when its client leaves.

@@ -15,7 +15,9 @@ extension OrganisationsCommand {
 
         func run(in session: Session) async throws {
             let status = try await session.cluster.organisation(organisation)
-            try session.print(status) { status.permissionLine + "\n\n" + status.table.text(within: session.console.width) }
+            try session.print(status) {
+                status.permissionLine + "\n\n" + status.table.text(within: session.console.width)
+            }
         }
     }
 

@@ -6,7 +6,10 @@ import REST
 struct OrganisationsCommand: ParsableCommand {
     static let configuration = command(
         "organisations", "Manage organisations with their members, permissions and quotas.",
-        [List.self, Add.self, Remove.self, Members.self, SetMember.self, RemoveMember.self, Show.self, Grant.self, Revoke.self, SetQuota.self])
+        [
+            List.self, Add.self, Remove.self, Members.self, SetMember.self, RemoveMember.self, Show.self, Grant.self,
+            Revoke.self, SetQuota.self,
+        ])
 
     struct List: AccountCommand {
         static let configuration = command("list", "List your organisations.")

@@ -11,7 +11,8 @@ struct PlanCommand: StoreCommand {
     )
 
     @OptionGroup var next: UpdateSource
-    @Option(help: "The organisation, if the assembly is not launched yet (default: \"default\", or else your first one).")
+    @Option(
+        help: "The organisation, if the assembly is not launched yet (default: \"default\", or else your first one).")
     var organisation: String?
     @OptionGroup var global: GlobalOptions
 

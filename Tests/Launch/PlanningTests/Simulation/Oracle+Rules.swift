@@ -41,13 +41,16 @@ extension SimulatedStore {
 extension SimulatedCluster {
     /// Makes the cluster secure. The first node is a voter, and the others are workers.
     mutating func secure(labels: [String: [String: String]] = [:]) {
-        let workers = ((2...9).map { "n\($0)" } + ["liar"]).map { ($0, Admissions.Role.worker(labels: labels[$0] ?? [:])) }
+        let workers = ((2...9).map { "n\($0)" } + ["liar"]).map {
+            ($0, Admissions.Role.worker(labels: labels[$0] ?? [:]))
+        }
         let roles = Dictionary(uniqueKeysWithValues: workers + [("n1", .voter)])
         store.admissions = Admissions(since: store.revision, isEnforced: true, roles: roles)
         elect()
     }
 
-    mutating func changeRules(of organisation: String = Ownership.standard, _ change: (inout OrganisationRules) -> Void) {
+    mutating func changeRules(of organisation: String = Ownership.standard, _ change: (inout OrganisationRules) -> Void)
+    {
         var rules = store.value(Keys.rules(of: organisation)) ?? OrganisationRules()
         change(&rules)
         store.put(Keys.rules(of: organisation), rules)

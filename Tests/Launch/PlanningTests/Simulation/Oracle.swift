@@ -49,7 +49,8 @@ struct Oracle {
             !step.deletes.contains(.application(name)) || wanted?.deletesVolumes == true, "nobody wanted /app/ deleted")
         let all = seats(after)
         judgeRoom(all)
-        let hasRules = before.admissions.isEnforced || before.entries[Keys.rules(of: before.organisation(of: name))] != nil
+        let hasRules =
+            before.admissions.isEnforced || before.entries[Keys.rules(of: before.organisation(of: name))] != nil
         if hasRules { judgeRules(of: name, old: seats(before), new: all, before: before) }
         let (old, new) = (seats(before, of: name), all.filter { $0.instance.assembly == name })
         completedJobs.formUnion(old.filter(\.isDone).map(\.instance))
@@ -150,8 +151,10 @@ struct Oracle {
         let same = own.first { $0.token == seat.token }
         let rules: OrganisationRules? = before.value(Keys.rules(of: before.organisation(of: goal.name)))
         // A quota may leave no capacity for the new run beside the old one.
-        let mayPause = rules?.quota ?? Quota() != Quota() && goal.component(seat.instance.component)?.update?.maxUnavailable != 0
-        let isProven = mayPause || own.allSatisfy { $0.component.command != "lucky" || seat.component.command == "lucky" }
+        let mayPause =
+            rules?.quota ?? Quota() != Quota() && goal.component(seat.instance.component)?.update?.maxUnavailable != 0
+        let isProven =
+            mayPause || own.allSatisfy { $0.component.command != "lucky" || seat.component.command == "lucky" }
         require(
             isProven || !isGentle || same != nil || seat.component.stopsFirst || seat.component.restart.when != .always,
             "\(seat.instance) is given up for a run that does not stay healthy")

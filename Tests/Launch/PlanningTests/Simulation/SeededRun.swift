@@ -187,7 +187,8 @@ struct SeededRun {
         guard let goal = store.goal(name) else {
             let keys = store.entries.keys.filter {
                 $0.split { "/.:".contains($0) }.contains(name[...]) && !$0.hasPrefix(Keys.volumes)
-                    && !$0.hasPrefix(Keys.reports("liar")) && !($0.hasPrefix(Keys.formerAssignments) && $0.contains(".db."))
+                    && !$0.hasPrefix(Keys.reports("liar"))
+                    && !($0.hasPrefix(Keys.formerAssignments) && $0.contains(".db."))
             }
             let directories = cluster.agents.flatMap(\.directories).filter { $0.instance.assembly == name }
             return require(keys.isEmpty && runs.isEmpty && directories.isEmpty, "has left \(keys) \(directories)")

@@ -99,10 +99,10 @@ function quotaSection(status) {
   return section("Quota", [
     table(amounts, ([title]) => title, {
       Resource: ([title]) => title,
-      "In use.number": ([, key, write]) => write(status.usage[key]),
-      "Quota.number": ([, key, write]) => {
+      "In use.number": ([, key, words]) => words(status.usage[key]),
+      "Quota.number": ([, key, words]) => {
         const limit = status.quota[key];
-        return limit === undefined ? "none" : write(limit);
+        return limit === undefined ? "none" : words(limit);
       },
     }),
     table(status.assemblies, share => share.assembly, {
