@@ -50,7 +50,7 @@ enum CredentialsCommands {
         to name: String, lifetime: TimeInterval, in folder: String, _ client: EtcdClient, _ invocation: Invocation
     ) async throws {
         let role = invocation.flags.string("role")
-        if !role.isEmpty, try await !client.roles().contains(role) {
+        if !role.isEmpty, role != "root", try await !client.roles().contains(role) {
             throw CommandFailure("--role: there is no role \(role); `gulpctl role add \(role)` makes it", .error)
         }
         do { try await client.addUser(name, password: nil) } catch let error as EtcdError
