@@ -5,6 +5,7 @@ import re
 import select
 import socket
 import subprocess
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -118,6 +119,19 @@ def test_uploads_share_a_budget_that_returns_when_they_break_off(platform: Platf
             upload.sendall(bytes(65 << 20))
         assert select.select(uploads, [], [], 60)[0][0].recv(100).split()[1] == b"429"
     wait_for(lambda: not platform.admin.post("/v2/check", json={"text": "#" * 70_000}).ok, 60, "the budget to return")
+
+
+def test_a_stranger_cannot_fill_the_budget_of_uploads(platform: Platform) -> None:
+    platform.admin.ok("POST", "/v2/keys", json={"name": "signing", "signs": True})
+    date = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    headers = [f"X-Megam-HMAC: admin@localhost:{'0' * 64}", f"X-Megam-DATE: {date}", f"Content-Length: {66 << 20}"]
+    with contextlib.ExitStack() as stack:
+        uploads = [stack.enter_context(send_head(platform.gateway, "POST /v2/check", *headers)) for _ in range(4)]
+        for upload in uploads:
+            upload.sendall(bytes(63 << 20))
+        # Together they are below the budget of people, so this refusal is by the strangers' own.
+        assert select.select(uploads, [], [], 60)[0][0].recv(100).split()[1] == b"429"
+        assert platform.admin.post("/v2/check", json={"text": "#" * (5 << 20)}).ok
 
 
 def test_a_body_that_breaks_off_changes_nothing(platform: Platform) -> None:
