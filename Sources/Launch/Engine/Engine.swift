@@ -2,6 +2,7 @@ import EtcdClient
 import LaunchModel
 import Logging
 import Retry
+import Sealing
 import Synchronization
 
 /// # Engine: launches become assignments
@@ -62,6 +63,7 @@ public final class Engine: Sendable {
         // The client then ends the lease, so the engine campaigns again and keeps nothing of the former store.
         options.onStoreReplaced = { [logger] in logger.warning("\($0); reading everything again") }
         configuration.access.apply(to: &options, endpoints: configuration.endpoints)
+        options.sealSecrets()
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
         var backOff = BackOff.reachingStore
         while !Task.isCancelled {
@@ -99,7 +101,7 @@ public final class Engine: Sendable {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask {
                     // Leaving this scope cancels the companion and waits for it.
-                    async let _: Void? = self.companion?(Leading(loop: loop))
+                    async let _: Void? = self.companion?(Leading(loop: loop, client: client))
                     try await loop.run()
                 }
                 group.addTask { throw LeadershipLost("its lease: \(try await keeper.waitUntilLost())") }

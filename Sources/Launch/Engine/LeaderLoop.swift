@@ -4,6 +4,7 @@ import LaunchModel
 import Logging
 import Planning
 import Retry
+import Sealing
 import SecretHiding
 import StoredSecrets
 
@@ -16,6 +17,7 @@ actor LeaderLoop {
     private let counters: CounterBoard
     private let logger: Logger
     private let secrets = LogSecrets()
+    private let storedSecrets = LogSecrets()
     private let start = ContinuousClock.now
 
     private var view = ClusterView()
@@ -40,9 +42,15 @@ actor LeaderLoop {
         self.counters = counters
         self.logger = logger
         maximumCommits = max(1, configuration.maximumCommits)
+        var settings = configuration.planner
+        // Components read their bindings without a key, so these are the one record that a secure cluster cannot seal.
+        settings.outputFilter = { [secrets, storedSecrets] output, assembly in
+            guard client.sealer?.isActive == true else { return output }
+            return storedSecrets.hide(secrets.hide(output, of: assembly), of: assembly)
+        }
         planner = Planner(
             leader: configuration.name, since: .now, claim: String(decoding: leadership.key, as: UTF8.self),
-            configuration: configuration.planner)
+            configuration: settings)
         (signals, wake) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
@@ -126,7 +134,7 @@ actor LeaderLoop {
                 continue
             }
             for kv in page.kvs {
-                secrets.add(key: kv.key, value: kv.value)
+                noteSecrets(in: kv)
                 fresh.apply(kv.keyText, .put(kv.value, createRevision: kv.createRevision), at: kv.modRevision)
             }
             if options.revision == 0 { options.revision = page.header.revision }
@@ -155,12 +163,20 @@ actor LeaderLoop {
         wake.yield()
     }
 
+    private func noteSecrets(in record: KeyValue) {
+        secrets.add(key: record.key, value: record.value)
+        guard let assembly = SecretIndex.assembly(ofKey: record.keyText) else { return }
+        var index = SecretIndex()
+        index.apply(record.value, at: record.keyText)
+        storedSecrets.add(index.values(of: assembly), of: assembly)
+    }
+
     private func applyToView(_ events: [WatchEvent]) {
         counters.change { $0.watchEvents += events.count }
         for event in events {
             let change: ClusterView.Change =
                 event.kind == .delete ? .delete : .put(event.kv.value, createRevision: event.kv.createRevision)
-            secrets.add(key: event.kv.key, value: event.kv.value)
+            noteSecrets(in: event.kv)
             view.apply(event.kv.keyText, change, at: event.kv.modRevision)
         }
         if let last = events.last { view.advance(to: last.kv.modRevision) }

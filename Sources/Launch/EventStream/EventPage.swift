@@ -61,6 +61,7 @@ extension EventPosition {
     init?(of stored: KeyValue) {
         guard case .event(let name, let sequence) = ParsedKey(key: stored.key), Names.complaint(about: name) == nil
         else { return nil }
-        self.init(revision: stored.modRevision, assembly: name, sequence: sequence)
+        // A rotation of the sealing key writes an event again.
+        self.init(revision: stored.createRevision, assembly: name, sequence: sequence)
     }
 }

@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import MessageQueues
+import Sealing
 
 /// # EventStream: the events of one assembly or of all, read from a position
 ///
@@ -84,7 +85,7 @@ public struct EventStream: Sendable {
             case .started: watch.requestProgress()
             case .progress(let revision): page.next = max(page.next, EventPosition(revision: revision))
             case .events(let changes):
-                page.add(changes.map(\.kv), after: position)
+                page.add(changes.map(\.kv).filter { $0.version == 1 }, after: position)
                 page.next = max(page.next, EventPosition(revision: changes.last?.kv.modRevision ?? 0))
             }
             if page.next >= end || page.events.count >= Self.pageEvents { break }
@@ -116,4 +117,11 @@ public struct EventStream: Sendable {
         }
         return page
     }
+}
+
+extension EtcdClientOptions {
+    /// Lets the client read the events of a secure cluster, which are stored sealed. It changes nothing in an open cluster.
+    ///
+    /// The cluster gives a user the key of an assembly's events if the user may read `/megam/assemblies/NAME/events/`.
+    public mutating func openSealedEvents() { sealSecrets() }
 }

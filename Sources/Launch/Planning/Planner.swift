@@ -27,6 +27,8 @@ public struct Planner: Sendable {
         public var stableFor = UpdateRule.defaultStableForMilliseconds
         /// The instances that are replaced at once even if `max-unavailable` allows fewer. Only a dry run sets it.
         var smallestBatch = 0
+        /// Rewrites an output before it is published under `/app/`. Bound components get it unchanged in their variables.
+        package var outputFilter: (@Sendable (_ output: String, _ assembly: String) -> String)?
 
         public init() {}
     }

@@ -5,6 +5,7 @@ import LaunchModel
 import Logging
 import NodeFiles
 import NodeKit
+import Sealing
 import SecretHiding
 
 /// # Agent: the components on one node
@@ -86,6 +87,7 @@ public final class Agent: Sendable {
         // The client then ends the lease, so the agent registers again.
         options.onStoreReplaced = { [logger] in logger.warning("\($0); reading everything again") }
         configuration.access.apply(to: &options, endpoints: configuration.endpoints)
+        options.sealSecrets()
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
         let context = NodeContext(configuration, data: data, client: client, logger: logger)
         let result: Result<Void, any Error>

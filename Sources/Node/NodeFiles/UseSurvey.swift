@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Sealing
 
 /// Finds out which bundles the stored revisions of one cluster name.
 struct UseSurvey {
@@ -26,7 +27,10 @@ struct UseSurvey {
                 default: continue
                 }
                 // A search of the text also finds digests in records that this release cannot decode.
-                let value = try await client.get(.key(key), options: options).first?.value ?? []
+                let record = try await client.get(.key(key), options: options).first
+                // A record that does not open may name any bundle.
+                guard record?.isSealed != true else { return held }
+                let value = record?.value ?? []
                 for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
                     unseen.remove(String(decoding: word, as: UTF8.self))
                 }

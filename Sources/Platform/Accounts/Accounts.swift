@@ -12,10 +12,13 @@ import Refusals
 import SQL
 import Synchronization
 
+import class EtcdClient.EtcdClient
+
 /// The accounts of one gateway.
 public final class Accounts: Sendable {
     let database: Database
     let logger: Logger
+    let sealed: SealedColumns
     let passwords = Passwords()
     let cache = Mutex(GrantCache())
     /// The uses of keys that are not written yet: the time by the digest.
@@ -24,7 +27,10 @@ public final class Accounts: Sendable {
     let outage = Mutex<String?>(nil)
 
     /// Makes the accounts without connecting, so a gateway can start while its database is unreachable.
-    public init(at location: Location, logger: Logger) {
+    ///
+    /// - Parameter store: gives the key for the database's secrets, if its cluster is secure.
+    public init(at location: Location, store: EtcdClient? = nil, logger: Logger) {
+        sealed = SealedColumns(store)
         database = Database(location, migrations: .accounts)
         self.logger = logger
     }

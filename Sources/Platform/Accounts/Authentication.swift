@@ -52,13 +52,18 @@ extension Accounts: Authenticator {
     private func key(
         of signature: Signature, target: String, body: @Sendable () async throws -> [UInt8]
     ) async throws -> String {
-        let keys = try await database.read { sql in
+        let rows = try await database.read { sql in
             try sql.run(
                 """
-                SELECT signing_secret FROM credentials JOIN people ON id = person
+                SELECT key_id, signing_secret FROM credentials JOIN people ON id = person
                 WHERE email = \(signature.email) AND signing_secret IS NOT NULL
                 """
-            ).map { try $0.text("signing_secret") }
+            )
+        }
+        var keys: [String] = []
+        for row in rows {
+            let name = SealedColumns.name(ofSigningKey: try row.text("key_id"))
+            if let key = try await sealed.open(text: row.text("signing_secret"), named: name) { keys.append(key) }
         }
         guard !keys.isEmpty, let key = signature.signer(among: keys, target: target, body: try await body()) else {
             throw Problem.unauthorized(

@@ -35,7 +35,7 @@ extension Accounts {
     public func addToCatalogue(_ files: [NewCatalogueEntry]) async throws -> [CatalogueEntry] {
         var checked: [CheckedEntry] = []
         for file in files {
-            checked.append(try await CheckedEntry(file, in: file.organisation ?? Ownership.standard, by: commandLine))
+            checked.append(try await entry(file, in: file.organisation ?? Ownership.standard, by: commandLine))
         }
         return try await database.write { [checked] sql in
             for new in checked {
@@ -60,10 +60,20 @@ extension Accounts {
         let organisation = try new.organisation ?? usualOrganisation(of: call.caller)
         call.audit(subject: new.name, organisation: organisation)
         try call.caller.require(.operator, in: organisation)
-        let checked = try await CheckedEntry(new, in: organisation, by: call.caller.email)
+        let checked = try await entry(new, in: organisation, by: call.caller.email)
         call.audit(subject: checked.summary.name)
         try await database.write { try $0.store(checked) }
         return checked.summary
+    }
+
+    /// Returns the entry as it is stored.
+    private func entry(_ new: NewCatalogueEntry, in organisation: String, by author: String) async throws
+        -> CheckedEntry
+    {
+        var checked = try await CheckedEntry(new, in: organisation, by: author)
+        let name = SealedColumns.name(ofEntry: checked.summary.name, in: organisation)
+        checked.content = try await sealed.seal(checked.content, named: name)
+        return checked
     }
 
     private func usualOrganisation(of caller: Caller) throws -> String {
@@ -80,7 +90,13 @@ extension Accounts {
         let rows = try await database.read { try $0.run("SELECT * FROM catalogue WHERE \(sql: condition)") }
         guard let row = rows.first else { throw missing }
         var entry = try summary(in: row)
-        let (bytes, main) = (try row.bytes("content"), try row.optionalText("entry"))
+        let main = try row.optionalText("entry")
+        let name = SealedColumns.name(ofEntry: try row.text("name"), in: try row.text("organisation"))
+        guard let bytes = try await sealed.open(row.bytes("content"), named: name) else {
+            throw Problem.conflict(
+                "the file of \(entry.name) is damaged, or is sealed with a key that this cluster lacks; add it again",
+                cause: .init(.unreadable, .catalogueEntry))
+        }
         // A plain tar is often valid UTF-8, but it has NULs.
         if !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) {
             entry.file = Upload(text: text, fileName: entry.fileName, entry: main)

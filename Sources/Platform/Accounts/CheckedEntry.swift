@@ -6,7 +6,8 @@ import REST
 /// A file that has passed the checks of a launch, and so may enter the catalogue.
 struct CheckedEntry {
     let summary: CatalogueEntry
-    let content: [UInt8]
+    /// The file, which is sealed before it is stored.
+    var content: [UInt8]
     /// The file to read within an archive.
     let entry: String?
     let replaces: Bool

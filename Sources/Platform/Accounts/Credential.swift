@@ -14,9 +14,13 @@ struct Credential {
     let token: String
     var digest: String { Cryptography.digest(of: token) }
 
+    static func token(of kind: Kind) -> String { kind.prefix + Cryptography.randomText(bytes: 32) }
+
     /// Creates and stores a credential of a person.
-    init(_ kind: Kind, of person: Int64, until end: Int64?, in sql: Transaction) throws {
-        token = kind.prefix + Cryptography.randomText(bytes: 32)
+    ///
+    /// - Parameter token: nil makes one.
+    init(_ kind: Kind, of person: Int64, until end: Int64?, token: String? = nil, in sql: Transaction) throws {
+        self.token = token ?? Self.token(of: kind)
         try sql.run(
             """
             INSERT INTO credentials (digest, person, kind, created_at, expires_at)

@@ -32,6 +32,10 @@ extension Accounts {
                 "expiresInDays", "give 1 to 3650 days, or leave it out for a key that does not expire")
         }
         call.audit(subject: id, detail: name)
+        let token = Credential.token(of: .key)
+        // Checking an HMAC takes the secret itself, so only keys that must sign are stored in full.
+        let secret =
+            new.signs == true ? try await sealed.seal(text: token, named: SealedColumns.name(ofSigningKey: id)) : nil
         return try await database.write { sql in
             let person = try sql.session(of: call.caller, to: "create keys").integer("person")
             guard try sql.keys(where: "person = \(person)").count < maximumKeys else {
@@ -40,9 +44,7 @@ extension Accounts {
                     cause: .init(.limitReached, .key, limit: Int(maximumKeys)))
             }
             let end = new.expiresInDays.map { now + Int64($0) * day }
-            let credential = try Credential(.key, of: person, until: end, in: sql)
-            // Checking an HMAC takes the secret itself, so only keys that must sign are stored in full.
-            let secret = new.signs == true ? credential.token : nil
+            let credential = try Credential(.key, of: person, until: end, token: token, in: sql)
             try sql.run(
                 """
                 UPDATE credentials SET key_id = \(id), key_name = \(name), signing_secret = \(secret)

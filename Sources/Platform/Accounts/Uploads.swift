@@ -41,6 +41,8 @@ extension Accounts: UploadStore {
         guard (0...budgetBytes).contains(piece.offset), piece.offset.isMultiple(of: unitBytes) else {
             throw Problem.invalid("offset", "must be a multiple of \(unitBytes), from 0 to \(budgetBytes)")
         }
+        let name = SealedColumns.name(ofPiece: piece.offset, upload: id, by: who)
+        let stored = try await sealed.seal(Array(piece.data), named: name)
         try await database.write { sql in
             if piece.offset == 0 {
                 try sql.run(
@@ -58,7 +60,7 @@ extension Accounts: UploadStore {
             let held = try sql.integer(
                 "SELECT CAST(COALESCE(SUM(bytes + \(unitBytes)), 0) AS BIGINT) FROM uploads WHERE expires_at > \(now)")
             guard held + size <= budgetBytes else { throw Problem.tooMany("uploads are in progress", seconds: 60) }
-            try sql.run("INSERT INTO upload_pieces VALUES (\(number), \(bytes), \(Array(piece.data)))")
+            try sql.run("INSERT INTO upload_pieces VALUES (\(number), \(bytes), \(stored))")
             try sql.run(
                 "UPDATE uploads SET bytes = \(bytes + size), expires_at = \(now + 2 * minute) WHERE number = \(number)")
         }
@@ -81,7 +83,11 @@ extension Accounts: UploadStore {
                     try sql.run("SELECT data FROM upload_pieces WHERE upload = \(number) AND start = \(start)")
                 }
                 guard let row = rows.first else { throw Problem.noUpload(id) }
-                bytes += try row.bytes("data")
+                let name = SealedColumns.name(ofPiece: Int64(bytes.count), upload: id, by: caller.email)
+                guard let piece = try await sealed.open(row.bytes("data"), named: name), !piece.isEmpty else {
+                    throw Problem.noUpload(id)
+                }
+                bytes += piece
             }
             return bytes
         } catch {

@@ -5,6 +5,7 @@ import Foundation
 import GatewayClient
 import LocalCredentials
 import Operations
+import Sealing
 import StoreFlags
 import Synchronization
 
@@ -38,6 +39,7 @@ struct Session: Sendable {
             var clientOptions = EtcdClientOptions.followingMembers
             clientOptions.requestTimeout = options.timeout
             clientOptions.attemptTimeout = min(options.timeout, clientOptions.attemptTimeout)
+            clientOptions.sealSecrets()
             store.access.apply(to: &clientOptions, endpoints: store.endpoints)
             do {
                 let client = try EtcdClient(endpoints: store.endpoints, options: clientOptions)

@@ -8,6 +8,7 @@ import Logging
 import Prometheus
 import REST
 import RESTServer
+import Sealing
 import StandardLog
 
 // The exit code is 0 after SIGTERM or SIGINT, 1 when it could not go on, and 2 for flags that cannot be used.
@@ -16,6 +17,7 @@ func connect(_ choice: StoreChoice, _ logger: Logger) throws -> EtcdClient {
     var options = EtcdClientOptions.ofPlatform(followsMembers: true)
     options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
     choice.access.apply(to: &options, endpoints: choice.endpoints)
+    options.sealSecrets()
     return try EtcdClient(endpoints: choice.endpoints, options: options)
 }
 

@@ -1,8 +1,11 @@
 import AccountModel
 import Accounts
 import ArgumentParser
+import EtcdClient
 import Foundation
+import LocalCredentials
 import SQL
+import Sealing
 import StandardLog
 
 struct LoginLink: AsyncParsableCommand {
@@ -45,20 +48,33 @@ struct CatalogueAdd: AsyncParsableCommand {
             try NewCatalogueEntry(
                 path: $0, entry: nil, name: name, organisation: organisation, description: description, replace: true)
         }
-        try await printResult(flags) { accounts, _ in
+        try await printResult(flags, sealing: true) { accounts, _ in
             try await accounts.addToCatalogue(entries).map { "added \($0.organisation)/\($0.name)\n" }.joined()
         }
     }
 }
 
-private func printResult(_ flags: Flags, of work: (Accounts, Settings) async throws -> String) async throws {
+/// Returns a client if this machine belongs to a secure cluster. Elsewhere the command needs only the database, and a
+/// gateway of a secure cluster seals the entries within a minute.
+private func sealingClient(_ settings: Settings) async throws -> EtcdClient? {
+    guard let choice = try await (try? settings.storeSearch())?.choose(), choice.isLocal else { return nil }
+    var options = EtcdClientOptions()
+    options.sealSecrets()
+    choice.access.apply(to: &options, endpoints: choice.endpoints)
+    return try EtcdClient(endpoints: choice.endpoints, options: options)
+}
+
+private func printResult(_ flags: Flags, sealing: Bool = false, of work: (Accounts, Settings) async throws -> String)
+    async throws
+{
     let settings = try Settings(flags)
     let location = try settings.databaseLocation()
     if location.isFile, !FileManager.default.fileExists(atPath: location.description) {
         StandardLog.print("megam-gateway: creating \(location); give --database if the gateway uses another")
     }
     let accounts = try await settings.openAccounts(
-        StandardLog.logger(label: "megam-gateway", level: .error), mustAnswer: true)
+        StandardLog.logger(label: "megam-gateway", level: .error), store: sealing ? sealingClient(settings) : nil,
+        mustAnswer: true)
     let status = ServiceProcess.show(try await work(accounts, settings))
     if status != 0 { Foundation.exit(status) }
 }

@@ -8,6 +8,7 @@ import LocalCredentials
 import Logging
 import Page
 import REST
+import Sealing
 import SearchRoutes
 
 /// Serves until the task is cancelled.
@@ -15,6 +16,7 @@ func serve(_ settings: Settings, _ store: StoreChoice, _ logger: Logger) async t
     var options = EtcdClientOptions.followingMembers
     options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
     store.access.apply(to: &options, endpoints: store.endpoints)
+    options.sealSecrets()
     let client = try EtcdClient(endpoints: store.endpoints, options: options)
     guard !settings.certifiedHosts.isEmpty else {
         return try await assemble(settings, client, logger).serve(settings, logger)
@@ -34,7 +36,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     var parts = Parts()
 
     // People and their credentials.
-    let accounts = try await settings.openAccounts(logger)
+    let accounts = try await settings.openAccounts(logger, store: client)
     if let age = settings.auditRetentionMilliseconds { parts.tasks.append { await accounts.expireAudit(after: age) } }
     parts.add(accounts)
 

@@ -1,5 +1,6 @@
 import Accounts
 import ArgumentParser
+import EtcdClient
 import Logging
 import SQL
 import StandardLog
@@ -12,6 +13,7 @@ extension Parts {
         uploads = accounts
         probes[.database] = { accounts.health }
         tasks.append { await accounts.run() }
+        tasks.append { await accounts.keepSealed() }
         // The link waits for the database, and the server must not wait with it.
         let (urls, listening) = AsyncStream.makeStream(of: String.self)
         onListening.append { listening.yield($0) }
@@ -32,9 +34,9 @@ extension Settings {
     /// Opens the database. It may be unreachable, but not unusable.
     ///
     /// - Parameter mustAnswer: an unreachable database is an error too.
-    func openAccounts(_ logger: Logger, mustAnswer: Bool = false) async throws -> Accounts {
+    func openAccounts(_ logger: Logger, store: EtcdClient?, mustAnswer: Bool = false) async throws -> Accounts {
         let location = try databaseLocation()
-        let accounts = Accounts(at: location, logger: logger)
+        let accounts = Accounts(at: location, store: store, logger: logger)
         do {
             if mustAnswer { try await accounts.connect() }
             try await accounts.open()

@@ -50,6 +50,12 @@ private func withSite(isSecure: Bool, _ body: (Site) async throws -> Void) async
     let server = try StoreProcess(in: directory)
     var trust: MachineTrust?
     if isSecure {
+        // A machine with a certificate and without data would look for its cluster.
+        try await server.start()
+        let first = try EtcdClient(endpoints: [server.endpoint])
+        try await eventually("the member has data") { (try? await first.put("ready", "")) != nil }
+        await first.close()
+        try await server.kill()
         trust = try MachineTrust.found(
             in: TrustDirectory(dataDirectory: directory + "/m1"), name: "m1", hosts: ["127.0.0.1"],
             keyring: Keyring(authority: Authority(at: Date())),

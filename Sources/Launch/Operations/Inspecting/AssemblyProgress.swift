@@ -28,7 +28,7 @@ public struct AssemblyProgress: Codable, Sendable {
             case .state: if let new = try? AssemblyRecord(json: kv.value), new.launch == launch { record = new }
             case .event(_, let sequence):
                 guard let event = try? AssemblyEvent(json: kv.value) else { continue }
-                events.append(Entry(sequence: sequence, position: kv.modRevision, event: event))
+                events.append(Entry(sequence: sequence, position: kv.createRevision, event: event))
             default: break
             }
         }
@@ -56,7 +56,8 @@ extension LaunchStore {
             switch change {
             case .events(let events):
                 let own = events.prefix { $0.kind != .delete || $0.kv.keyText != specification }
-                (keys, isGone) = (own.filter { $0.kind == .put }.map(\.kv), own.count < events.count)
+                keys = own.filter { $0.kind == .put && !$0.kv.repeatsEvent }.map(\.kv)
+                isGone = own.count < events.count
             case .everything(let kvs, _):
                 isGone = !kvs.contains { $0.keyText == specification && $0.createRevision == launch }
                 keys = isGone ? [] : kvs
@@ -65,4 +66,9 @@ extension LaunchStore {
             return try await isDone(progress) || isGone
         }
     }
+}
+
+extension KeyValue {
+    /// The engine writes an event once. A rotation of the sealing key writes it again.
+    fileprivate var repeatsEvent: Bool { if case .event = ParsedKey(key: key) { version > 1 } else { false } }
 }

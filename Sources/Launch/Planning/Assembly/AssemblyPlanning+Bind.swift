@@ -56,7 +56,12 @@ extension AssemblyPlanning {
         }
         draft.unpublish(except: names)
         for component in names.sorted() {
-            let endpoints = directory.endpoints[component] ?? Endpoints()
+            var endpoints = directory.endpoints[component] ?? Endpoints()
+            if let filter = configuration.outputFilter {
+                for (index, instance) in endpoints.instances.enumerated() {
+                    endpoints.instances[index].outputs = instance.outputs.mapValues { filter($0, name) }
+                }
+            }
             let published = draft.notes.published?[component]
             guard published != nil || !endpoints.instances.isEmpty else { continue }
             var value = endpoints.json

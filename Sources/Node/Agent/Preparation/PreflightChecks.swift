@@ -44,7 +44,10 @@ struct PreflightChecks: Sendable {
             throw .init(.node, component.kind.rawValue, detail: error.description)
         }
         for secret in component.secrets ?? [] {
-            do { _ = try await secret.read(for: instance.assembly, context.client) } catch {
+            do { _ = try await secret.read(for: instance.assembly, context.client) } catch is SealedSecret {
+                // The secret exists, and its key comes with the assignment.
+                continue
+            } catch {
                 throw .init(.secret, secret.variable, detail: "\(error)")
             }
         }

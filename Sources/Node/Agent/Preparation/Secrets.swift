@@ -3,7 +3,14 @@ import EtcdClient
 import Glibc
 import LaunchModel
 import NodeKit
+import Sealing
 import StoredSecrets
+
+/// A secret exists, and this node has no key for it. A worker gets the key only with the assignment.
+struct SealedSecret: Error, CustomStringConvertible {
+    let reason: AgentError
+    var description: String { "\(reason)" }
+}
 
 extension SecretReference {
     /// The kernel refuses a variable of twice this size.
@@ -30,11 +37,21 @@ extension SecretReference {
         let keys = [location] + (id.map { [$0.recordKey, Keys.organisation(assembly)] } ?? [])
         let found: TransactionResult
         do { found = try await client.commit(Transaction().then(keys.map { .get(.key($0)) })) } catch {
-            throw complaint("cannot be read from the store: \(error)")
+            let role = "secrets:\(assembly)"
+            let isForeignKey = !location.hasPrefix(Keys.application(assembly)) && client.sealer?.isActive == true
+            let hint =
+                isForeignKey && (error as? EtcdError)?.reason == .permissionDenied
+                ? "; allow it by \"gulpctl role add \(role)\" and \"gulpctl role grant-permission \(role) read \(location)\""
+                : ""
+            throw complaint("cannot be read from the store: \(error)\(hint)")
         }
         guard let value = found.get(0)?.first?.value else {
             let command = id.map { "megam secrets set \($0.assembly) \($0.name)" } ?? "gulpctl put \(location)"
             throw complaint("is not in the store; write it with \"\(command)\"")
+        }
+        guard found.get(0)?.first?.isSealed != true else {
+            throw SealedSecret(
+                reason: complaint("is sealed, and does not open on this node; set it again by \"megam secrets set\""))
         }
         // A key without a record was written by hand, and any assembly may read it.
         guard let id, let record = found.get(1)?.first else { return value }
