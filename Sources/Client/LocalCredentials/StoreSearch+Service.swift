@@ -1,6 +1,5 @@
 import Foundation
 import Logging
-import StandardLog
 import Trust
 
 /// Follows the credentials in a program that runs for good.
@@ -28,7 +27,7 @@ extension StoreSearch {
             do { try await group.waitForAll() } catch is CancellationError {}
             return isOutdated
         }
-        if isOutdated, !Task.isCancelled { try Self.startAgain() }
+        if isOutdated, !Task.isCancelled { try ProgramRestart.perform() }
     }
 
     /// Returns nil if the task is cancelled.
@@ -60,23 +59,5 @@ extension StoreSearch {
             }
         }
         return false
-    }
-
-    private static func startAgain() throws {
-        // An upgrade may have replaced the program's file.
-        let link = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let path = link.replacingOccurrences(of: " (deleted)", with: "", options: [.anchored, .backwards])
-        // An inherited descriptor would keep its lock or its port.
-        for name in try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd") {
-            if let descriptor = CInt(name), descriptor > 2 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
-        }
-        StandardLog.flush()
-        // The threads of Swift's tasks block signals, and the program ignores these two in favour of its handlers.
-        var none = sigset_t()
-        sigemptyset(&none)
-        for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }
-        pthread_sigmask(SIG_SETMASK, &none, nil)
-        execv(path, CommandLine.unsafeArgv)
-        throw POSIXError(POSIXErrorCode(rawValue: errno) ?? .ENOEXEC)
     }
 }

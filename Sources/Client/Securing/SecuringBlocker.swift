@@ -9,6 +9,8 @@ package enum SecuringBlocker: Hashable, Sendable {
     case missingPermission(ClusterSurvey.MissingPermission)
     /// The node runs instances, and is neither a member nor a standby.
     case loneAgent(node: String)
+    /// The node is not among the chosen machines, but runs instances and could take part.
+    case isRunning(node: String)
     /// The node is lost, and instances wait for it.
     case lostNode(String)
     case unknownMachine(String)
@@ -43,6 +45,7 @@ extension SecuringBlocker: CustomStringConvertible {
         case .olderEngine(let name): "the engine \(name) runs an older release"
         case .missingPermission(let need): "\(need.component) needs the permission \(need.permission)"
         case .loneAgent(let node): "\(node) runs instances, and its gulpd is neither a member nor a standby"
+        case .isRunning(let node): "\(node) runs instances, so it cannot be left out"
         case .lostNode(let node): "\(node) is lost, and has instances"
         case .unknownMachine(let name): "--workers: no member or standby is called \(name)"
         case .duplicateName(let name): "several members are called \(name)"
@@ -74,6 +77,7 @@ extension SecuringBlocker: CustomStringConvertible {
         case .loneAgent(let node):
             "run `megam drain \(node)`, or start its gulpd with --name \(node), --join and self-repair, and without "
                 + "--agent-endpoints"
+        case .isRunning(let node): "run the command again, and do not name \(node) in --without"
         case .lostNode(let node): "start it, or leave it out by --without \(node)"
         case .unknownMachine: "`gulpctl member voters` lists them"
         case .duplicateName: "give each its own --name"
@@ -81,10 +85,10 @@ extension SecuringBlocker: CustomStringConvertible {
         case .unlisted: "run the command again, which lists them"
         case .stranger(let name): "revoke it by `megam nodes forget \(name)`"
         case .silent:
-            "start or upgrade each gulpd there, and read its log; --without NAME leaves out a proxy that is not admitted yet"
-        case .membersDown, .noSponsor: "start it, or remove it by `gulpctl member remove`"
+            "start or upgrade each gulpd there, and read its log; --without NAME leaves out a proxy that is off"
+        case .membersDown, .noSponsor: "start it, or remove it by `gulpctl member remove` and give --without NAME"
         case .membersChanging: "`gulpctl member voters` shows how far that is"
-        case .turn(let turn): "start its gulpd, and read its log; `megam nodes retire \(turn.machine)` gives it up"
+        case .turn(let turn): "start its gulpd, and read its log; if it is no member, --without \(turn.machine) leaves it out"
         case .noCredentials: "run the command as root on a voter"
         case .openRuns:
             "an engine replaces them, and `megam why` says what holds it up; jobs and components with `restart: never` "

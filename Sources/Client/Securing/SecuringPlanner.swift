@@ -27,10 +27,10 @@ package struct SecuringPlanner: Sendable {
     package init(for survey: ClusterSurvey, workers: Set<String> = [], leavingOut: Set<String> = []) {
         let workers = workers.union(survey.order?.workers ?? [])
         self.workers = workers
-        leftOut = leavingOut.union(survey.order?.leftOut ?? [])
-        // A member and an admitted machine must switch, or the cluster would go on without them unnoticed.
-        let needed = Set(survey.members.map(\.name)).union(survey.admitted.keys)
-        let names = survey.machines.subtracting(leftOut.subtracting(needed))
+        // A machine that is back takes part again.
+        let running = survey.standbys.union(survey.members.map(\.name)).union(survey.nodes.filter(\.value.isAlive).keys)
+        leftOut = leavingOut.union(survey.order?.leftOut.subtracting(running) ?? [])
+        let names = survey.machines.subtracting(leftOut)
         roles = Dictionary(
             uniqueKeysWithValues: names.map { name in
                 (name, workers.contains(name) ? .worker : survey.admitted[name]?.role ?? .voter)
@@ -71,10 +71,14 @@ package struct SecuringPlanner: Sendable {
             found += survey.missingPermissions.map(SecuringBlocker.missingPermission)
         }
         for (name, node) in survey.nodes.sorted(by: { $0.key < $1.key }) {
-            if roles[name] != nil {
+            if roles[name] != nil || survey.members.contains(where: { $0.name == name }) {
                 if node.hasOlderRelease { found.append(.olderRelease(machine: name)) }
-            } else if !node.instances.isEmpty, node.isAlive || !leftOut.contains(name) {
-                found.append(node.isAlive ? .loneAgent(node: name) : .lostNode(name))
+            } else if node.instances.isEmpty {
+                continue
+            } else if node.isAlive {
+                found.append(survey.machines.contains(name) ? .isRunning(node: name) : .loneAgent(node: name))
+            } else if !leftOut.contains(name) {
+                found.append(.lostNode(name))
             }
         }
         return found
@@ -96,7 +100,8 @@ package struct SecuringPlanner: Sendable {
         // Anybody can write a record while the ports are open, and a voter's record brings the keyring.
         for (name, machine) in survey.admitted.sorted(by: { $0.key < $1.key }) {
             let isAsReported = survey.progress[name].map { $0.key.id == machine.id } ?? true
-            if unlisted.contains(name) || (roles[name] == machine.role && isAsReported) { continue }
+            let hasRole = roles[name].map { $0 == machine.role } ?? (survey.progress[name] != nil)
+            if hasRole, isAsReported { continue }
             found.append(.stranger(name))
         }
         return found

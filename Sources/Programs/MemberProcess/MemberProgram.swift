@@ -3,6 +3,7 @@ import Foundation
 import Logging
 import StandardLog
 import Storage
+import Synchronization
 import Trust
 
 #if canImport(Glibc)
@@ -20,6 +21,7 @@ public enum MemberProgram {
         case listening(isProxy: Bool, MachineTrust?)
         case signal(String)
         case addressLost(String)
+        case restart
         case ended(any Error)
     }
 
@@ -100,7 +102,11 @@ public enum MemberProgram {
         _ configuration: MemberConfiguration, durability: RaftLog.Durability, companion: Companion?, logger: Logger
     ) async -> Int32 {
         let (events, continuation) = AsyncStream.makeStream(of: Event.self)
-        let signals = StopSignals { continuation.yield(.signal($0)) }
+        let wasSignalled = Atomic(false)
+        let signals = StopSignals {
+            wasSignalled.store(true, ordering: .relaxed)
+            continuation.yield(.signal($0))
+        }
         defer { signals.cancel() }
         func launch(_ work: @escaping @Sendable () async throws -> Void) -> Task<Void, Never> {
             Task { do { try await work() } catch { continuation.yield(.ended(error)) } }
@@ -117,9 +123,11 @@ public enum MemberProgram {
                 return await check
             }
             let trust = try await admit(own, logger: logger)
-            try await StoreRoles(configuration: trust.map(own.secured) ?? own, durability: durability, logger: logger) {
-                continuation.yield(.listening(isProxy: $0, trust))
-            }.run()
+            try await StoreRoles(
+                configuration: trust.map(own.secured) ?? own, durability: durability, logger: logger,
+                onListening: { continuation.yield(.listening(isProxy: $0, trust)) },
+                restart: { continuation.yield(.restart) }
+            ).run()
         }
         let notice = Task {
             if (try? await Task.sleep(for: longestStart)) != nil { ServiceNotice.startedWithoutCluster() }
@@ -128,6 +136,7 @@ public enum MemberProgram {
             if let lost = await AddressWatch(configuration).waitForChange() { continuation.yield(.addressLost(lost)) }
         }
         var exitCode: Int32 = 0
+        var startsAgain = false
         // The companion starts after the store's first role, so that a refused start writes nothing.
         var beside: Task<Void, Never>?
         for await event in events {
@@ -147,6 +156,8 @@ public enum MemberProgram {
                     metadata: ["former": "\(address)"])
                 guard ServiceNotice.isManaged else { continue }
                 exitCode = 1
+            case .restart:
+                startsAgain = true
             case .ended(MemberError.removed):
                 printError("\(MemberError.removed)")
             case .ended(let error) where beside == nil:
@@ -161,14 +172,17 @@ public enum MemberProgram {
             break
         }
         for task in [notice, addresses] { task.cancel() }
-        ServiceNotice.stopping()
+        // The service manager would kill a process that lives on after this notice.
+        if !startsAgain { ServiceNotice.stopping() }
         // The companion needs the store while it stops.
         for task in [beside, store] {
             task?.cancel()
             await task?.value
         }
         logger.info("stopped")
-        return exitCode
+        guard startsAgain, !wasSignalled.load(ordering: .relaxed) else { return exitCode }
+        do { try SelfRestart.perform() } catch { printError("cannot start again: \(error); start gulpd as before") }
+        return 1
     }
 }
 

@@ -7,6 +7,7 @@ import StandardLog
 
 ServiceProcess.prepare()
 LifecycleProgram.runIfAsked()
+SelfRestart.prepare()
 // A client's connection is an open file, and so is each table of the store. Without more than was given it serves fewer.
 _ = cguard_raise_open_files()
 Task.detached {

@@ -7,6 +7,7 @@ import LocalCredentials
 import Logging
 import MegamdFlags
 import PolicyManager
+import Securing
 import StandardLog
 import StatusPages
 
@@ -40,6 +41,15 @@ func runEngine(_ configuration: EngineConfiguration, _ logger: Logger, metricsAd
     try await engine.run()
 }
 
+/// `gulpctl secure` closes the ports only when an engine has credentials.
+func reportCredentials(_ configuration: EngineConfiguration) async {
+    var options = EtcdClientOptions()
+    configuration.access.apply(to: &options, endpoints: configuration.endpoints)
+    guard let client = try? EtcdClient(endpoints: configuration.endpoints, options: options) else { return }
+    await client.reportCredentials(ofEngine: configuration.name)
+    await client.close()
+}
+
 /// Runs the engine until a signal.
 func run(
     _ given: EngineConfiguration, _ search: StoreSearch, _ level: Logger.Level, metricsAddress: EtcdEndpoint?
@@ -53,6 +63,10 @@ func run(
             var configuration = given
             configuration.endpoints = store.endpoints
             configuration.access = store.access
+            let report = Task { [configuration] in
+                if store.isLocal, store.stage == .encrypted { await reportCredentials(configuration) }
+            }
+            defer { report.cancel() }
             try await runEngine(configuration, logger, metricsAddress: metricsAddress)
         }
     }

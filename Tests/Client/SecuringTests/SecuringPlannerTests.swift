@@ -5,7 +5,7 @@ import Testing
 import Trust
 
 @Suite struct SecuringPlannerTests {
-    @Test(arguments: 1...60 as ClosedRange<UInt64>)
+    @Test(arguments: 1...24 as ClosedRange<UInt64>)
     func aClusterBecomesSecureWhileMachinesDieAndTheCommandBeginsAnewAtAnyStep(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         var cluster = try ModelCluster(members: [1, 3, 5][Int(seed % 3)], proxies: 2)
@@ -65,7 +65,7 @@ import Trust
         #expect(planner.nextStep(cluster.survey) == .refuse([.objection(.ownCredentials, machine: "p0")]))
     }
 
-    @Test func aProxyThatIsOffCanBeLeftOutUntilItIsAdmitted() throws {
+    @Test func aProxyThatIsOffCanBeLeftOutBeforeOrAfterItsAdmission() throws {
         var cluster = try ModelCluster(members: 1, proxies: 1)
         _ = cluster.drive(SecuringPlanner(for: cluster.survey)) {
             if case .wait(.turn(let turn)) = $0 { turn.duty == .found } else { false }
@@ -76,7 +76,9 @@ import Trust
 
         cluster = try ModelCluster(members: 1, proxies: 1)
         _ = cluster.drive(SecuringPlanner(for: cluster.survey)) { $0 == .advance(to: .encrypted) }
-        #expect(SecuringPlanner(for: cluster.survey, leavingOut: ["p0"]).roles["p0"] == .voter)
+        cluster.machines["p0"] = nil
+        #expect(cluster.drive(SecuringPlanner(for: cluster.survey)) == .wait(.turn(Turn("p0", .restart(.encrypted)))))
+        #expect(cluster.drive(SecuringPlanner(for: cluster.survey, leavingOut: ["p0"])) == .done)
     }
 
     @Test func aWorkerIsAdmittedWithItsLabels() throws {

@@ -123,6 +123,7 @@ extension Cause {
         case .moveOrdered: "it was ordered to move"
         case .moveOrderedWithoutData: "it was ordered to move without its data"
         case .bindingChanged: "a binding has changed"
+        case .clusterSecured where instance != nil: "\(subject) restarts with a user and credentials of its own"
         case .clusterSecured: "the cluster has become secure, so it gets a user and credentials of its own"
         case .mayRebind: "it restarts if the addresses or outputs of \(part) change"
         case .findsVolumes: "it finds its volumes there"

@@ -54,6 +54,7 @@ extension StoreRoles {
         await withTaskGroup { group in
             group.addTask { await keepNote(of: member) }
             announceReadiness(["member": "\(member.id.hexText)", "cluster": "\(member.clusterID)"])
+            group.addTask { await followSecuring(as: member) }
             if configuration.discovery.source != nil { group.addTask { await keepDiscoveryInformed(by: member) } }
             if configuration.autopilot.isOn { group.addTask { await repairWhileLeading(member) } }
         }

@@ -16,11 +16,12 @@ extension StoreRoles {
         onListening(true)
         Task { if await proxy.whenReady() { announceReadiness(["role": "proxy", "cluster": "\(note.cluster)"]) } }
         let offer = Task { if await mayOffer(note, beside: proxy) { await offerToVote(note, beside: proxy) } }
-        let search = Task { await keepSearching(for: proxy) }
+        let search = Task { await keepSearching(for: proxy, note) }
         let watchdog = Task { await ServiceNotice.feedWatchdog() }
         let keeper = Task { await keepTrust(beside: proxy, note) }
+        let securing = Task { await followSecuring(beside: proxy, note) }
         func stop(keepingProxy: Bool) async {
-            for task in [offer, search, watchdog, keeper] { task.cancel() }
+            for task in [offer, search, watchdog, keeper, securing] { task.cancel() }
             await offer.value
             if !keepingProxy { await Task { await proxy.stop() }.value }
         }
@@ -56,7 +57,7 @@ extension StoreRoles {
     }
 
     /// Gives the proxy the addresses that `--join` and the discovery service lead to, while it reaches no quorum.
-    private func keepSearching(for proxy: ProxyServer) async {
+    private func keepSearching(for proxy: ProxyServer, _ note: ClusterNote) async {
         await keepDoing("find a voter with a quorum", every: .seconds(2)) {
             guard try await proxy.view().isLeaderless else { return }
             for found in [try await sightByJoin(), await sightByDiscovery()] {
@@ -64,6 +65,7 @@ extension StoreRoles {
             }
             try await Task.sleep(for: .seconds(3))
             guard try await proxy.view().isLeaderless else { return }
+            try await checkWhetherSecuredMeanwhile(at: note.endpoints + joinClientURLs)
             throw ConfigurationError(
                 "if the members have moved or were replaced, name one of them: gulp-join ADDRESS, or --join ADDRESS")
         }

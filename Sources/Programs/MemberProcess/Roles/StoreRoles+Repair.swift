@@ -27,7 +27,10 @@ extension StoreRoles {
             name: configuration.name, zone: configuration.autopilot.zone,
             peerURLs: configuration.initialAdvertisePeerURLs.map(\.text), damagedMember: note.member)
         await keepDoing("offer this proxy to self-repair", every: .seconds(2)) {
-            try await withClient(of: endpoints(beside: proxy, note)) { try await RepairRecords($0).offer(standby) }
+            try await withClient(of: endpoints(beside: proxy, note)) { client in
+                async let _ = lookForSecuringOrder(at: client)
+                try await RepairRecords(client).offer(standby)
+            }
         }
     }
 

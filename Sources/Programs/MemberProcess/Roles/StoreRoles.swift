@@ -4,6 +4,7 @@ import Logging
 import Proxy
 import Storage
 import Transport
+import Trust
 
 /// Runs this gulpd's part of the store, and switches between its two roles.
 ///
@@ -23,6 +24,10 @@ struct StoreRoles: Sendable {
     let logger: Logger
     /// Called whenever a role has begun to listen for clients.
     let onListening: @Sendable (_ isProxy: Bool) -> Void
+    /// Stops this gulpd in order, and starts it again.
+    let restart: @Sendable () -> Void
+    /// The stage of the machine's trust when the listeners were made.
+    let startStage: Stage?
     let clients: OwnClients
     /// The options with which the peer ports of other machines are asked.
     let peerOptions: PeerTransport.Options
@@ -33,12 +38,14 @@ struct StoreRoles: Sendable {
     /// - Throws: if a file of the credentials or of TLS cannot be used.
     init(
         configuration: MemberConfiguration, durability: RaftLog.Durability, logger: Logger,
-        onListening: @escaping @Sendable (_ isProxy: Bool) -> Void
+        onListening: @escaping @Sendable (_ isProxy: Bool) -> Void, restart: @escaping @Sendable () -> Void
     ) throws {
         self.configuration = configuration
         self.durability = durability
         self.logger = logger
         self.onListening = onListening
+        self.restart = restart
+        startStage = configuration.trust?.stage
         clients = OwnClients(try configuration.clientAccess(), dialsOnlyTLS: configuration.dialsOnlyTLS, logger: logger)
         peerOptions = try configuration.peerOptions(logger: logger)
     }
@@ -125,10 +132,13 @@ struct StoreRoles: Sendable {
         try await clients.withClient(of: endpoints, body)
     }
 
-    /// Repeats `work` until the task is cancelled. An error is logged when it differs from the last one.
-    func keepDoing(_ subject: String, every pause: Duration, _ work: () async throws -> Void) async {
+    /// Repeats `work` while it is needed, until the task is cancelled. An error is logged when it differs from the last one.
+    func keepDoing(
+        _ subject: String, every pause: Duration, while isNeeded: () -> Bool = { true }, _ work: () async throws -> Void
+    ) async {
         var lastError: String?
         repeat {
+            guard isNeeded() else { return }
             do {
                 try await work()
                 lastError = nil
