@@ -277,8 +277,7 @@ def test_a_volume_outlasts_all_but_an_order_and_never_begins_empty_by_itself(sit
 
 def test_a_component_reads_writes_and_watches_the_store(site: Site) -> None:
     script = '''$C put "$MEGAM_PREFIX"a written && $C get "$MEGAM_PREFIX"a > seen && exec $C watch --rev 1 "$MEGAM_PREFIX"b >> seen'''
-    # etcdctl would refuse the flag if the agent set its variable too.
-    name = site.launch("store", site.shell("app", f'C="{in_venv("etcdctl")} --endpoints $MEGAM_ENDPOINTS"; {script}', **QUICK))
+    name = site.launch("store", site.shell("app", f'export ETCDCTL_ENDPOINTS=$MEGAM_ENDPOINTS; C={in_venv("etcdctl")}; {script}', **QUICK))
     seen = work(reported(site, name, "app")) / "seen"
     put(site, f"/app/{name}/b", "watched")
     expected = [f"/app/{name}/a", "written", "PUT", f"/app/{name}/b", "watched"]

@@ -101,6 +101,6 @@ components:
     #   kind: process               or container, with an image
     #   arguments: [more, of, them] after those of the command
     #   working-directory: /srv     default: a directory of its own
-    #   user: www-data              default: the agent's own
+    #   user: www-data              default: the agent's own; in a secure cluster, the assembly's
     #   stop-signal: SIGINT         default: SIGTERM
     #   depends-on: [db]            components that must run before this one starts

@@ -75,15 +75,18 @@ package final class RunCredentials: Sendable {
         if identity.isDue(trusted: trust.membership.trusted, at: Date()) { wakes.continuation.yield() }
     }
 
-    /// Returns those endpoints whose hosts the machine's certificate names, with TLS.
-    package func verifiable(_ endpoints: [EtcdEndpoint]) -> [EtcdEndpoint] {
+    /// Returns those of a run's endpoints whose hosts the machine's certificate names, with TLS.
+    package func endpoints(for run: PreparedRun) -> [EtcdEndpoint] {
         let hosts = trust.membership.certificate.hosts
         var all: [EtcdEndpoint] = []
-        for endpoint in endpoints where endpoint.socketPath == nil {
+        for endpoint in run.endpoints where endpoint.socketPath == nil {
             let secure = EtcdEndpoint(host: endpoint.host, port: endpoint.port, usesTLS: true)
             if !all.contains(secure) { all.append(secure) }
         }
         let named = all.filter { CertifiedHost($0.host).map { hosts.contains($0.text) } ?? false }
+        // Loopback stays when the machine's address changes. A container on a bridge cannot reach it.
+        let local = named.filter(\.isLoopback)
+        if !local.isEmpty, run.component.container?.network != .bridge { return local }
         // An agent without a member or a proxy has only the endpoints of other machines.
         return named.isEmpty ? all : named
     }

@@ -94,8 +94,10 @@ enum AgentProgram {
         }
         if let trust = configuration.trust, trust.stage >= .encrypted {
             // The agent picks those that the machine's certificate names when a run starts.
-            return configuration.localEndpoints
-                + configuration.advertiseClientURLs.compactMap { try? EtcdEndpoint($0.text) }
+            let listeners = configuration.listenClientURLs.filter { !$0.scheme.isLocalSocket }.map { url in
+                EtcdEndpoint(host: ["0.0.0.0": "127.0.0.1", "::": "::1"][url.host] ?? url.host, port: url.port)
+            }
+            return listeners + configuration.advertiseClientURLs.compactMap { try? EtcdEndpoint($0.text) }
         }
         let plain = configuration.localEndpoints.filter { !$0.usesTLS && $0.socketPath == nil }
         // A certificate names the advertised host, and often not loopback.

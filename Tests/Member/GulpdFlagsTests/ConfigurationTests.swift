@@ -103,6 +103,7 @@ private func resolve(
         (["--agent", "--agent-memory=1XB"], "write a size"), (["--agent", "--agent-memory=1e30GB"], "write a size"),
         (["--agent", "--agent-container-engine=docker"], "write unix:///PATH"),
         (["--agent", "--agent-container-engine=tcp://h"], "tcp://HOST:PORT"),
+        (["--agent", "--agent-metadata-addresses=192.0.2.1,metadata"], "write IP addresses"),
         (["--agent", "--agent-ports=62000-61000"], "FIRST-LAST"),
         (["--agent", "--agent-keep=-1h"], "12h or 30d"),
         (["--agent", "--agent-lease-ttl=4s"], "from 5s to 1h"),

@@ -2,6 +2,7 @@
 
     python3 client.py [ASSEMBLY]      # MEGAM_ENDPOINTS names the store
 
+In a secure cluster it also needs ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY, as `gulpctl credentials new` prints them.
 It finds the healthy web instances as a load balancer would: in the store, under /app/ASSEMBLY/bindings/web.
 """
 
@@ -12,13 +13,19 @@ import json
 import os
 import random
 import signal
+import ssl
 import sys
 import time
 import urllib.request
 
 ASSEMBLY = sys.argv[1] if len(sys.argv) > 1 else "shop"
-STORE = os.environ.get("MEGAM_ENDPOINTS", "127.0.0.1:2379").replace("http://", "").split(",")
-DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+AUTHORITIES = os.environ.get("ETCDCTL_CACERT")
+SCHEME = "https://" if AUTHORITIES else "http://"
+STORE = [url if "://" in url else SCHEME + url for url in os.environ.get("MEGAM_ENDPOINTS", "127.0.0.1:2379").split(",")]
+TLS = ssl.create_default_context(cafile=AUTHORITIES)
+if "ETCDCTL_CERT" in os.environ:
+    TLS.load_cert_chain(os.environ["ETCDCTL_CERT"], os.environ.get("ETCDCTL_KEY"))
+DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=TLS))
 
 
 def post(url: str, body: str) -> str:
@@ -30,7 +37,7 @@ def healthy_instances() -> list[dict]:
     key = base64.b64encode(f"/app/{ASSEMBLY}/bindings/web".encode()).decode()
     for member in STORE:
         try:
-            found = json.loads(post(f"http://{member}/v3/kv/range", json.dumps({"key": key}))).get("kvs")
+            found = json.loads(post(f"{member}/v3/kv/range", json.dumps({"key": key}))).get("kvs")
         except OSError:
             continue
         return json.loads(base64.b64decode(found[0]["value"]))["instances"] if found else []

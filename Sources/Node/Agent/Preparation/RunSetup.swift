@@ -38,7 +38,7 @@ struct RunSetup: Sendable {
             run.bindings = bindingsFile(key)
         }
         run.endpoints = configuration.componentEndpoints ?? configuration.endpoints
-        if let isolation { run.endpoints = isolation.credentials.verifiable(run.endpoints) }
+        if let isolation { run.endpoints = isolation.credentials.endpoints(for: run) }
         run.storeAuthorities = configuration.storeAuthorities
         let ours = [
             "MEGAM_ASSEMBLY": key.instance.assembly, "MEGAM_COMPONENT": key.instance.component,

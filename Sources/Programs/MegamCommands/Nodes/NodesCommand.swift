@@ -43,6 +43,13 @@ struct NodesListCommand: StoreCommand {
             session.console.complain(
                 "warning: \(node) at \(refusal.address) does not work for this cluster: \(refusal.reason)")
         }
+        var nodesByGap: [String: [String]] = [:]
+        for record in list.nodes.map(\.record) {
+            for gap in record.isolationGaps ?? [] { nodesByGap[gap.description, default: []].append(record.name) }
+        }
+        for (gap, names) in nodesByGap.sorted(by: { $0.key < $1.key }) {
+            session.console.complain(printable("warning: on \(names.joined(separator: ", ")), \(gap)"))
+        }
         if let brake = list.brake {
             session.console.complain(
                 "warning: the brake holds since \(Words.time(brake.since)), nothing is moved: \(brake.reason) "
