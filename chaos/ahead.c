@@ -1,5 +1,7 @@
 // A library for LD_PRELOAD: the process's wall clock is a year ahead for as long as the file $AHEAD exists.
+// If the file holds a number, the clock is that many seconds ahead.
 #define _GNU_SOURCE
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -8,7 +10,12 @@
 
 static time_t lead(void) {
     const char *path = getenv("AHEAD");
-    return path != NULL && access(path, F_OK) == 0 ? 365L * 24 * 3600 : 0;
+    int file = path == NULL ? -1 : open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) return 0;
+    char text[24] = {0};
+    ssize_t count = read(file, text, sizeof text - 1);
+    close(file);
+    return count > 0 ? atol(text) : 365L * 24 * 3600;
 }
 
 int clock_gettime(clockid_t id, struct timespec *value) {

@@ -1,11 +1,11 @@
 #cloud-config
-# User data for any number of Debian 12 VMs in one private network. Fill in the three values; all VMs get the same file.
+# User data for any number of Debian 12 VMs that reach each other. Fill in the three values; all VMs get the same file.
 package_update: true
 packages: [ca-certificates, curl]
 runcmd:
   - |
     set -eu
-    discovery_url='DISCOVERY_URL'    # from: gulpctl discovery new --size 3
+    discovery_url='DISCOVERY_URL'    # from: gulpctl discovery new --secure --size 3, or gulpctl join-url
     package_url='PACKAGE_URL'        # where you serve the package gulpd of: make deb
     package_sha256='PACKAGE_SHA256'  # from: sha256sum gulpd_*.deb
 
@@ -22,4 +22,5 @@ runcmd:
     else
       zone=$(fact v1.availability_zone)
     fi
-    gulp-join ${zone:+--zone "$zone"} "$discovery_url"
+    # As an argument, the URL's secret would show in the list of processes.
+    echo "$discovery_url" | gulp-join ${zone:+--zone "$zone"} -

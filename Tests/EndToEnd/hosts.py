@@ -25,10 +25,10 @@ mount -t tmpfs shm /dev/shm
 
 
 class Host:
-    """`number` makes its address 10.77.0.N and its name vmN."""
+    """`number` makes its address 10.77.0.N and its name vmN. `switch` holds the network of the bridge."""
 
-    def __init__(self, processes, number):
-        self.processes, self.number = processes, number
+    def __init__(self, processes, number, switch):
+        self.processes, self.number, self.switch = processes, number, switch
         self.address, self.name = f"10.77.0.{number}", f"vm{number}"
         self.holder = hold(processes, self.name)
         self.directory = processes.directory / self.name
@@ -133,7 +133,7 @@ def make_hosts(processes, count):
     switch = hold(processes, "switch")
     ip(switch, "link add switch type bridge")
     ip(switch, "link set switch up")
-    hosts = [Host(processes, number + 1) for number in range(count)]
+    hosts = [Host(processes, number + 1, switch) for number in range(count)]
     for host in hosts:
         ip(switch, f"link add port{host.number} type veth peer name eth0 netns {host.holder.pid}")
         ip(switch, f"link set port{host.number} master switch up")

@@ -106,6 +106,8 @@ class SecureCluster:
         self.url = self.new_url(voters)
         self.voters = [Machine.make(server, processes, f"{prefix}{number + 1}", self.url, *flags) for number in range(voters)]
         self.workers: list[Machine] = []
+        #: Further variables for gulpctl.
+        self.environment: dict[str, str] = {}
 
     def new_url(self, size: int) -> str:
         """Returns the URL of another secure cluster at the same service."""
@@ -153,7 +155,7 @@ class SecureCluster:
         """Runs gulpctl once, by default as the administrator on the first running voter."""
         argv = [built("gulpctl"), f"--endpoints={(at or self._running_voter()).client_url}", *(credentials or self.admin).flags,
                 "--dial-timeout=20s", "--command-timeout=30s", *arguments]  # fmt: skip
-        return subprocess.run(argv, capture_output=True, text=True, timeout=200, env=clean_environment())
+        return subprocess.run(argv, capture_output=True, text=True, timeout=200, env=clean_environment(**self.environment))
 
     def control(self, *arguments: str, at: Machine | None = None, credentials: Credentials | None = None) -> str:
         """Returns the output of gulpctl. Failures that an election or a busy machine causes are retried."""
