@@ -1,8 +1,10 @@
 """Five hosts boot by one secure URL, run the samples and repair themselves, while their switch records every frame."""
 
+import contextlib
 import json
 import os
 import secrets
+import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -10,7 +12,7 @@ from pathlib import Path
 import pytest
 from discovery_harness import run
 from harness import READY, ROOT, Processes, wait_until
-from hosts import Host
+from hosts import Host, ip
 from launch_harness import Programs
 
 pytestmark = [pytest.mark.needs_root("it makes hosts out of network namespaces"), pytest.mark.gulpd_only("etcd has no authority")]
@@ -116,7 +118,10 @@ def test_five_hosts_run_the_samples_and_repair_themselves_with_nothing_in_the_cl
 
     # The database's volume cannot move, so its host stays.
     lost = next(host for host in founders if not any(".db." in name for name in host.instances()))
-    lost.end()
+    for pid in set(lost.pids()) - {lost.holder.pid}:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
+    ip(lost.holder, "link set eth0 down")
     fleet.hosts.remove(lost)
     wait_until(lambda: any("self-repair has replaced a voter" in fleet.log(host.name) for host in fleet.hosts), 120, "the repair")
     assert len(fleet.voters()) == 3

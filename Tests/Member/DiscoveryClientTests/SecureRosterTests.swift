@@ -61,7 +61,8 @@ import Testing
         for _ in 0..<2000 {
             var bytes = Array(original.value.utf8)
             let place = Int.random(in: bytes.indices, using: &random)
-            let inserted = Array("~=,:/[]013af ".utf8).shuffled(using: &random).prefix(.random(in: 0...2, using: &random))
+            let inserted = Array("~=,:/[]013af ".utf8).shuffled(using: &random).prefix(
+                .random(in: 0...2, using: &random))
             bytes.replaceSubrange(place...place, with: inserted)
             let changed = Listing.Entry(id: original.id, value: String(decoding: bytes, as: UTF8.self), createdIndex: 0)
             let found = SecureRoster(entries: [changed], isAnnounced: false, secret: secret, token: token, size: 3)
@@ -72,7 +73,8 @@ import Testing
     @Test func aSecureTokenIsAnOrdinaryOneThatDependsOnSecretAndSize() {
         let made = SecureToken.make(secret: secret, size: 3)
         #expect(DiscoveryProtocol.isToken(made[...]) && SecureToken.find(in: "http://a:1/b/\(made)/?c") == made)
-        #expect(made != SecureToken.make(secret: secret, size: 5) && made != SecureToken.make(secret: .random(), size: 3))
+        #expect(
+            made != SecureToken.make(secret: secret, size: 5) && made != SecureToken.make(secret: .random(), size: 3))
         #expect(SecureToken.find(in: "http://a:1/" + String(repeating: "0", count: 32)) == nil)
     }
 }

@@ -32,7 +32,9 @@ struct MachineAdmission {
     /// Returns nil for a gulpd of an open cluster. Waits without end for a cluster that is unreachable or refuses, because
     /// nothing proves that a refusal is the cluster's.
     func run() async throws -> MachineTrust? {
-        if let trust = try MachineTrust.open(directory) { return try resume(trust) }
+        // The storage explains a data directory that cannot be entered.
+        let hasKey = access(directory.path, F_OK) == 0
+        if hasKey, let trust = try MachineTrust.open(directory) { return try resume(trust) }
         if let url = configuration.discovery.joinURL {
             try check(url)
             return try await seekAdmission(by: url)
@@ -42,6 +44,8 @@ struct MachineAdmission {
                 "--discovery: the URL is a secure cluster's, and lacks its secret after #; copy the whole URL, in quotes"
             )
         }
+        // A person has given up on a secure URL, so the programs must stop waiting for their credentials.
+        if hasKey { rmdir(CredentialsDirectory(dataDirectory: configuration.dataDirectory).path) }
         return nil
     }
 
@@ -53,8 +57,14 @@ struct MachineAdmission {
                 "this machine keeps the role as which it was admitted; another role needs a new data directory",
                 metadata: ["role": "\(trust.machine.role)", "url": "\(role)"])
         }
-        // The keeper reports a revocation, and the agent must still look after its components.
-        do { try trust.renewLocally(hosts: configuration.certifiedHosts) } catch TrustRefusal.revoked {}
+        do {
+            try trust.renewLocally(hosts: configuration.certifiedHosts)
+        } catch TrustRefusal.revoked {
+            // The keeper reports it, and the agent must still look after its components.
+        } catch  where trust.membership.certificate.validity.contains(Date()) {
+            // A full disk must not keep a voter from starting.
+            logger.warning("cannot renew this machine's certificate", metadata: ["reason": "\(error)"])
+        }
         return trust
     }
 
@@ -90,7 +100,7 @@ struct MachineAdmission {
         // The programs of a machine with data go on with its open cluster until it is admitted.
         if ownCluster == nil { CredentialsWriter.announce(dataDirectory: configuration.dataDirectory) }
         let advertised = try configuration.advertisingTLS()
-        var backOff = BackOff(first: .milliseconds(250), longest: .seconds(5))
+        var backOff = BackOff(first: .milliseconds(250), longest: .seconds(3))
         var known: [String]?
         var lastReason: String?
         while true {
