@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from gateway_rights import REFUSED, Probes
 from harness import Processes, Server, clean_environment
 from launch_harness import Programs, running_site, wait_for
 from platform_harness import Events, Platform
@@ -85,6 +86,7 @@ class Tour:
         self.operations = operations(self.document)
         self.left = set(self.operations)
         self.answers: list[dict] = []
+        self.probes = Probes(platform)
 
     def call(self, line: str, body: dict | None = None, **values: Any) -> Any:
         """`values` replace the examples of the path, or go into the query."""
@@ -94,6 +96,7 @@ class Tour:
             name = operation["requestBody"]["content"]["application/json"]["schema"]["$ref"].rpartition("/")[2]
             body = self.document["components"]["schemas"][name].get("examples", [{}])[0]
         self.left.discard(line)
+        self.probes.attempt(line, path.format(**names), values, body)
         with self.client.request(method, path.format(**names), params=values, json=body, stream=True) as answer:
             assert answer.ok and str(answer.status_code) in operation["responses"], f"{line}: {answer.status_code} {answer.text}"
             if stream := stream_of(operation):
@@ -173,6 +176,13 @@ def tour(platform: Platform) -> Tour:
 def test_every_operation_succeeds_with_an_answer_that_fits_its_schema(tour: Tour) -> None:
     # This needs a lost node. Its answer has the type of the end of a drain.
     assert tour.left == {"DELETE /v2/nodes/{node}"}
+
+
+def test_each_identity_calls_its_operations_and_no_others(tour: Tour) -> None:
+    assert set(REFUSED) == set(tour.operations), "every operation needs a row"
+    tour.probes.attempt("DELETE /v2/nodes/{node}", "/v2/nodes/n1", {}, None)
+    assert tour.probes.tried == set(REFUSED)
+    assert not tour.probes.faults, "\n".join(tour.probes.faults)
 
 
 def test_no_inline_schema_would_get_the_name_of_a_component(platform: Platform) -> None:

@@ -1,0 +1,100 @@
+"""Who may call each route of the gateway. The tour of test_openapi.py lets every identity try each of its requests first.
+
+The admin's same request then succeeds, so a refusal is never due to a mistake in the request.
+"""
+
+from typing import Any
+
+from platform_harness import Client, Platform
+from requests import Response
+
+STRANGERS = {"none", "wrong key"}
+#: Both have a login. The viewer belongs to the organisation of the tour's assembly, and the other owns another one.
+VIEWER, OUTSIDER = "viewer", "another organisation"
+SHOP = "/v2/assemblies/{name}"
+ORGANISATION = "/v2/organisations/{organisation}"
+
+
+def _rows(refused: set[str], **paths_by_method: str) -> dict[str, set[str]]:
+    return {f"{method} {path}": refused for method, paths in paths_by_method.items() for path in paths.split()}
+
+
+#: The identities that each operation refuses.
+REFUSED = {
+    **_rows(set(), GET="/v2/health /v2/openapi.json", POST="/v2/session"),
+    # These act on the caller's own things, or leave out those of other organisations.
+    **_rows(
+        STRANGERS,
+        GET="""/v2/assemblies /v2/audit /v2/catalogue /v2/engine /v2/events /v2/keys /v2/nodes /v2/nodes/{node} /v2/organisations
+            /v2/overview /v2/queues /v2/requests /v2/search/logs /v2/search/logs/download /v2/search/samples /v2/secrets /v2/session
+            /v2/search/logs/around /v2/ssh-keys /v2/stream /v2/top /v2/volumes""",
+        POST="/v2/check /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
+    ),
+    **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
+    **_rows(
+        STRANGERS | {OUTSIDER},
+        GET=f"""{SHOP} {SHOP}/destroy-preview {SHOP}/events {SHOP}/feedback {SHOP}/file {SHOP}/history {SHOP}/logs {SHOP}/logs/download
+            {SHOP}/logs/stream {SHOP}/policies {SHOP}/progress {SHOP}/progress/stream {SHOP}/timeline {SHOP}/why /v2/requests/{{id}}
+            {ORGANISATION} {ORGANISATION}/authorized_keys {ORGANISATION}/members""",
+        POST=f"{SHOP}/policy-test /v2/logs/stream",
+    ),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        GET="/v2/catalogue/{organisation}/{name} /v2/people /v2/people/{email}",
+        POST=f"""/v2/assemblies {SHOP}/cancel {SHOP}/policies {SHOP}/rollback {SHOP}/scale {SHOP}/start {SHOP}/stop /v2/catalogue
+            /v2/instances/{{id}}/move /v2/nodes/{{node}}/adopt /v2/nodes/{{node}}/drain /v2/nodes/{{node}}/retire /v2/organisations
+            {ORGANISATION}/grant {ORGANISATION}/revoke {ORGANISATION}/set-quota /v2/people /v2/people/{{email}}/link /v2/plan
+            /v2/queues/{{name}}/{{queue}}/discard /v2/queues/{{name}}/{{queue}}/retry /v2/volumes/delete""",
+        PUT=f"{SHOP} {SHOP}/policies/{{policy}} {ORGANISATION}/members/{{email}} /v2/secrets/{{name}}/{{secret}}",
+        PATCH="/v2/people/{email}",
+        DELETE=f"""{SHOP} {SHOP}/policies/{{policy}} /v2/catalogue/{{organisation}}/{{name}} /v2/keys/{{id}} /v2/nodes/{{node}}
+            /v2/nodes/{{node}}/drain {ORGANISATION} {ORGANISATION}/members/{{email}} /v2/people/{{email}} /v2/queues/{{name}}/{{queue}}
+            /v2/secrets/{{name}}/{{secret}} /v2/ssh-keys/{{id}}""",
+    ),
+}  # fmt: skip
+
+#: Without an organisation in the body, these would act in the caller's own.
+NAMING_THEIR_ORGANISATION = {"POST /v2/assemblies", "POST /v2/catalogue", "POST /v2/plan", "PUT /v2/secrets/{name}/{secret}"}
+
+
+class Probes:
+    """Tries requests as each identity, and collects what contradicts `REFUSED`."""
+
+    def __init__(self, platform: Platform) -> None:
+        platform.admin.ok("POST", "/v2/organisations", json={"name": "elsewhere"})
+        self.clients = {"none": Client(platform.url), "wrong key": Client(platform.url, platform.admin.token[:-4] + "0000")}
+        for name, organisation, role in ((VIEWER, "default", "viewer"), (OUTSIDER, "elsewhere", "owner")):
+            email = f"{role}@probes.example"
+            platform.admin.ok("POST", "/v2/people", json={"email": email, "organisation": organisation, "role": role})
+            self.clients[name] = platform.client(email)
+        self.assembly = platform.site.name("shop")
+        self.tried: set[str] = set()
+        self.faults: list[str] = []
+
+    def attempt(self, line: str, path: str, query: dict[str, Any], body: dict | None) -> None:
+        if line in self.tried or line not in REFUSED:
+            return
+        self.tried.add(line)
+        method = line.split()[0]
+        if line in NAMING_THEIR_ORGANISATION:
+            body = {**body, "organisation": "default"}
+        for name, client in self.clients.items():
+            is_refused = name in REFUSED[line]
+            # A permitted change would disturb the tour.
+            if not is_refused and method != "GET":
+                continue
+            with client.request(method, path, params=query, json=body, stream=True) as answer:
+                expected = (200,) if not is_refused else (401,) if name in STRANGERS else (403, 404)
+                # A plan tells an outsider that the name is taken, as a launch would.
+                expected += (409,) if (line, name) == ("POST /v2/plan", OUTSIDER) else ()
+                is_stream = "event-stream" in answer.headers.get("Content-Type", "")
+                if answer.status_code not in expected:
+                    self.faults.append(f"{line} by {name}: {answer.status_code} {'' if is_stream else answer.text[:200]}")
+                elif answer.ok and not is_stream and name != VIEWER and self._reveals(line, answer):
+                    self.faults.append(f"{line} shows another organisation's things to {name}")
+
+    def _reveals(self, line: str, answer: Response) -> bool:
+        if line != "GET /v2/audit":
+            return self.assembly in answer.text
+        # The audit rightly lists the outsider's own attempts on the assembly.
+        return not all("owner@probes.example" in str(item) or "elsewhere" in str(item) for item in answer.json()["items"])
