@@ -17,13 +17,14 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 FOLDERS = {
     "Retry": "Sources/Shared/Retry",
     "SeededRandom": "Sources/Shared/SeededRandom",
-    **{name: f"Sources/Launch/{name}" for name in ["LaunchModel", "Placement", "Planning"]},
+    **{name: f"Sources/Launch/{name}" for name in ["LaunchModel", "SecretHiding", "Placement", "Planning"]},
     "simulate": "Tests/Launch/PlanningTests/Simulation",
 }
 MAIN = r"""import Foundation
 
 let seed = UInt64(CommandLine.arguments[2]) ?? 0
-let failure = String(decoding: try JSONEncoder().encode(SeededRun.failure(seed: seed)), as: UTF8.self)
+let broken = SeededRun.failure(seed: seed) ?? SeededRun.failure(seed: seed, hasRules: true)
+let failure = String(decoding: try JSONEncoder().encode(broken), as: UTF8.self)
 print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 """
 
@@ -32,6 +33,8 @@ def build(variants: list[Variant], directory: Path) -> Simulator:
     """Makes or refreshes the copy, and builds it for debugging, which `@testable import` needs."""
     contents = {
         str(path.relative_to(ROOT)): path.read_text() for folder in FOLDERS.values() for path in (ROOT / folder).rglob("*.swift")}
+    # The planner does not use this file, which needs the logging package.
+    del contents["Sources/Launch/SecretHiding/LogSecrets.swift"]
     for file, changes in edits_by_file(variants).items():
         contents[file] = "import CPlanted\n" + edited(contents[file], changes)
     targets = [

@@ -90,7 +90,10 @@ public final class Analytics: Sendable {
                 let read = try await store.get(.prefix(Keys.nodes))
                 var records: [String: NodeRecord] = [:]
                 for kv in read.kvs {
-                    if case .node(let node) = ParsedKey(key: kv.key) { records[node] = try? NodeRecord(json: kv.value) }
+                    guard case .node(let node) = ParsedKey(key: kv.key) else { continue }
+                    records[node] = try? NodeRecord(json: kv.value)
+                    // A worker writes its own record, and must not export its figures as another node's.
+                    records[node]?.name = node
                 }
                 await follow(records)
                 for try await update in store.watch(.prefix(Keys.nodes), from: read.header.revision + 1) {

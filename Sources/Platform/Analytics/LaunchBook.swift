@@ -16,8 +16,10 @@ struct LaunchBook {
         var tokens: ClosedRange<Int64>
         var readAt = ContinuousClock.now
 
-        func source(_ instance: InstanceID, on node: String) -> Source {
-            Source(node: node, instance: instance, launch: number, organisation: organisation)
+        /// - Parameter isAssigned: false files the run under no organisation, so that only admins see it.
+        func source(_ instance: InstanceID, on node: String, isAssigned: Bool) -> Source {
+            guard isAssigned else { return Source(node: node, instance: instance) }
+            return Source(node: node, instance: instance, launch: number, organisation: organisation)
         }
     }
 

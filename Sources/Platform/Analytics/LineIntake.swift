@@ -12,12 +12,14 @@ struct LineIntake {
     private let node: String
     private let analytics: Analytics
     private var launches: LaunchBook
+    private var assignments: AssignmentCheck
     private(set) var bookmarks: [InstanceID: Bookmark] = [:]
 
     init(node: String, analytics: Analytics) async throws {
         self.node = node
         self.analytics = analytics
         launches = LaunchBook(analytics.store)
+        assignments = AssignmentCheck(node: node, store: analytics.store)
         for bookmark in try await analytics.archive.bookmarks(of: node) {
             if let instance = bookmark.source.instance { bookmarks[instance] = bookmark }
         }
@@ -74,7 +76,9 @@ struct LineIntake {
         if let gap = LogCursor.gap(after: before, token: batch.token, attempt: batch.attempt) {
             lines.insert(NewLine.gap(gap, at: lines.first?.nanoseconds ?? 0), at: 0)
         }
-        let bookmark = Bookmark(source: launch.source(instance, on: node), cursor: cursor, origin: batch.end.origin)
+        let isAssigned = try await assignments.accepts(instance, token: batch.token)
+        let source = launch.source(instance, on: node, isAssigned: isAssigned)
+        let bookmark = Bookmark(source: source, cursor: cursor, origin: batch.end.origin)
         bookmarks[instance] = bookmark
         return (lines, bookmark)
     }

@@ -16,6 +16,7 @@ struct SampleIntake {
     private let node: String
     private let analytics: Analytics
     private var launches: LaunchBook
+    private var assignments: AssignmentCheck
     private var sums: MinuteSums
     private var unstoredSince: Int64?
     private var due = ContinuousClock.now
@@ -27,6 +28,7 @@ struct SampleIntake {
         self.node = node
         self.analytics = analytics
         launches = LaunchBook(analytics.store)
+        assignments = AssignmentCheck(node: node, store: analytics.store)
         let end = try await analytics.archive.samplesEnd(of: node)
         sums = MinuteSums(node: node, after: min(end, Timestamp.now.milliseconds))
     }
@@ -69,10 +71,12 @@ struct SampleIntake {
         var means = sums.means
         for (index, mean) in means.enumerated() {
             guard let instance = mean.source.instance else { continue }
-            guard let launch = try? await launches.launch(of: instance.assembly, token: mean.token) else {
+            guard let launch = try? await launches.launch(of: instance.assembly, token: mean.token),
+                let isAssigned = try? await assignments.accepts(instance, token: mean.token)
+            else {
                 return false
             }
-            means[index].source = launch.source(instance, on: node)
+            means[index].source = launch.source(instance, on: node, isAssigned: isAssigned)
         }
         let isStored = await analytics.status.attempt(.samples) {
             try await analytics.archive.append(means, of: node, completeUntil: sums.openSince)

@@ -1,5 +1,6 @@
 import AdmissionReader
 import EtcdClient
+import Feedback
 import LaunchModel
 import Planning
 
@@ -33,6 +34,26 @@ extension Inventory {
                 checked.foreignKeys.insert(Keys.kept(node, id))
                 // Nobody reads the logs of a directory without this time.
                 checked.kept[node]?[id]?.until = nil
+            }
+        }
+        return checked
+    }
+
+    /// Returns a recording without a worker's figures of instances that it has never had.
+    ///
+    /// The inventory must be a checked one with all assignments.
+    package func checked(_ recording: Recording) -> Recording {
+        var checked = recording
+        for (node, frames) in recording.frames where !admissions.isTrusted(node) {
+            func counts(_ subject: String) -> Bool {
+                guard let instance = InstanceID(subject) else { return subject == Sample.node }
+                let slot = Slot(instance: instance, node: node)
+                return assignments[slot] != nil || formerAssignments[slot] != nil
+            }
+            checked.frames[node] = frames.map { frame in
+                var frame = frame
+                frame.samples = frame.samples.filter { counts($0.key) }
+                return frame
             }
         }
         return checked

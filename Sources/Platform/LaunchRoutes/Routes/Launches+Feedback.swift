@@ -28,10 +28,9 @@ extension Launches {
         -> Recording
     {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
-        return await Recording(
-            asking: places.liveAgents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: span
-        )
-        .keeping { _, sample in sample.token > viewed.assembly.launch }
+        let recording = await Recording(
+            asking: places.liveAgents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: span)
+        return viewed.snapshot.inventory.checked(recording).keeping { _, sample in sample.token > viewed.assembly.launch }
     }
 
     private func feedback(_ call: Call) async throws -> Encoded<FeedbackSeries> {
@@ -61,8 +60,9 @@ extension Launches {
         } else {
             let (snapshot, scope) = (try await snapshot(), call.caller.scope)
             recording = try await recordings.answer(to: "\(span)") {
-                await Recording(
+                let all = await Recording(
                     asking: snapshot.inventory.liveAgents, as: self.client, subjects: [], lastMilliseconds: span)
+                return snapshot.inventory.checked(all)
             }.keeping { name, sample in
                 name == Sample.node
                     || scope.includes(snapshot.owner(of: String(name.prefix { $0 != "." }), at: sample.token))
