@@ -441,6 +441,16 @@ def test_a_body_in_pieces_serves_one_call_of_its_sender(platform: Platform, seco
     sql(platform, "UPDATE uploads SET expires_at = 1")
     assert put(0).status_code == 204
 
+    # A person without a role gets nothing of the budget's second half, and no more than a share of the first.
+    piece = {"offset": 0, "data": "e30="}
+    sql(platform, f"UPDATE uploads SET bytes = {128 << 20}, id = 'half' WHERE id = 'mine'")
+    assert (other.put("/v2/uploads/a", json=piece).status_code, put(0).status_code) == (429, 204)
+    sql(platform, "UPDATE uploads SET expires_at = 1")
+    other.ok("PUT", "/v2/uploads/a", json=piece)
+    sql(platform, f"UPDATE uploads SET bytes = {80 << 20} WHERE id = 'a'")
+    assert other.put("/v2/uploads/b", json=piece).status_code == 429
+    sql(platform, "UPDATE uploads SET expires_at = 1")
+
 
 def test_a_parameter_in_the_wrong_place_is_refused(platform: Platform) -> None:
     for method, path, options, name in [

@@ -12,7 +12,7 @@ struct UploadPiece: Decodable, Exemplified {
 
 private let uploadInPath = Parameter.path("id", "A random name that the client chooses.", example: "5f3a9c1e")
 /// The limit of all uploads together. It also bounds the memory of the calls that have taken them.
-private let budgetBytes: Int64 = 256 << 20
+private let budgetBytes = Int64(UploadBudget.totalBytes)
 /// Offsets are multiples of this, and each upload counts this much more. So the budget bounds the rows too.
 private let unitBytes: Int64 = 64 << 10
 
@@ -57,9 +57,13 @@ extension Accounts: UploadStore {
             guard piece.offset == bytes else {
                 throw Problem.invalid("offset", "must be \(bytes), because the upload has this many bytes")
             }
-            let held = try sql.integer(
-                "SELECT CAST(COALESCE(SUM(bytes + \(unitBytes)), 0) AS BIGINT) FROM uploads WHERE expires_at > \(now)")
-            guard held + size <= budgetBytes else { throw Problem.tooMany("uploads are in progress", seconds: 60) }
+            let held: Statement =
+                "SELECT CAST(COALESCE(SUM(bytes + \(unitBytes)), 0) AS BIGINT) FROM uploads WHERE expires_at > \(now)"
+            let all = try sql.integer(held)
+            let own = try sql.integer("\(sql: held) AND who = \(who)")
+            guard UploadBudget.Sender(call.caller).mayHold(Int(own + size), of: Int(all + size)) else {
+                throw Problem.tooMany("uploads are in progress", seconds: 60)
+            }
             try sql.run("INSERT INTO upload_pieces VALUES (\(number), \(bytes), \(stored))")
             try sql.run(
                 "UPDATE uploads SET bytes = \(bytes + size), expires_at = \(now + 2 * minute) WHERE number = \(number)")
