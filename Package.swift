@@ -350,7 +350,7 @@ addWing(
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry", "SecretHiding"]),
-        .testTarget(name: "OperationsTests", dependencies: ["Operations"]),
+        .testTarget(name: "OperationsTests", dependencies: ["Feedback", "LaunchModel", "Operations", "Planning"]),
         .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
         .target(
             name: "Engine",
@@ -498,6 +498,7 @@ addWing(
             name: "HealthExportTests", dependencies: ["Feedback", "HealthExport", "LaunchModel", "Prometheus"]),
 
         .target(name: "AnalyticsModel", dependencies: ["Feedback", "GoValues", "LaunchModel"]),
+        .testTarget(name: "AnalyticsTests", dependencies: ["Analytics", "EtcdClient", "LaunchModel", "TestSupport"]),
         .testTarget(name: "AnalyticsModelTests", dependencies: ["AnalyticsModel", "SeededRandom"]),
         .target(
             name: "AnalyticsArchive",
@@ -511,6 +512,7 @@ addWing(
         .target(
             name: "Analytics",
             dependencies: [
+                "AdmissionReader", "Planning",
                 "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "AtomicFiles", "Certificates",
                 "Digests", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST",
                 "Retry", "SecretHiding", "StoredSecrets", "Trust", logging,

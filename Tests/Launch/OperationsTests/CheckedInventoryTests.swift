@@ -15,7 +15,9 @@ import Testing
             inventory.volumes[node] = [.init(web, name: "data"): VolumeRecord(since: .now, token: 5)]
         }
         inventory.formerAssignments[Slot(instance: web, node: "former")] = FormerAssignment(token: 5)
-        let roles: [String: Admissions.Role] = ["voter": .voter, "former": .worker(labels: [:]), "liar": .worker(labels: [:])]
+        let roles: [String: Admissions.Role] = [
+            "voter": .voter, "former": .worker(labels: [:]), "liar": .worker(labels: [:]),
+        ]
         return inventory.checked(by: Admissions(since: 1, isEnforced: true, roles: roles))
     }
 
@@ -27,6 +29,9 @@ import Testing
         var recording = Recording()
         let frame = Frame(time: 1, spanMilliseconds: 1, samples: ["\(web)": Sample([:]), Sample.node: Sample([:])])
         for node in ["voter", "former", "liar"] { recording.frames[node] = [frame] }
-        #expect(inventory.checked(recording).frames.mapValues { $0[0].samples.count } == ["voter": 2, "former": 2, "liar": 1])
+        #expect(
+            inventory.checked(recording).frames.mapValues { $0[0].samples.count } == [
+                "voter": 2, "former": 2, "liar": 1,
+            ])
     }
 }

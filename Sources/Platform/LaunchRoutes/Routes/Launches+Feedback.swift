@@ -30,7 +30,8 @@ extension Launches {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
         let recording = await Recording(
             asking: places.liveAgents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: span)
-        return viewed.snapshot.inventory.checked(recording).keeping { _, sample in sample.token > viewed.assembly.launch }
+        return viewed.snapshot.inventory.checked(recording).keeping { _, sample in sample.token > viewed.assembly.launch
+        }
     }
 
     private func feedback(_ call: Call) async throws -> Encoded<FeedbackSeries> {
