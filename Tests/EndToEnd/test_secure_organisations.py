@@ -139,3 +139,23 @@ def test_a_workers_own_labels_and_reports_do_not_count(world: World) -> None:
     ]:
         assert [(node["record"]["zone"], node["record"]["labels"]["disk"]) for node in nodes] == [("yard", "slow")]
         assert [instance["state"] for instance in shown["instances"]] == ["unplaced"]
+
+
+def test_a_worker_reads_an_outside_secret_once_a_role_names_it(world: World) -> None:
+    megam, control = world.megam, world.cluster.control
+    world.operator("vaulted")
+    megam("organisations grant vaulted outside-keys")
+    control("put", "/vault/database", "horse")
+    needy = {"secrets": {"P": {"key": "/vault/database"}}, "update": {"stable-for": "0s"}}
+    world.admin.ok("POST", "/v2/assemblies", json={"text": file(**needy), "name": "outside", "organisation": "vaulted"})
+    megam.wait_output("why outside", "gulpctl role grant-permission secrets:outside read /vault/database")
+    control("role", "add", "secrets:outside")
+    control("role", "grant-permission", "secrets:outside", "read", "/vault/database")
+
+    def states() -> list[str]:
+        return [each["state"] for each in world.admin.ok("GET", "/v2/assemblies/outside")["instances"]]
+
+    wait_until(lambda: states() == ["running"], 120, "the instance to run")
+    # The update's preflight reads the secret too, and the worker writes its result.
+    request = world.admin.ok("PUT", "/v2/assemblies/outside", json={"text": file(env={"A": "b"}, **needy)})["request"]
+    assert world.admin.ok("GET", f"/v2/requests/{request['id']}?wait=60")["state"] == "done"
