@@ -71,6 +71,7 @@ package enum Gulpctl {
         AlarmCommands.command, MoveLeaderCommand.command, MirrorCommand.command, CheckCommands.command,
         AuthCommands.command, UserCommands.command, UserRoleCommands.command,
         JoinURLCommand.command, CredentialsCommands.command, AuthorityCommands.command, SealingKeyCommands.command,
+        SecureCommand.command,
         DiscoveryCommands.command, SnapshotCommands.command, CompletionCommand.command, VersionCommand.command,
     ]
 
@@ -151,6 +152,8 @@ package enum Gulpctl {
         let candidates = commands.filter { $0.word.hasPrefix(name) }
         // `a` has meant `alarm` since before there was `auth`.
         if name == "a", let alarm = candidates.first(where: { $0.word == "alarm" }) { return alarm }
+        // `s` has meant `snapshot` since before there was `secure`.
+        if name == "s", let snapshot = candidates.first(where: { $0.word == "snapshot" }) { return snapshot }
         return candidates.count == 1 && !name.isEmpty ? candidates[0] : nil
     }
 

@@ -104,7 +104,7 @@ extension AssemblyPlanning {
         guard old.isAtWork, !new.isAtWork, new.component.runsLike(old.component), departure(of: old) == nil else {
             return nil
         }
-        let isRebinding = turn.rule.maxUnavailable == 0 && directory.needsRestart(old)
-        return isRebinding ? nil : Cause(.runsElsewhere, node: old.node)
+        let isRestarting = turn.rule.maxUnavailable == 0 && (directory.needsRestart(old) || old.isOpenRun)
+        return isRestarting ? nil : Cause(.runsElsewhere, node: old.node)
     }
 }

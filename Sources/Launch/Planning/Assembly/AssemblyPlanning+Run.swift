@@ -14,6 +14,7 @@ extension AssemblyPlanning {
             for instance in instances {
                 advance(instance, &turn)
                 followBindings(of: instance, &turn)
+                replaceOpenRun(of: instance, &turn)
                 start(instance, turn)
             }
             directory.refresh(component.name, from: roster, adding: instances)

@@ -18,6 +18,7 @@ struct SimulatedAgent {
         /// It is being stopped; its process still lives.
         var isStopping = false
         var isUnhealthy = false
+        var isOpenRun: Bool?
         var healthySince: Int64 = 0
         /// The crashes of this version in a row.
         var failures = 0
@@ -238,6 +239,12 @@ struct SimulatedAgent {
         runs[instance] = run
     }
 
+    /// Reports the present runs as those of an open cluster.
+    mutating func becomeSecure() {
+        for (instance, run) in runs where run.isLive { runs[instance]?.isOpenRun = true }
+        wakeAt = 0
+    }
+
     /// How long a run is healthy before it crashes or completes.
     private static func workTime(of component: ComponentSpecification) -> Int64 {
         component.command == "lucky" ? 800 : component.command == "late" ? 3_000 : component.isJob == true ? 1_000 : 0
@@ -269,6 +276,7 @@ struct SimulatedAgent {
                 since: Timestamp(milliseconds: run.healthySince), failures: run.failures > 0 ? run.failures : nil)
             (report.revision, report.restart, report.boundVersion) = (about.revision, about.restart, about.boundVersion)
             (report.ports, report.unhealthy) = (run.ports, run.isUnhealthy ? "status 500" : nil)
+            report.isOpenRun = run.isOpenRun
             if run.state == .failed {
                 (report.reason, report.hasFailedForGood) = ("it broke", about.component.restart.when == .never)
                 report.lastEnd = .init(time: Timestamp(milliseconds: run.until), text: "exit code 1")
