@@ -22,7 +22,6 @@ from discovery_harness import run
 from harness import Processes, Server, built, clean_environment, current_etcd_program, wait_until
 from identities import Client, Issuer, message, run_token, uri_of
 from logins import BAD_TOKEN, DENIED, NO_USER, QUICK_HASHES, b64
-from sealed_values import MARK
 from secure_cluster import Credentials, Machine, SecureCluster
 from web_socket import WebSocket
 
@@ -126,7 +125,6 @@ ROWS = {
     "/gulp.Trust/ExportKeys": Row(ROOT, TRUST),
     "/gulp.Trust/ScopeKeys": Row(KNOWN, TRUST),
     "/gulp.Trust/IsRoot": Row(ROOT | WORKERS, TRUST),
-    "/gulp.Trust/UsedBundles": Row(ROOT | WORKERS, TRUST),
 }  # fmt: skip
 
 REFUSALS = (DENIED, NO_USER, BAD_TOKEN, "a worker serves only its own node", "notPermitted")
@@ -335,18 +333,6 @@ def test_no_page_of_another_site_borrows_a_browsers_certificate(world: World) ->
         for client in (world.admin, world.clients["component's token"]):
             assert fetch(client, port, "/v3/kv/range", key, Origin=page)[0] == 403
         assert outcome(world.admin, port, "/etcdserverpb.KV/Range", KEY, [("origin", page)]) == "refused"
-
-
-def test_a_worker_learns_which_bundles_are_used_without_reading_a_revision(world: World) -> None:
-    current, earlier, unused = (digit * 64 for digit in "123")
-    for key, digest in (("spec", current), ("revisions/1", earlier), ("events/1", unused)):
-        world.cluster.control("put", f"/megam/assemblies/bank/{key}", json.dumps({"files": f"bundle:{digest}"}))
-    worker, request = world.clients["worker"], {"digests": [current, earlier, unused]}
-    assert outcome(worker, world.voter, "/etcdserverpb.KV/Range", message((1, "/megam/assemblies/bank/spec"))) == "refused"
-    assert sorted(worker.ask_authority(world.worker, "UsedBundles", request)) == [current, earlier]
-    # A sealed record that does not open may name any bundle.
-    world.admin.call(world.voter, "/etcdserverpb.KV/Put", message((1, "/megam/assemblies/bank/revisions/2"), (2, MARK + b"damaged")))
-    assert len(worker.ask_authority(world.worker, "UsedBundles", request)) == 3
 
 
 def test_logins_stay_on(world: World) -> None:

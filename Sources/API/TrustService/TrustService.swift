@@ -73,7 +73,7 @@ package final class TrustAuthority: Sendable {
         if method.isOpen { return true }
         if let identity = caller.identity, trust.isRevoked(identity) { return false }
         switch (method, caller.identity) {
-        case (.componentCertificate, .machine), (.isRoot, .machine), (.usedBundles, .machine): return true
+        case (.componentCertificate, .machine), (.isRoot, .machine): return true
         // The answer has only the keys that the caller may have.
         case (.scopeKeys, _): return true
         case (.revoke, .program(.engine, _)), (.revoke, .program(.gateway, _)): return true
@@ -104,7 +104,6 @@ package final class TrustAuthority: Sendable {
         case .revoke: try await serve { try await revoke($0, caller) }
         case .scopeKeys: try await serve { try await scopeKeys($0, caller) }
         case .isRoot: try await serve(isRoot)
-        case .usedBundles: try await serve(usedBundles)
         case .changeKeys: try await serve(changeKeys)
         case .exportKeys: try await serve { (_: ExportKeysCall) in try await current().keyring.sealingKeys }
         }

@@ -17,7 +17,6 @@ package enum TrustMethod: String, Sendable, CaseIterable {
     /// Module Sealing has its call.
     case scopeKeys = "ScopeKeys"
     case isRoot = "IsRoot"
-    case usedBundles = "UsedBundles"
 
     package var path: String { "/gulp.Trust/" + rawValue }
 

@@ -53,7 +53,7 @@ struct ShelfUpkeep {
         if lastSurvey.map({ start - $0 >= grace / 4 }) ?? true {
             let used =
                 try await context.configuration.holdsCopies
-                ? survey.used(among: held, on: context.configuration.trust) : neededByWorker(among: held)
+                ? survey.used(among: held) : neededByWorker(among: held)
             guard let used else { return }
             try await blocking { try shelf.dropUnused(among: held, used: used, start: start, grace: grace) }
             lastSurvey = start
