@@ -1,6 +1,9 @@
 """In a secure cluster an organisation needs permissions, and a worker's word about itself does not count."""
 
+import contextlib
 import json
+import os
+import signal
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -104,8 +107,16 @@ def test_a_revoked_permission_stops_nothing_and_allows_no_new_run(world: World) 
     before = wait_until(runs, 90, "the instance to run")
     assert "shop needs node-files" in megam("organisations revoke acme node-files").err
     megam.wait_output("why shop", "megam organisations grant acme node-files")
-    (assignment,) = (each for each in world.records("/megam/agents/w1/assignments/") if each["instance"] == "shop.web.0")
-    assert (assignment["organisation"], assignment["permissions"], runs()) == ("acme", [], before)
+    assert runs() == before
+
+    def is_refused_by_the_agent() -> bool:
+        # The agent may start it once more before it has seen the change.
+        for pid in runs():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        return "node-files" in acme.ok("GET", "/v2/assemblies/shop")["instances"][0]["report"].get("reason", "")
+
+    wait_until(is_refused_by_the_agent, 90, "the agent to refuse the next run")
     assert "node-files" in megam("scale shop web=2", 1).err
     request = acme.ok("PUT", "/v2/assemblies/shop", json={"text": file(update={"stable-for": "0s"})})["request"]
     assert acme.ok("GET", f"/v2/requests/{request['id']}?wait=50")["state"] == "done"
