@@ -21,7 +21,7 @@ SCOPES = [
     (r"/app/([^/]*)/secrets/(.*)", "secret"),
     (r"/app/([^/]*)/lifecycle/.*", "lifecycle"),
     (r"/megam/requests/.*", "requests"),
-    (r"/megam/analytics/record", "analytics"),
+    (r"/megam/analytics/.*", "analytics"),
     (r"/camp/.*", "plans"),
     (r"(?:catalogue|signing key|upload) .*", "catalogue"),
 ]

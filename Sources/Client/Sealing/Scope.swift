@@ -18,7 +18,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case requests
         /// CAMP's plans and their contents.
         case plans
-        /// The analytics' record, which has its token.
+        /// The analytics' record and presence, which have its token.
         case analytics
         /// The gateway's catalogue, uploads and signing keys, which are stored in its database.
         case catalogue
@@ -56,7 +56,7 @@ package struct Scope: Hashable, Sendable, Codable {
             self.init(.secret, "\(assembly)/\(rest)")
         case ("app", let assembly, "lifecycle") where parts.count == 4: self.init(.lifecycle, assembly)
         case ("megam", "requests", _): self.init(.requests)
-        case ("megam", "analytics", "record"): self.init(.analytics)
+        case ("megam", "analytics", _): self.init(.analytics)
         case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
         default: return nil
         }
@@ -77,7 +77,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case .lifecycle: [.prefix("/app/\(name)/lifecycle/")]
         case .requests: [.prefix("/megam/requests/")]
         case .plans: [.prefix("/camp/plans/"), .prefix("/camp/contents/")]
-        case .analytics: [.key("/megam/analytics/record")]
+        case .analytics: [.prefix("/megam/analytics/")]
         case .catalogue: nil
         }
     }

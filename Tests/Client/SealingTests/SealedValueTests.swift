@@ -67,6 +67,7 @@ import Testing
             Scope(.events, "shop"): [Keys.event("shop", 1)],
             Scope(.secret, "shop/db"): [secret.valueKey, secret.recordKey],
             Scope(.lifecycle, "shop"): [LifecycleLayout.records("shop") + "shop.web.0"],
+            Scope(.analytics): ["/megam/analytics/record", "/megam/analytics/alive"],
             Scope(.requests): [Keys.request("1f")],
             nil: [
                 Keys.alive("n1"), Keys.node("n1"), Keys.binding("shop", "web"), Keys.wanted("shop"), Keys.cluster,
