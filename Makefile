@@ -10,7 +10,7 @@ PAGE = Sources/Platform/Page
 
 # Suites without processes, servers or deadlines, which only compute: they may keep all cores busy, so they never run
 # at the priority of a test that waits. A suite that is not named here counts as one that waits.
-COMPUTING_SUITES = ^(Fuzz|TLS|Certificates|Trust|Securing|Raft|Store|StoreWire|ByteCoding|GoValues|HostPort|Digests|WebClient|Replica|Simulation|Linearizability|Storage|Autopilot|Logins|MemberIdentity|GulpdFlags|MemberProcess|Gulpctl|LaunchModel|AssemblyFile|Placement|Planning|TOSCA|Lifecycle|Policy|PolicyManager|Isolation|Bundles|SizeText|TimeText|SecretHiding|Operations)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests
+COMPUTING_SUITES = ^(Fuzz|TLS|LocalCredentials|Certificates|Trust|Securing|Raft|Store|StoreWire|ByteCoding|GoValues|HostPort|Digests|WebClient|Replica|Simulation|Linearizability|Storage|Autopilot|Logins|MemberIdentity|GulpdFlags|MemberProcess|Gulpctl|LaunchModel|AssemblyFile|Placement|Planning|TOSCA|Lifecycle|Policy|PolicyManager|Isolation|Bundles|SizeText|TimeText|SecretHiding|Operations)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests
 
 # The parts after `--beside` only compute. They run at the lowest priority, in the time in which the others wait.
 # The counts depend on how requests are batched, so nothing runs beside them.
@@ -24,13 +24,13 @@ MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-build-unit test-lint test-layout test-unit test-unit-computing test-unit-waiting test-unit-debug \
-	test-simulate test-planted test-crash-points test-end-to-end test-conformance test-counts test-counts-optimised fuzz \
+	test-simulate test-planted test-crash-points test-end-to-end test-secure test-conformance test-counts test-counts-optimised fuzz \
 	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test format \
 	bench-analytics bench-catch-up bench-fleet bench-gateway bench-policies lint clean
 
-# Builds and runs three members with agents, and two engines, on loopback until Ctrl-C.
+# Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
 run: release-run
-	@bash cluster/run.sh
+	@$(SECURE:%=GULP_SECURE=%) bash cluster/run.sh
 
 # Everything that must hold before a change goes in, with the same seeds each time. `make test-NAME` runs one part.
 test: deps-test
@@ -39,7 +39,7 @@ test: deps-test
 # The same at full length and with new seeds, and the planted mistakes: see docs/developing.md.
 test-long:
 	@bash cluster/install-deps.sh long
-	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PLAN) unit-debug counts-optimised planted
+	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PLAN) secure unit-debug counts-optimised planted
 
 test-build: release
 
@@ -98,6 +98,11 @@ test-counts-optimised: deps-test
 test-end-to-end: release deps-test
 	$(PYTHON) -m pytest $(if $(ONLY),'Tests/EndToEnd/$(ONLY)',Tests/EndToEnd -n $(WORKERS) --dist loadfile $(if $(GULP_LONG),,-m 'not long'))
 
+# The launches of the end-to-end tests and the faults of chaos, on secure clusters: see Tests/EndToEnd/secure_mode.py.
+test-secure: release release-chaos deps-test
+	GULP_SECURE=1 $(PYTHON) -m pytest $(if $(ONLY),'Tests/EndToEnd/$(ONLY)',Tests/EndToEnd -n $(WORKERS) --dist loadfile -m 'not long')
+	$(if $(ONLY),,$(PYTHON) chaos/run.py --may-skip --secure --seed 1 --rounds 6)
+
 # The same calls to gulpd and etcd 3.5.16, all answers compared: see Tests/Conformance/conformance.py.
 test-conformance: release deps-test
 	$(PYTHON) -m pytest Tests/Conformance -n 2 --dist loadfile
@@ -112,7 +117,8 @@ test-packages: release-run
 
 # Real processes under faults, judged by what their clients saw: see docs/chaos.md. Needs root.
 chaos: release-chaos deps-test
-	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %)
+	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %) \
+		$(if $(filter 1,$(SECURE)),--secure)
 
 # The judge on histories that are right and wrong, three rounds of three faults, and machines that are cloned, moved and removed.
 test-chaos: release-chaos deps-test

@@ -81,6 +81,9 @@ class Disk:
         self.sync()
 
     def wipe(self) -> None:
-        for folder in self.root.iterdir():
-            shutil.rmtree(folder)
+        """Deletes everything but the machine's identity in a secure cluster."""
+        for path in [*self.root.glob("data/*"), *self.root.iterdir()]:
+            if path == self.data / "trust" or (path == self.data and (self.data / "trust").exists()):
+                continue
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
         self.sync()

@@ -132,7 +132,7 @@ async def move_voters(strike: Strike, members: list[Member]) -> None:
     def announced() -> None:
         listed = bed.member_list(bed.leader)
         for member in members:
-            require(listed.get(member.peer_url, {}).get("clientURLs") == [f"http://{member.endpoint}"], f"they are {listed}")
+            require(listed.get(member.peer_url, {}).get("clientURLs") == [member.url], f"they are {listed}")
 
     await bed.until("the members to announce their new client URLs", announced)
 
@@ -162,7 +162,7 @@ async def remove(strike: Strike) -> None:
     def take_out() -> None:
         through = strike.rng.choice(bed.others(member))
         if any(entry["ID"] == old for entry in bed.member_list(through).values()):
-            bed.command("gulpctl", "--endpoints", through.endpoint, "member", verb, f"{old:x}")
+            bed.command("gulpctl", "--endpoints", through.url, "member", verb, f"{old:x}")
 
     async with with_agent(bed, member) as assembly:
         runs = runs_of(member, assembly)

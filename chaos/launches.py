@@ -1,6 +1,6 @@
 """The launches of a run: one lasts, and each round launches another and destroys that of the round before."""
 
-from etcd3.etcdrpc import rpc_pb2
+from etcd3.etcdrpc import kv_pb2, rpc_pb2
 from launch_harness import Site, live_runs
 from testbed import Testbed, require
 from timeline import Finding
@@ -25,6 +25,9 @@ class Launches(Site):
     def ask(self, request: rpc_pb2.RangeRequest) -> rpc_pb2.RangeResponse:
         return self.bed.leader.kv.Range(request, 10)
 
+    def value_of(self, kv: kv_pb2.KeyValue) -> bytes:
+        return self.bed.opened(kv.key, kv.value)
+
     async def add(self, word: str) -> None:
         """Launches an assembly that `check` demands, and does not wait for it to run."""
         self._wanted.append(await self.launch(word))
@@ -45,7 +48,11 @@ class Launches(Site):
         await self.bed.until(f"the end of {name}", lambda: self._exists(name) and self.megam("destroy", name))
 
     def forget(self, node: str) -> None:
-        if f"/megam/nodes/{node}" in self.keys("/megam/nodes/"):
+        if self.bed.is_secure:
+            # megam would refuse, because it would revoke a machine whose gulpd goes on.
+            for key in (f"/megam/nodes/{node}", f"/megam/drains/{node}"):
+                self.bed.etcdctl(self.bed.leader, "del", key)
+        elif f"/megam/nodes/{node}" in self.keys("/megam/nodes/"):
             self.megam("nodes", "forget", node)
 
     async def destroy_passing(self) -> None:

@@ -95,6 +95,17 @@ class Server(Machine):
 
     def __init__(self, name: str, host: Host, command: list[str | Path]) -> None:
         super().__init__(name, host, command)
+        self.scheme = "http"
+        self._credentials: grpc.ChannelCredentials | None = None
+        self._connect()
+
+    @property
+    def url(self) -> str:
+        return f"{self.scheme}://{self.endpoint}"
+
+    def secure(self, credentials: grpc.ChannelCredentials) -> None:
+        """Makes all later calls over TLS."""
+        self.scheme, self._credentials = "https", credentials
         self._connect()
 
     @property
@@ -107,7 +118,10 @@ class Server(Machine):
         self._connect()
 
     def _connect(self) -> None:
-        channel = grpc.insecure_channel(self.endpoint, CHANNEL_OPTIONS)
+        if self._credentials:
+            channel = grpc.secure_channel(self.endpoint, self._credentials, CHANNEL_OPTIONS)
+        else:
+            channel = grpc.insecure_channel(self.endpoint, CHANNEL_OPTIONS)
         self.kv = rpc_pb2_grpc.KVStub(channel)
         self.watch = rpc_pb2_grpc.WatchStub(channel)
         self.maintenance = rpc_pb2_grpc.MaintenanceStub(channel)
@@ -131,7 +145,7 @@ class Member(Server):
 
     @property
     def peer_url(self) -> str:
-        return f"http://{self.host.address}:2380"
+        return f"{self.scheme}://{self.host.address}:2380"
 
     def argv(self) -> list[str | Path]:
         return [*self.command, *address_flags(self.host), *self.cluster_flags, *self.extra_flags]

@@ -110,7 +110,7 @@ def make_spare_a_proxy(bed: Testbed, note: dict) -> None:
     """Gives the stopped spare the note that discovery leaves to a proxy, from a member's note."""
     disk = bed.spare.disk
     disk.wipe()
-    disk.data.mkdir(mode=0o700)
+    disk.data.mkdir(mode=0o700, exist_ok=True)
     give_to_user(disk.data)
     (disk.data / NOTE).write_text(json.dumps({"role": "proxy", "cluster": note["cluster"], "endpoints": note["endpoints"]}))
 

@@ -54,7 +54,7 @@ class Run:
     async def _play_observed(self, plan: Iterator[list[str]], rounds: int | None, minutes: float) -> None:
         async with asyncio.TaskGroup() as group:
             observer = group.create_task(self.bed.observe())
-            self.bed.prepare_founding()
+            await self.bed.found()
             await self._boot()
             await self.launches.add("lasting")
             for number, names in enumerate(plan, 1):

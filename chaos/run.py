@@ -2,7 +2,8 @@
 
     run.py ── rounds.py ─┬─ schedule.py, faults.py, repairs.py,  what goes wrong, and when
                          │  fleet.py
-                         ├─ testbed.py, machines.py, disks.py    the hosts and their programs
+                         ├─ testbed.py, machines.py, disks.py,   the hosts and their programs
+                         │  secure.py
                          ├─ clients.py, launches.py              the work that goes on meanwhile
                          ├─ checks.py, leadership.py             what must hold
                          └─ timeline.py, page.py                 the report
@@ -31,6 +32,7 @@ from hosts import HostsImpossible
 from machines import PROGRAMS, SITE
 from rounds import Run
 from schedule import FAULTS, plan
+from secure import SecureTestbed
 from testbed import Testbed
 
 ENCLOSURE = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--mount-proc", "--kill-child"]
@@ -48,6 +50,7 @@ def read_options() -> argparse.Namespace:
     add("--target", choices=("gulpd", "etcd"), default="gulpd", help="the store under test (gulpd)")
     add("--faults", type=lambda text: text.split(","), metavar="LIST", help=f"some of {', '.join(FAULTS)} (all that the target allows)")
     add("--together", type=int, choices=(1, 2, 3, 4), help="faults at a time (1 to 3, drawn for each round)")
+    add("--secure", action="store_true", help="found the cluster by a secure URL, with its agents as workers")
     add("--proxies", type=int, choices=(0, 1, 2), default=1, help="hosts with a grpc-proxy (1)")
     add("--patience", type=float, default=120, metavar="SECONDS", help="how long each step of healing may take (120)")
     add("--programs", type=Path, default=(ROOT / ".build/release").resolve(), metavar="FOLDER", help="gulp's programs (.build/release)")
@@ -59,6 +62,8 @@ def read_options() -> argparse.Namespace:
     for name in ("minutes", "rounds", "patience"):
         if (value := getattr(options, name)) is not None and not value > 0:
             parser.error(f"--{name} must be more than 0")
+    if options.secure and options.target != "gulpd":
+        parser.error("--secure needs --target gulpd")
     allowed = [name for name, fault in FAULTS.items() if options.target == "gulpd" or not fault.needs_gulpd]
     options.faults = options.faults or [name for name in allowed if options.target == "gulpd" or not FAULTS[name].breaks_etcd]
     if unknown := [name for name in options.faults if name not in allowed]:
@@ -118,10 +123,10 @@ def furnish(options: argparse.Namespace) -> None:
 
 def run_enclosed(options: argparse.Namespace) -> int:
     furnish(options)
-    title = f"chaos on {options.members} members of {options.target}, seed {options.seed}"
+    title = f"chaos on {options.members} {'secure ' * options.secure}members of {options.target}, seed {options.seed}"
     print(f"{title}, in {options.out}")
     flags = ["--autopilot-dead-after", "10s"] if "dead-voter" in options.faults else []
-    bed = Testbed(options.members, options.proxies, options.target == "etcd", options.patience, flags)
+    bed = (SecureTestbed if options.secure else Testbed)(options.members, options.proxies, options.target == "etcd", options.patience, flags)
     run = Run(bed, options.seed)
     status = 0
     try:

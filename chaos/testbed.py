@@ -48,6 +48,8 @@ def enter(host: Host) -> None:
 class Testbed:
     """The clients have a host of their own that is never cut off, so they reach both sides of a partition."""
 
+    is_secure = False
+
     def __init__(self, members: int, proxies: int, is_etcd: bool, patience: float, flags: list[str]) -> None:
         self.is_etcd, self.patience = is_etcd, patience
         self.leadership = Leadership()
@@ -63,7 +65,7 @@ class Testbed:
         # It runs only during the fault `dead-voter`, so self-repair cannot replace the victims of other faults.
         self.spare = Member("spare", next(hosts), [], flags)
         # The other programs know the members by name, so that they find them again when all have moved.
-        self.endpoints = ",".join(f"http://{member.host.name}:2379" for member in self.members)
+        self.endpoints = ",".join(f"{self.scheme}://{member.host.name}:2379" for member in self.members)
         self._write_names()
         subprocess.run(["mount", "--bind", NAMES, "/etc/hosts"], check=True)
         self.proxies = [self._proxy(f"proxy{n + 1}", next(hosts)) for n in range(proxies)]
@@ -89,6 +91,18 @@ class Testbed:
         return Machine(name, host, [PROGRAMS / "megamd", "--name", name, "--endpoints", self.endpoints, "--lease-ttl", "5s"])
 
     # The cluster.
+
+    @property
+    def scheme(self) -> str:
+        return "https" if self.is_secure else "http"
+
+    async def found(self) -> None:
+        """Prepares the first start of the members."""
+        self.prepare_founding()
+
+    def opened(self, key: bytes, value: bytes) -> bytes:
+        """Returns a value of the platform as its programs read it."""
+        return value
 
     @property
     def initial_cluster(self) -> list[str]:
@@ -142,14 +156,17 @@ class Testbed:
         """Runs a program on the clients' host and returns its output. Raises NotYet if it fails."""
         argv = self.own_host.inside([PROGRAMS / program, *arguments])
         try:
-            done = subprocess.run(argv, cwd=SITE, env=clean_environment(), capture_output=True, text=True, timeout=self.patience / 3)
+            done = subprocess.run(argv, cwd=SITE, env=self.environment(program), capture_output=True, text=True, timeout=self.patience / 3)
         except subprocess.TimeoutExpired:
             raise NotYet(f"{program} did not end") from None
         require(done.returncode == 0, f"{program} {' '.join(map(str, arguments))}: {done.stderr.strip()[-500:]}")
         return done.stdout
 
+    def environment(self, program: str) -> dict[str, str]:
+        return clean_environment()
+
     def etcdctl(self, through: Server, *arguments: str | Path) -> str:
-        return self.command("etcdctl", "--endpoints", through.endpoint, *arguments)
+        return self.command("etcdctl", "--endpoints", through.url, *arguments)
 
     def member_list(self, through: Server) -> dict[str, dict]:
         """The members as etcdctl shows them, by their peer URLs."""

@@ -3,15 +3,17 @@
 # ./.run/; launches the samples, shows where everything listens, prints a link that logs in, shows trouble from the logs, and
 # stops it all cleanly on Ctrl-C or SIGTERM (then returns 0). Run again, it finds the data of the time before.
 #
+#   GULP_SECURE          1 for a secure cluster, with a fourth gulpd as its discovery service
 #   GULPD GULPCTL        the programs                   (.build/release/…; gulp-guard lies beside gulpd)
 #   MEGAMD MEGAM
 #   GULP_GATEWAY         the programs, - for none       (megam-gateway and megam-analytics beside megam)
 #   GULP_ANALYTICS
-#   GULP_RUN_DIR         where data and logs go         (.run)
+#   GULP_RUN_DIR         where data and logs go         (.run, or .run-secure)
 #   GULP_CLIENT_PORTS    client ports of m1 m2 m3       (2379 22379 32379)
 #   GULP_PEER_PORTS      peer ports of m1 m2 m3         (2380 22380 32380)
 #   GULP_GATEWAY_PORT    the port of the page           (9000, or the next free one)
 #   GULP_ANALYTICS_PORT  the port of analytics          (9010, or the next free one)
+#   GULP_DISCOVERY_PORTS its client and peer port       (2479 2480)
 #   GULP_SAMPLE          what is launched, - for nothing (hello, shop and site from cluster/samples)
 #   GULP_SAMPLE_PORT     the first port of hello        (8080)
 #   GULP_SITE_PORT       the port of site               (GULP_SAMPLE_PORT + 10)
@@ -23,7 +25,10 @@ gulpd=${GULPD:-.build/release/gulpd}
 gulpctl=${GULPCTL:-$(dirname "$gulpd")/gulpctl}
 megamd=${MEGAMD:-.build/release/megamd}
 megam=${MEGAM:-.build/release/megam}
-run_dir=${GULP_RUN_DIR:-.run}
+secure=${GULP_SECURE:-}
+[ "$secure" != 0 ] || secure=""
+run_dir=${GULP_RUN_DIR:-.run${secure:+-secure}}
+scheme=http${secure:+s}
 database=$run_dir/gateway.db
 # The names of the assemblies that this script has stopped, and must start again.
 paused=$run_dir/paused-assemblies
@@ -32,10 +37,12 @@ sample_port=${GULP_SAMPLE_PORT:-8080}
 site_port=${GULP_SITE_PORT:-$((sample_port + 10))}
 read -r -a client_ports <<<"${GULP_CLIENT_PORTS:-2379 22379 32379}"
 read -r -a peer_ports <<<"${GULP_PEER_PORTS:-2380 22380 32380}"
+discovery_ports=()
+[ -z "$secure" ] || read -r -a discovery_ports <<<"${GULP_DISCOVERY_PORTS:-2479 2480}"
 ready_seconds=60
 stop_seconds=10
 # The functions know the programs by their places in this list.
-names=(m1 m2 m3 e1 e2 analytics gateway)
+names=(m1 m2 m3 e1 e2 analytics gateway discovery)
 phase=starting
 samples=""
 
@@ -57,7 +64,7 @@ explain_port() {
 choose_port() {
     local port=${!1:-$2}
     [[ $port =~ ^[1-9][0-9]{0,4}$ ]] && [ "$port" -le 65535 ] || die "$1 takes a port from 1 to 65535, not '$port'"
-    local planned=" ${client_ports[*]} ${peer_ports[*]} $sample_port $((sample_port + 1)) $site_port ${gateway_port:-} "
+    local planned=" ${client_ports[*]} ${peer_ports[*]} ${discovery_ports[*]} $sample_port $((sample_port + 1)) $site_port ${gateway_port:-} "
     while is_taken "$port" || [[ $planned == *" $port "* ]]; do
         [ -z "${!1:-}" ] || die "$(explain_port "$port" "$1")"
         port=$((port + 1))
@@ -89,6 +96,14 @@ check() {
     for port in "${client_ports[@]}" "${peer_ports[@]}"; do
         ! is_taken "$port" || die "$(explain_port "$port" "GULP_CLIENT_PORTS and GULP_PEER_PORTS")"
     done
+    [[ -z $secure || $secure = 1 ]] || die "SECURE takes 1 or 0, not '$secure'"
+    [[ -z $secure || ${#discovery_ports[@]} = 2 ]] || die "GULP_DISCOVERY_PORTS takes two ports"
+    for port in "${discovery_ports[@]}"; do
+        ! is_taken "$port" || die "$(explain_port "$port" GULP_DISCOVERY_PORTS)"
+    done
+    [[ -n $secure || ! -e $run_dir/m1/trust ]] || die "the cluster in $run_dir is secure; add SECURE=1, or choose another GULP_RUN_DIR"
+    [[ -z $secure || ! -e $run_dir/m1/member || -e $run_dir/m1/trust ]] ||
+        die "the cluster in $run_dir is open; leave SECURE=1 out, or choose another GULP_RUN_DIR"
     gateway=$(find_optional GULP_GATEWAY megam-gateway)
     analytics=$(find_optional GULP_ANALYTICS megam-analytics)
     [ "$gateway" = - ] || gateway_port=$(choose_port GULP_GATEWAY_PORT 9000)
@@ -122,15 +137,32 @@ start() {
     started+=("${names[$1]}")
 }
 
+# The programs find the credentials of m1 as they would on its machine. The URL admits voters, so only its owner may read it.
+prepare_secure_founding() {
+    local client=http://127.0.0.1:${discovery_ports[0]} peer=http://127.0.0.1:${discovery_ports[1]} file=$run_dir/join-url url
+    start 7 "$gulpd" --name discovery --data-dir "$run_dir/discovery" --discovery-serve --log-level warn \
+        --listen-client-urls "$client" --advertise-client-urls "$client" --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer"
+    if [ ! -s "$file" ]; then
+        url=$("$gulpctl" --endpoints "$client" --command-timeout "${ready_seconds}s" discovery new --secure --size 3) ||
+            die "the discovery service has made no URL; see $(log_of 7)"
+        (umask 077 && echo "$url" >"$file")
+    fi
+    GULP_CREDENTIALS=$(realpath "$run_dir")/m1/credentials
+    export GULP_CREDENTIALS
+}
+
 start_member() {
-    local i=$1 cluster="" j
+    local i=$1 cluster="" j founding=()
     for j in 0 1 2; do cluster+="${cluster:+,}${names[$j]}=http://127.0.0.1:${peer_ports[$j]}"; done
+    [ -n "$secure" ] || founding=(--initial-cluster "$cluster" --initial-cluster-token gulp-run)
+    # Every user can read a command line, so the URL goes into the environment.
+    [ -z "$secure" ] || local -x GULPD_DISCOVERY=$(<"$run_dir/join-url")
     start "$i" "$gulpd" --name "${names[$i]}" --data-dir "$run_dir/${names[$i]}" \
         --listen-client-urls "http://127.0.0.1:${client_ports[$i]}" \
         --advertise-client-urls "http://127.0.0.1:${client_ports[$i]}" \
         --listen-peer-urls "http://127.0.0.1:${peer_ports[$i]}" \
         --initial-advertise-peer-urls "http://127.0.0.1:${peer_ports[$i]}" \
-        --initial-cluster "$cluster" --initial-cluster-token gulp-run --agent
+        "${founding[@]}" --agent
 }
 
 start_platform() {
@@ -209,6 +241,7 @@ stop_all() {
     stop_processes 6
     stop_processes 3 4 5
     stop_processes 0 1 2
+    stop_processes 7
     show_logs
     end_leftovers
 }
@@ -294,11 +327,44 @@ show() {
     local i
     echo
     for i in 0 1 2; do
-        echo "  ${names[$i]}  clients http://127.0.0.1:${client_ports[$i]}  peers http://127.0.0.1:${peer_ports[$i]}  pid ${pids[$i]}  log $(log_of "$i")"
+        echo "  ${names[$i]}  clients $scheme://127.0.0.1:${client_ports[$i]}  peers $scheme://127.0.0.1:${peer_ports[$i]}  pid ${pids[$i]}  log $(log_of "$i")"
     done
     for i in 3 4; do echo "  ${names[$i]}  engine  pid ${pids[$i]}  log $(log_of "$i")"; done
-    [ "$analytics" = - ] || echo "  analytics  http://127.0.0.1:$analytics_port/metrics  pid ${pids[5]}  log $(log_of 5)"
+    [ "$analytics" = - ] || echo "  analytics  $scheme://127.0.0.1:$analytics_port/metrics  pid ${pids[5]}  log $(log_of 5)"
     [ "$gateway" = - ] || echo "  gateway  $gateway_url  pid ${pids[6]}  log $(log_of 6)"
+    if [ -n "$secure" ]; then show_secure_usage; else show_usage; fi
+}
+
+show_secure_usage() {
+    local own ca admin
+    printf -v own %q "$GULP_CREDENTIALS"
+    ca=$own/ca.crt admin=$own/admin.pem
+    cat <<END
+
+Three members serve a secure cluster, with an agent each, and two engines. From another terminal, for instance:
+
+  export GULP_CREDENTIALS=$own
+  $gulpctl put greeting hello
+  $gulpctl join-url
+  $megam nodes
+  $megam list
+  $megam logs hello -f
+
+  export ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://${endpoints//,/,https://}
+  export ETCDCTL_CACERT=$ca ETCDCTL_CERT=$admin ETCDCTL_KEY=$admin
+  etcdctl get greeting
+  curl --cacert $ca https://127.0.0.1:${client_ports[0]}/health
+
+END
+    [ $EUID = 0 ] || cat <<END
+Without root the components are not isolated. They run as your own user, so they can read the machines' keys, the
+administrator's credentials and each other's files, and they can reach cloud metadata addresses.
+
+END
+    printf "(etcdctl is in Debian's package etcd-client.) Ctrl-C stops it all; the data stays in %s.\n\n" "$run_dir"
+}
+
+show_usage() {
     cat <<END
 
 Three members serve, with an agent each, and two engines. From another terminal, for instance:
@@ -398,6 +464,7 @@ trap stop_all EXIT
 trap 'echo; echo "run: stopping"; stop_all; echo "run: stopped, data kept in $run_dir"; exit 0' INT TERM
 endpoints=""
 for i in 0 1 2; do endpoints+="${endpoints:+,}127.0.0.1:${client_ports[$i]}"; done
+[ -z "$secure" ] || prepare_secure_founding
 for i in 0 1 2; do start_member $i; done
 for i in 0 1 2; do wait_until_ready $i; done
 enter_phase launching

@@ -3,6 +3,7 @@
     .venv/bin/python -m pytest Tests/EndToEnd                                   # .build/release/gulpd
     .venv/bin/python -m pytest Tests/EndToEnd --server-kind etcd                # the same tests on etcd 3.5.1
     GULPD=.build/debug/gulpd .venv/bin/python -m pytest Tests/EndToEnd          # other programs: those beside that gulpd
+    GULP_SECURE=1 .venv/bin/python -m pytest Tests/EndToEnd                     # launches on secure clusters: secure_mode.py
 
 The second form proves the tests themselves: what etcd cannot be asked is skipped there and says so.
 
@@ -31,6 +32,7 @@ from harness import ROOT, Cluster, Processes, Server, built, etcd_reference, in_
 from hosts import HostsImpossible, make_hosts
 from identity import can_reach, give_to_user, is_root, ordinary_user
 from launch_harness import find_programs
+from secure_mode import IS_SECURE, reason_to_skip
 
 TEST_SECONDS = 300
 
@@ -46,7 +48,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "needs_root(reason): runs as root, and is skipped where pytest does not")
     config.addinivalue_line("markers", "long: left out of `make test`; `make test-long` runs it")
     # No test may reach the cluster that the developer is logged in to.
-    for name in ("MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY", "MEGAM_CACERT"):
+    for name in ("MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY", "MEGAM_CACERT", "GULP_CREDENTIALS"):
         os.environ.pop(name, None)
     # Nor may a request for a test's server go to the developer's proxy.
     for name in ("http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"):
@@ -91,6 +93,8 @@ def pytest_collection_modifyitems(config, items):
         mark = item.get_closest_marker("needs_root")
         if mark and not is_root():
             item.add_marker(pytest.mark.skip(reason=f"needs root: {mark.args[0]}"))
+        if IS_SECURE and (reason := reason_to_skip(item.path.name, item.originalname, "running_site" in vars(item.module))):
+            item.add_marker(pytest.mark.skip(reason=f"not with GULP_SECURE=1: {reason}"))
     if config.getoption("--server-kind") == "etcd":
         for item in items:
             mark = item.get_closest_marker("gulpd_only")

@@ -19,7 +19,8 @@ from pathlib import Path
 
 import grpc
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, built, clean_environment
+from harness import Cluster, built, clean_environment, free_ports
+from secure_mode import DEFAULT_ORGANISATION, IS_SECURE, SecureStore
 from stamps import stamped_runs
 
 STAMPER = Path(__file__).parent / "stamper.py"
@@ -243,12 +244,13 @@ class Program:
 
 
 class Agent(Program):
-    """A gulpd that runs an agent and no member."""
+    """A gulpd that runs an agent and no member. On a secure site it is a worker."""
 
     def __init__(self, site, name, *flags):
         super().__init__(site, name)
         self.flags = flags
         self.gulpd, self.guard = site.programs.gulpd, site.programs.guard
+        self._worker_flags = None
 
     @property
     def data(self):
@@ -256,10 +258,20 @@ class Agent(Program):
 
     def argv(self):
         endpoints = ",".join(f"http://{endpoint}" for endpoint in self.endpoints)
+        store = self.worker_flags() if self.site.is_secure else ["--agent-endpoints", endpoints]
         return [
-            self.gulpd, "--name", self.name, "--data-dir", self.data, "--agent-endpoints", endpoints,
+            self.gulpd, "--name", self.name, "--data-dir", self.data, *store,
             *agent_flags(self.guard, self.site.lease), *self.flags,
         ]  # fmt: skip
+
+    def worker_flags(self):
+        if self._worker_flags is None:
+            client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+            self._worker_flags = [
+                "--discovery", self.site.store.worker_url(self.flags), "--listen-client-urls", client, "--advertise-client-urls", client,
+                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+            ]  # fmt: skip
+        return self._worker_flags
 
 
 class MachineAgent(Agent):
@@ -326,6 +338,8 @@ class Answer:
 class Site:
     """Three members m1, m2, m3 of a store, agents n1, n2, … (or the members themselves) and engines e1, e2, …"""
 
+    is_secure = IS_SECURE
+
     def __init__(
         self, server, programs, processes, agents=3, engines=2, lease=LEASE_SECONDS, engine_lease=None,
         agents_in_members=False, announced=True,
@@ -338,7 +352,10 @@ class Site:
         flags = agent_flags(programs.guard, lease) if agents_in_members else []
         if not announced:
             flags += ["--advertise-client-urls", "http://127.0.0.1:1"]
-        self.store = Cluster(server, processes, 3, flags=flags, token=f"launch-{self.tag}")
+        if self.is_secure:
+            self.store = SecureStore(server, processes, 3, flags)
+        else:
+            self.store = Cluster(server, processes, 3, flags=flags, token=f"launch-{self.tag}")
         if agents_in_members:
             self.agents = [MachineAgent(self, member) for member in self.store.members]
         else:
@@ -401,7 +418,11 @@ class Site:
         """Everything under a prefix: key → Entry."""
         end = prefix[:-1] + chr(ord(prefix[-1]) + 1)
         answer = self.ask(rpc_pb2.RangeRequest(key=prefix.encode(), range_end=end.encode()))
-        return {kv.key.decode(): Entry(read_json(kv.value), kv.create_revision, kv.mod_revision) for kv in answer.kvs}
+        return {kv.key.decode(): Entry(read_json(self.value_of(kv)), kv.create_revision, kv.mod_revision) for kv in answer.kvs}
+
+    def value_of(self, kv):
+        """The value of a key of the store, opened if it is sealed."""
+        return self.store.opened(kv.key, kv.value) if self.is_secure else kv.value
 
     def revision(self):
         return self.ask(rpc_pb2.RangeRequest(key=b"/megam/none")).header.revision
@@ -574,6 +595,7 @@ class Site:
         """Lists the keys and runs that remain, apart from the records of nodes, agents, engines and requests."""
         kept = r"/megam/(cluster|nodes/[^/]+|agents/[^/]+/alive|engine/status|engine/leader/[^/]+|requests/[^/]+)"
         kept += "|/megam/analytics/(alive|record)"
+        kept += f"|{DEFAULT_ORGANISATION}" if self.is_secure else ""
         keys = [key for key in self.keys() if not re.fullmatch(kept, key)]
         runs = [run for runs in live_runs(self.tag).values() for run in runs]
         return f"{keys} {runs}" if keys or runs else ""

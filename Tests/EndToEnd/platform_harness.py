@@ -20,8 +20,11 @@ from typing import Any, Self
 import requests
 from harness import Processes, built, clean_environment, free_ports
 from launch_harness import Site, process_state, wait_for
+from secure_mode import IS_SECURE, administrator
 
 NOBODY = 65534
+# The URLs of the analytics of secure sites, which ask who is there.
+SECURED_URLS: set[str] = set()
 
 
 def program(name: str) -> Path:
@@ -78,6 +81,9 @@ class Client(requests.Session):
     def __init__(self, url: str, token: str | None = None) -> None:
         super().__init__()
         self.url, self.token, self.trust_env = url, token, False
+        if url in SECURED_URLS:
+            admin = administrator()
+            self.verify, self.cert = str(admin.authorities), (str(admin.certificate), str(admin.key))
         if token:
             self.headers["Authorization"] = f"Bearer {token}"
 
@@ -111,6 +117,9 @@ class Service:
         self.processes, self.name, self.flags = processes, name, list(flags)
         (self.port,) = free_ports(1)
         self.url = f"http://127.0.0.1:{self.port}"
+        if IS_SECURE and name == "megam-analytics":
+            self.url = f"https://127.0.0.1:{self.port}"
+            SECURED_URLS.add(self.url)
         self.process: subprocess.Popen | None = None
 
     def argv(self) -> list[Any]:

@@ -14,6 +14,8 @@ from discovery_harness import Seeker, ask
 from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Cluster, Processes, Server, wait_until
 from launch_harness import Agent, Engine, MachineAgent, Programs, Site, agent_flags, process_environment, running_site
+from secure_cluster import Machine
+from secure_mode import IS_SECURE
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -45,7 +47,17 @@ def site(server: Server, programs: Programs, module_processes: Processes) -> Ite
         site.agents = [MachineAgent(site, member), MachineAgent(site, proxy), Agent(site, "alone")]
         site.engines = [Engine(site, "e1")]
 
-    with running_site(server, programs, module_processes, give_roles, lease=60) as site:
+    def give_secure_roles(site: Site) -> None:
+        member = site.store.members[0]
+        member.flags += agent_flags(programs.guard, 60)
+        proxy = Machine.make(server, module_processes, "proxy", None, *member.flags)
+        site.agents = [MachineAgent(site, member), MachineAgent(site, proxy), Agent(site, "alone")]
+        site.engines = [Engine(site, "e1")]
+        proxy.environment = member.environment
+        patch.setenv("SSL_CERT_FILE", str(member.data / "credentials/ca.crt"))
+
+    prepare = give_secure_roles if IS_SECURE else give_roles
+    with pytest.MonkeyPatch.context() as patch, running_site(server, programs, module_processes, prepare, lease=60) as site:
         site.launch("app", site.shell("idle", "exec sleep 1000", count=3, ready_after="50ms"))
         yield site
 

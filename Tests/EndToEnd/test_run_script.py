@@ -178,3 +178,25 @@ def test_each_whole_line_shows_once_and_a_filter_chooses_by_json(tmp_path: Path,
     argv = ["/usr/bin/python3", ROOT / "cluster/show_logs.py", "running", tmp_path, "m1"]
     text = "".join(subprocess.check_output(argv, text=True, env=clean_environment(GULP_LOG_FILTER=pattern)) for _ in range(2))
     assert re.fullmatch(rf"\d\d:\d\d:\d\d \[m1\] {re.escape(shown)}\n", text)
+
+
+@pytest.mark.long
+@pytest.mark.gulpd_only("etcd has no agent")
+def test_a_secure_run_serves_the_samples_and_its_printed_commands_work(server: Server, tmp_path: Path) -> None:
+    ports, sample = free_ports(9), two_ports_in_a_row()
+    arguments = (server, tmp_path, ports[:3], ports[3:6], sample, ports[6])
+    for _ in range(2):
+        run = Run(*arguments, GULP_SECURE="1", GULP_DISCOVERY_PORTS=f"{ports[7]} {ports[8]}")
+        try:
+            run.wait_for("run: hello serves", "run: shop serves", "run: site serves", "says that all is well", "#/login?token=")
+            assert ("the components are not isolated" in run.text) == (os.geteuid() != 0)
+            printed = run.text.partition("for instance:")[2].partition("/health")[0] + "/health"
+            script = "\n".join(line for line in printed.splitlines() if not line.endswith(" -f"))
+            environment = clean_environment(ETCDCTL_COMMAND_TIMEOUT="60s", ETCDCTL_DIAL_TIMEOUT="30s")
+            done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=120, env=environment)
+            assert done.returncode == 0 and "greeting\nhello\n" in done.stdout, done.stdout + done.stderr
+            assert run.interrupt() == 0
+        finally:
+            run.end()
+    refused = Run(*arguments)
+    assert refused.process.wait(30) == 1 and "add SECURE=1" in refused.text
