@@ -73,6 +73,9 @@ class SecureStore(Cluster):
         note = first.admin.authorities.parent / "cluster.json"
         urls = {member.client_url for member in self.members}
         wait_until(lambda: note.exists() and urls <= set(json.loads(note.read_text())["members"]), 60, f"{note} to list all members")
+        for member in self.members:
+            state = rpc_pb2.RangeRequest(key=b"/gulp/trust/public/state")
+            wait_until(lambda: member.kv.Range(state, timeout=60, wait_for_ready=True).kvs, 60, "the authority's first records")
         self.running.append(self)
         self._publish()
         # The tests of organisations' permissions have clusters of their own.
