@@ -50,8 +50,10 @@ class SecureTestbed(Testbed):
         for member in self.members:
             member.start()
         await self.until("the first member's credentials", self._copy_credentials)
+        # The names lead to the members also when all have moved.
+        by_name = ["--join", ",".join(member.host.name for member in self.members)]
         for proxy in self.proxies:
-            proxy.command += ["--discovery", url]
+            proxy.command += ["--discovery", url, *by_name]
         for server in [*self.servers, self.spare]:
             server.secure(ADMIN.grpc_credentials())
         await wait_serving(self, self.members)
@@ -60,7 +62,7 @@ class SecureTestbed(Testbed):
         self.spare.kill()
         workers = await self.until("the workers' URL", lambda: self.command("gulpctl", "--endpoints", self.endpoints, "join-url", "worker"))
         for agent in self.agents:
-            agent.command += ["--discovery", workers.strip()]
+            agent.command += ["--discovery", workers.strip(), *by_name]
 
     def _copy_credentials(self) -> None:
         data = self.members[0].disk.data
