@@ -37,10 +37,9 @@ while True:
 
 @pytest.fixture(scope="module")
 def site(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
-    service = Cluster(server, module_processes, 1, flags=["--discovery-serve"]).start()
-    token = ask(f"http://{service.endpoints}/new?size=1")[1].strip()
-
     def give_roles(site: Site) -> None:
+        service = Cluster(server, module_processes, 1, flags=["--discovery-serve"]).start()
+        token = ask(f"http://{service.endpoints}/new?size=1")[1].strip()
         flags = ["--discovery", token, *agent_flags(programs.guard, 60)]
         member, proxy = (Seeker.make(server, module_processes, name, *flags) for name in ("member", "proxy"))
         site.store.members = [member]
