@@ -244,13 +244,15 @@ class Program:
 
 
 class Agent(Program):
-    """A gulpd that runs an agent and no member. On a secure site it is a worker."""
+    """A gulpd that runs an agent and no member. On a secure site it is also a proxy that never votes."""
 
     def __init__(self, site, name, *flags):
         super().__init__(site, name)
         self.flags = flags
         self.gulpd, self.guard = site.programs.gulpd, site.programs.guard
-        self._worker_flags = None
+        # Only voter-admitted machines hold bundles, so a secure site has both kinds: n2, n4, … are its workers.
+        self.is_worker = name.endswith(tuple("02468"))
+        self._join_flags = None
 
     @property
     def data(self):
@@ -258,20 +260,21 @@ class Agent(Program):
 
     def argv(self):
         endpoints = ",".join(f"http://{endpoint}" for endpoint in self.endpoints)
-        store = self.worker_flags() if self.site.is_secure else ["--agent-endpoints", endpoints]
+        store = self.join_flags() if self.site.is_secure else ["--agent-endpoints", endpoints]
         return [
             self.gulpd, "--name", self.name, "--data-dir", self.data, *store,
             *agent_flags(self.guard, self.site.lease), *self.flags,
         ]  # fmt: skip
 
-    def worker_flags(self):
-        if self._worker_flags is None:
+    def join_flags(self):
+        if self._join_flags is None:
             client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
-            self._worker_flags = [
-                "--discovery", self.site.store.worker_url(self.flags), "--listen-client-urls", client, "--advertise-client-urls", client,
+            self._join_flags = [
+                "--discovery", self.site.store.worker_url(self.flags) if self.is_worker else self.site.store.url, "--autopilot=false",
+                "--listen-client-urls", client, "--advertise-client-urls", client,
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
             ]  # fmt: skip
-        return self._worker_flags
+        return self._join_flags
 
 
 class MachineAgent(Agent):

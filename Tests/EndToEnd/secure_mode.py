@@ -1,4 +1,4 @@
-"""With GULP_SECURE=1 every site is a secure cluster: its members are founded by one URL, and its agents join as workers.
+"""With GULP_SECURE=1 every site is a secure cluster: its members are founded by one URL, and its agents join by URLs too.
 
 Programs get no flag for it. They find the first member's credentials by GULP_CREDENTIALS, as they would on that machine.
 """
@@ -25,6 +25,8 @@ OPEN_ONLY = {
     "test_launch_links.py": "a worker finds the members itself, and would go past the links",
     "test_launch_upgrade.py": "it is about releases without secure clusters",
     "test_released_platform.py": "it is about releases without secure clusters",
+    "test_organisations.py": "it compares an open site with a secure cluster of its own",
+    "test_preflights.py::test_a_failed_preflight_leaves_the_old_run_untouched": "a worker may not read the outside key that it names",
     "test_released_programs.py": "it is about releases without secure clusters",
     "test_secured_members.py": "it is about etcd's own TLS and logins",
     "test_secured_platform.py": "it is about etcd's own TLS and logins",
@@ -52,9 +54,9 @@ class SecureStore(Cluster):
     def __init__(self, server: Server, processes: Processes, size: int = 3, flags: Sequence[str] = ()) -> None:
         self.processes = processes
         self.service = Seeker.make(server, processes, "discovery").start().wait_ready(90)
-        url = run(built("gulpctl"), f"--endpoints={self.service.endpoint}", "--command-timeout=60s",
-                  "discovery", "new", "--secure", f"--size={size}")  # fmt: skip
-        self.members = [Machine.make(server, processes, f"m{number + 1}", url, *flags) for number in range(size)]
+        self.url = run(built("gulpctl"), f"--endpoints={self.service.endpoint}", "--command-timeout=60s",
+                       "discovery", "new", "--secure", f"--size={size}")  # fmt: skip
+        self.members = [Machine.make(server, processes, f"m{number + 1}", self.url, *flags) for number in range(size)]
         for member in self.members:
             member.data = processes.directory / "data" / member.name
 

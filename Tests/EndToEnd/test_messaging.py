@@ -52,6 +52,7 @@ def site(server: Server, programs: Programs, module_processes: Processes) -> Ite
         proxy = Machine.make(server, module_processes, "proxy", None, *member.flags)
         site.agents = [MachineAgent(site, member), MachineAgent(site, proxy), Agent(site, "alone")]
         site.engines = [Engine(site, "e1")]
+        site.agents[2].is_worker = True
         proxy.environment = member.environment
         patch.setenv("SSL_CERT_FILE", str(member.data / "credentials/ca.crt"))
 
