@@ -20,12 +20,13 @@ PERMISSIONS = ["root", "node-files", "outside-keys", "container-engine", "metada
 
 # The tests on sites that cannot run so, by their file or by FILE::TEST, and the reason.
 OPEN_ONLY = {
+    "test_analytics.py::test_a_released_agent_is_followed_through_its_upgrade": "it is about releases without secure clusters",
     "test_changing_store.py": "it founds its stores by etcd's flags",
     "test_launch_harness.py": "it tests the harness",
     "test_launch_links.py": "a worker finds the members itself, and would go past the links",
     "test_launch_upgrade.py": "it is about releases without secure clusters",
     "test_released_platform.py": "it is about releases without secure clusters",
-    "test_organisations.py": "it compares an open site with a secure cluster of its own",
+    "test_messaging.py::test_events_are_read_from_a_position_and_gaps_are_told": "it reads all events without an identity",
     "test_preflights.py::test_a_failed_preflight_leaves_the_old_run_untouched": "a worker may not read the outside key that it names",
     "test_released_programs.py": "it is about releases without secure clusters",
     "test_secured_members.py": "it is about etcd's own TLS and logins",

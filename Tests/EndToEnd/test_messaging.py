@@ -3,6 +3,7 @@
 import json
 import re
 import socket
+import ssl
 import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -101,7 +102,10 @@ def test_waiting_writes_nothing_and_every_group_gets_the_message(site: Site, url
 
 def test_a_worker_that_left_its_long_poll_claims_nothing(urls: list[str]) -> None:
     url = urlsplit(urls[0])
-    with socket.create_connection((url.hostname, url.port)) as worker:
+    worker = socket.create_connection((url.hostname, url.port))
+    if url.scheme == "https":
+        worker = ssl.create_default_context().wrap_socket(worker, server_hostname=url.hostname)
+    with worker:
         worker.sendall(f"POST {url.path}/left/claim?wait=2m HTTP/1.1\r\nHost: a\r\n\r\n".encode())
         wait_until(lambda: call("GET", f"{urls[0]}/left")["groups"], 30, "the poll to begin")
     call("POST", f"{urls[0]}/left/claim?wait=200ms", expect=204)
