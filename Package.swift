@@ -255,7 +255,8 @@ addWing(
                 "Retry", "StatusPages",
                 "TLS", "WebClient", logging,
             ] + nio),
-        .testTarget(name: "ProxyTests", dependencies: ["Proxy", "SeededRandom"] + nio),
+        .testTarget(
+            name: "ProxyTests", dependencies: ["Certificates", "GRPC", "Proxy", "SeededRandom", "Trust"] + nio),
         .testTarget(name: "ServerTests", dependencies: ["FreePorts", "SeededRandom", "Server", "EtcdAPI"] + nio),
     ])
 
@@ -286,7 +287,7 @@ addWing(
         .target(name: "Voters", dependencies: ["EtcdClient"]),
         .target(name: "Securing", dependencies: ["Certificates", "EtcdClient", "Trust"]),
         .testTarget(name: "SecuringTests", dependencies: ["Certificates", "Securing", "SeededRandom", "Trust"]),
-        .testTarget(name: "TrustTests", dependencies: ["Certificates", "Trust"]),
+        .testTarget(name: "TrustTests", dependencies: ["Certificates", "EtcdClient", "GRPC", "TLS", "Trust"] + nio),
         .testTarget(name: "VotersTests", dependencies: ["Voters"]),
         .target(name: "Feedback"),
         .target(name: "FeedbackClient", dependencies: ["AgentAPI", "EtcdClient", "Feedback", "GRPC", "Trust"] + nio),
@@ -595,10 +596,9 @@ addWing(
         .executableTarget(
             name: "megam-analytics",
             dependencies: [
-                "Sealing",
-                "HostPort", "TimeText", "HealthExport", "LaunchModel",
-                "Analytics", "AnalyticsModel", "AssemblyFile", "EtcdClient", "Prometheus", "REST", "RESTServer",
-                "LocalCredentials", "StandardLog", "StoreFlags", argumentParser, logging,
+                "Analytics", "AnalyticsModel", "AssemblyFile", "Certificates", "EtcdClient", "HealthExport", "HostPort",
+                "LaunchModel", "LocalCredentials", "Prometheus", "REST", "RESTServer", "Sealing", "StandardLog",
+                "StoreFlags", "TimeText", "Trust", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
         .target(

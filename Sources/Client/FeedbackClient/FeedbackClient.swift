@@ -4,7 +4,6 @@ import Feedback
 import Foundation
 import GRPC
 import NIOCore
-import NIOPosix
 import Trust
 
 /// # FeedbackClient: a subscription to one agent's feedback
@@ -13,7 +12,7 @@ import Trust
 /// so a caller can compare frames of several nodes with each other and with the present.
 public struct FeedbackClient: Sendable {
     /// Gives the credentials for a secure cluster.
-    private let store: EtcdClient?
+    private let store: EtcdClient
     public var node: String
     /// The agent's `HOST:PORT`.
     public var address: String
@@ -26,7 +25,7 @@ public struct FeedbackClient: Sendable {
     private static let mostDriftMilliseconds: Int64 = 3_000
 
     public init(
-        of node: String, at address: String, as store: EtcdClient?, subjects: Set<String> = [],
+        of node: String, at address: String, as store: EtcdClient, subjects: Set<String> = [],
         metrics: Set<String> = []
     ) {
         self.store = store
@@ -66,11 +65,6 @@ public struct FeedbackClient: Sendable {
         var options = RPCClientOptions()
         options.keepaliveInterval = .seconds(6)
         options.maxReceiveBytes = 64 << 20
-        guard let store else {
-            return try await RPCClient.connect(
-                group: MultiThreadedEventLoopGroup.singleton, host: endpoint.host, port: endpoint.port,
-                timeout: .seconds(5), options: options)
-        }
         return try await store.connect(toAgentOf: node, at: endpoint, timeout: .seconds(5), options: options)
     }
 

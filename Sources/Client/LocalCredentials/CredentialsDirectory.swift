@@ -13,7 +13,7 @@ package struct LocalCluster: Hashable, Sendable, Codable {
     package var endpoints: [String]
     /// The client URLs of the members, as gulpd last saw them.
     package var members: [String]
-    /// The ids of the revoked machines.
+    /// The ids of the revoked machines and people.
     package var revoked: [String]
 
     package init(machine: Machine, stage: Stage, endpoints: [String], members: [String], revoked: [String]) {

@@ -72,7 +72,7 @@ package actor CredentialsWriter {
         }
         let cluster = LocalCluster(
             machine: trust.machine, stage: membership.stage, endpoints: endpoints.map(\.url), members: members,
-            revoked: trust.revocations.values.filter { $0.role != nil }.map(\.id).sorted())
+            revoked: trust.revocations.keys.sorted())
         try publish(TrustJSON.bytes(of: cluster), as: directory.clusterFile)
     }
 
@@ -139,7 +139,8 @@ package actor CredentialsWriter {
     /// Returns the endpoints with TLS, each once. Loopback is first, because it outlasts a change of address.
     private static func dialled(_ endpoints: [EtcdEndpoint]) -> [EtcdEndpoint] {
         let all = endpoints.filter { $0.socketPath == nil }.map {
-            EtcdEndpoint(host: ["0.0.0.0", "::"].contains($0.host) ? "127.0.0.1" : $0.host, port: $0.port, usesTLS: true)
+            EtcdEndpoint(
+                host: ["0.0.0.0", "::"].contains($0.host) ? "127.0.0.1" : $0.host, port: $0.port, usesTLS: true)
         }
         var seen: Set<EtcdEndpoint> = []
         return (all.filter(\.isLoopback) + all).filter { seen.insert($0).inserted }

@@ -5,7 +5,7 @@ import Planning
 public struct Leading: Sendable {
     let loop: LeaderLoop
     /// The engine's client of the store, whose credentials also reach the agents.
-    package var client: EtcdClient?
+    package let client: EtcdClient
 
     /// Returns the engine's view of the store; nil while the engine reads it again.
     ///

@@ -8,12 +8,12 @@ import Synchronization
 
 /// Follows the feedback of the nodes that run scaled components, by one stream each.
 final class Subscriptions: Sendable {
-    private let store: EtcdClient?
+    private let store: EtcdClient
     private let logger: Logger
     private let received = Mutex(Windows())
     private let streams = Mutex<[String: (need: Pilots.Need, task: Task<Void, Never>)]>([:])
 
-    init(as store: EtcdClient?, logger: Logger) {
+    init(as store: EtcdClient, logger: Logger) {
         self.store = store
         self.logger = logger
     }

@@ -51,10 +51,12 @@ struct Ganglia: Sendable {
     }
 
     /// Opens the port for gmetad, and pushes to gmond until the task is cancelled.
-    func run(_ newest: NewestSamples, logger: Logger) async throws {
+    ///
+    /// - Parameter isSecure: the port then answers only on loopback.
+    func run(_ newest: NewestSamples, isSecure: Bool, logger: Logger) async throws {
         let hosts = { @Sendable in GangliaHost.list(newest.health, withInstances: withInstances) }
         if let address {
-            let port = GangliaPort(cluster: cluster, hosts: hosts)
+            let port = GangliaPort(cluster: cluster, isLocal: isSecure, hosts: hosts)
             do { try await port.listen(host: address.host, port: address.port) } catch {
                 throw CannotListen(
                     description: "--ganglia-listen: cannot listen on \(address): \(error); choose another address")

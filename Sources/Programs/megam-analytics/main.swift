@@ -32,11 +32,14 @@ func serve(_ flags: Flags, _ settings: Settings, _ choice: StoreChoice, _ logger
         page.add(analytics.newest.health)
     }
     let table = try analytics.routes(searchTime: settings.searchTime, with: [metrics])
-    let server = RESTServer(table, configuration: .init(listen: settings.listen), metrics: requests, logger: logger)
+    let configuration = try RESTServer.Configuration(listen: settings.listen, credentialsOf: store)
+    let server = RESTServer(table, configuration: configuration, metrics: requests, logger: logger)
     let (ports, listening) = AsyncStream.makeStream(of: Int.self)
     try await withThrowingDiscardingTaskGroup { group in
         group.addTask { try await server.run { listening.yield($0) } }
-        group.addTask { try await settings.ganglia.run(analytics.newest, logger: logger) }
+        group.addTask {
+            try await settings.ganglia.run(analytics.newest, isSecure: configuration.clusterPort != nil, logger: logger)
+        }
         // A failure cancels only the group's tasks, so this must be one of them.
         group.addTask {
             for await port in ports {

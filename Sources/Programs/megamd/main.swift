@@ -21,11 +21,14 @@ struct ListenFailure: Error, CustomStringConvertible {
 }
 
 /// Runs the engine until the task is cancelled.
-func runEngine(_ configuration: EngineConfiguration, _ logger: Logger, metricsAddress: EtcdEndpoint?) async throws {
+func runEngine(_ configuration: EngineConfiguration, _ logger: Logger, metricsAddress: EtcdEndpoint?, isSecure: Bool)
+    async throws
+{
     let engine = Engine(configuration: configuration, logger: logger) { await PolicyManager.run($0, logger: logger) }
     if let address = metricsAddress {
         let pages = StatusPages(
-            trouble: { engine.hasLease ? nil : "the store gives this engine no lease" }, metrics: engine.metrics)
+            hasLocalMetrics: isSecure, trouble: { engine.hasLease ? nil : "the store gives this engine no lease" },
+            metrics: engine.metrics)
         do { try await pages.listen(host: address.host, port: address.port) } catch {
             throw ListenFailure(
                 description: "--metrics-listen: cannot listen on \(address): \(error); choose another address")
@@ -67,7 +70,7 @@ func run(
                 if store.isLocal, store.stage == .encrypted { await reportCredentials(configuration) }
             }
             defer { report.cancel() }
-            try await runEngine(configuration, logger, metricsAddress: metricsAddress)
+            try await runEngine(configuration, logger, metricsAddress: metricsAddress, isSecure: store.isLocal)
         }
     }
     let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in

@@ -26,6 +26,8 @@ final class ContextSource: Sendable {
     /// When the key pair that was read last expires, in seconds since 1970. It does not block.
     var expiry: Int64? { expiryBox.withLockedValue { $0 } }
 
+    var authoritiesFile: String? { rules.authoritiesFile }
+
     /// - Throws: if any of the files cannot be used.
     init(_ rules: TLSRules, logger: Logger?) throws(TLSError) {
         self.rules = rules

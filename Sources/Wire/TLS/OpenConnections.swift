@@ -16,12 +16,13 @@ final class OpenConnections: Sendable {
 
     private struct State {
         var connections: [ObjectIdentifier: Connection] = [:]
-        var isWatching = false
         var hasMetCluster = false
     }
 
     private static let interval = Duration.seconds(1)
     private static let timeToFinish = TimeAmount.seconds(3)
+    /// One task reviews them all, for as long as this is not empty. The analytics has a client for each of a thousand nodes.
+    private static let reviewed = NIOLockedValueBox<[ObjectIdentifier: OpenConnections]>([:])
 
     private let rule: IdentityRule
     private let source: ContextSource
@@ -44,26 +45,36 @@ final class OpenConnections: Sendable {
             return
         }
         let key = ObjectIdentifier(channel)
-        let wasWatching = state.withLockedValue { state in
-            defer { state.isWatching = true }
-            state.connections[key] = Connection(channel: channel, identity: identity)
-            return state.isWatching
-        }
+        state.withLockedValue { $0.connections[key] = Connection(channel: channel, identity: identity) }
         channel.closeFuture.whenComplete { _ in self.state.withLockedValue { $0.connections[key] = nil } }
-        guard !wasWatching else { return }
+        let startsReviews = Self.reviewed.withLockedValue { all in
+            defer { all[ObjectIdentifier(self)] = self }
+            return all.isEmpty
+        }
+        guard startsReviews else { return }
         Task.detached {
-            repeat { try? await Task.sleep(for: Self.interval) } while self.review()
+            repeat { try? await Task.sleep(for: Self.interval) } while Self.reviewAll()
         }
     }
 
-    /// Returns false if no connection is left to watch.
-    private func review() -> Bool {
-        let connections = state.withLockedValue { state in
-            state.isWatching = !state.connections.isEmpty
-            return state.connections
+    /// Returns false if the process has no connection left to watch.
+    private static func reviewAll() -> Bool {
+        let all = reviewed.withLockedValue { all in
+            all = all.filter { $0.value.state.withLockedValue { !$0.connections.isEmpty } }
+            return all.values
         }
-        guard !connections.isEmpty else { return false }
-        let anchors = try? source.current().anchors
+        var anchorsByFile: [String?: Set<[UInt8]>] = [:]
+        for each in all {
+            let file = each.source.authoritiesFile
+            if anchorsByFile[file] == nil { anchorsByFile[file] = try? each.source.current().anchors }
+            each.review(trusting: anchorsByFile[file])
+        }
+        return !all.isEmpty
+    }
+
+    /// - Parameter anchors: nil if the files cannot be used.
+    private func review(trusting anchors: Set<[UInt8]>?) {
+        let connections = state.withLockedValue { $0.connections }
         for (key, connection) in connections {
             let channel = connection.channel
             if rule.isRevoked(connection.identity.holder) {
@@ -76,7 +87,6 @@ final class OpenConnections: Sendable {
                 channel.eventLoop.scheduleTask(in: Self.timeToFinish) { channel.close(promise: nil) }
             }
         }
-        return true
     }
 
     private func report(_ connection: Connection, _ reason: String) {
