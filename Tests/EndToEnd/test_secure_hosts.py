@@ -192,3 +192,28 @@ def test_gulp_join_keeps_a_secure_url_for_root_through_later_calls(hosts: list[H
     host.move("203.0.113.1")
     join("--refresh")
     assert file.read_text() == written.replace(url, rotated).replace("//10.77.0.1:23", "//203.0.113.1:23").replace("=10.77.0.1", "=203.0.113.1")
+
+
+# The fixture skips the test where no namespaces can be made.
+@pytest.mark.long
+@pytest.mark.usefixtures("hosts")
+def test_cluster_local_boots_a_secure_cluster_whose_hosts_can_all_move(programs: Programs, processes: Processes) -> None:
+    variables = [f"PROGRAMS={Path(programs.gulpd).parent}", f"GULP_LOCAL={processes.directory}/local", "SECURE=1"]
+
+    def local(command: str) -> str:
+        return run("env", *variables, "GULPCTL_COMMAND_TIMEOUT=90s", ROOT / "cluster/local", *command.split())
+
+    try:
+        assert "#" not in local("up 4")
+        local("run 1 gulpctl put greeting hello")
+        for number in range(1, 5):
+            local(f"kill {number}")
+            local(f"run {number} ip address flush dev eth0")
+            local(f"run {number} ip address add 10.79.0.10{number}/24 dev eth0")
+        for number in range(1, 5):
+            local(f"boot {number}")
+        wait_until(lambda: local("run 1 gulpctl member list").count("https://10.79.0.10") == 6, 120, "the new addresses")
+        for number in range(1, 5):
+            assert "hello" in local(f"run {number} gulpctl get greeting")
+    finally:
+        local("down")

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from discovery_harness import Seeker, control
-from harness import READY, Processes, Server, clean_environment, free_ports, wait_until
+from discovery_harness import Seeker, control, run
+from harness import READY, Processes, Server, built, clean_environment, free_ports, wait_until
 from launch_harness import holds_for
 from lossy import compile_c
 from secure_cluster import Machine, SecureCluster
@@ -71,11 +71,11 @@ def test_a_worker_has_the_labels_of_its_url_and_never_the_stores_data(cluster: S
     assert (worker.data / "trust").stat().st_mode & 0o077 == 0
 
 
-def test_a_machine_needs_its_url_only_once_and_says_when_it_is_revoked(cluster: SecureCluster, processes: Processes) -> None:
+def test_a_machine_needs_its_url_only_once_and_ends_when_it_is_revoked(cluster: SecureCluster, processes: Processes) -> None:
     fragment = cluster.join_url("worker").split("#")[1]
-    worker = make(cluster, processes, "brief", None, f"--join=gulp://{cluster.voters[0].endpoint}#{fragment}")
+    worker = make(cluster, processes, "brief", None, "--agent", f"--join=gulp://{cluster.voters[0].endpoint}#{fragment}")
     worker.start().wait_ready(90).stop()
-    worker.flags, worker.environment = [], {}
+    worker.flags = ["--agent"]
     worker.start().wait_ready(90)
 
     twin = make(cluster, processes, "twin", cluster.join_url("worker"), "--name=brief")
@@ -84,8 +84,11 @@ def test_a_machine_needs_its_url_only_once_and_says_when_it_is_revoked(cluster: 
     identity = worker.membership["machine"]["id"]
     revocation = {"id": identity, "name": "brief", "role": "worker", "time": "2026-01-01T00:00:00Z"}
     cluster.control("put", f"/gulp/trust/public/revoked/{identity}", json.dumps(revocation))
-    worker.wait_log("this machine was revoked")
-    assert worker.is_running and worker.membership["machine"]["id"] == identity
+    assert worker.wait_end(150) == 0 and "this machine was revoked" in worker.log
+    # A machine that was off has not seen the record, and learns of it by its renewal.
+    (worker.data / "trust/revoked.json").unlink()
+    assert worker.start().wait_end(150) == 0 and "this machine was revoked" in worker.log
+    assert worker.start().wait_end(60) == 0 and worker.membership["machine"]["id"] == identity
 
 
 def test_a_clock_that_is_an_hour_off_joins_and_one_that_is_days_off_says_so(
@@ -197,3 +200,17 @@ def test_voters_move_change_roles_and_lose_their_data_as_in_an_open_cluster(serv
 
     # The discovery service leads a new worker to the present voters.
     cluster.add_worker("late")
+
+
+@pytest.mark.long
+def test_a_running_worker_that_came_after_the_snapshot_gets_its_record_back(server: Server, processes: Processes) -> None:
+    cluster = SecureCluster(server, processes).start()
+    [voter], snapshot = cluster.voters, str(processes.directory / "store.db")
+    cluster.control("snapshot", "save", snapshot)
+    worker = cluster.add_worker("worker", "--agent").wait_log('"msg":"registered"')
+    voter.stop()
+    run(built("gulpctl"), "snapshot", "restore", snapshot, f"--name={voter.name}", f"--data-dir={voter.data}", "--set-aside",
+        f"--initial-advertise-peer-urls={voter.peer_url}", f"--initial-cluster={voter.name}={voter.peer_url}")  # fmt: skip
+    cluster.start()
+    worker.wait_log("this proxy serves the new one", 180)
+    wait_until(lambda: cluster.control("get", "--prefix", "/megam/nodes/worker"), 120, "the worker's node")

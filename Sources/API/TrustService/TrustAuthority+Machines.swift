@@ -70,7 +70,9 @@ extension TrustAuthority {
         let recordKey = TrustKeys.machines + application.name
         let stored = try await store.get(.key(recordKey), options: options).first
         // A revocation deletes the record, so it is looked for after the record.
-        guard try await !isRevoked(application.key.id, isSerializable: true) else { throw TrustRefusal.revoked }
+        guard try await !isRevoked(application.key.id, isSerializable: true) else {
+            throw TrustRefusal.revokedWithProof(try RevocationProof(of: application.key, by: keys.keyring))
+        }
 
         let known = try stored?.trustRecord(MachineRecord.self)
         var record = try known ?? recordFromCertificate(of: application, keys.keyring)

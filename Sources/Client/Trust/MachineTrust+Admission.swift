@@ -57,8 +57,15 @@ extension MachineTrust {
             name: machine.name, key: key.publicKey, hosts: hosts, ticket: nil, certificate: held.certificate,
             version: held.version, nonce: SecretKey.random().id)
         let request = try Signed(application, by: key, secret: nil)
-        let admission = try await store.ask(RenewCall(application: request))
-            .verified(answering: request, anchors: Set(held.trusted.map(\.publicKey.id)), secret: nil)
+        let admission: Admission
+        do {
+            admission = try await store.ask(RenewCall(application: request))
+                .verified(answering: request, anchors: Set(held.trusted.map(\.publicKey.id)), secret: nil)
+        } catch TrustRefusal.revokedWithProof(let proof) {
+            guard proof.revokes(key.publicKey, for: held.trusted) else { throw TrustRefusal.wrongCluster }
+            try add([Revocation(id: machine.id, name: machine.name, role: machine.role, time: Date())])
+            throw TrustRefusal.revoked
+        }
         var renewed = try Membership(admission, key: key)
         guard renewed.machine == machine else { throw TrustRefusal.wrongCluster }
         try change { membership in

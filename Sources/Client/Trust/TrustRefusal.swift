@@ -22,6 +22,8 @@ package enum TrustRefusal: Error, Hashable, Sendable, Codable {
     case rotationUnderWay
     /// The answer does not come from the cluster of the URL or of the machine's certificate.
     case wrongCluster
+    /// The answer to a revoked machine's renewal. ``MachineTrust/renew(hosts:at:)`` checks it, and throws ``revoked``.
+    case revokedWithProof(RevocationProof)
 
     /// Whether the same call can succeed later without anybody's help.
     package var isTransient: Bool { self == .notReady }
@@ -41,7 +43,7 @@ extension TrustRefusal: CustomStringConvertible {
         case .usedURL: "the URL was for one machine, and another has used it; \(current)"
         case .nameTaken(let name):
             "another machine was admitted as \(name); choose another --name, or free the name by `megam nodes forget \(name)`"
-        case .revoked: "this machine was revoked; to admit it again, give it a new data directory and a join URL"
+        case .revoked, .revokedWithProof: "this machine was revoked; to admit it again, give it a new data directory and a join URL"
         case .unknownMachine: "the cluster does not know this machine; join it again with a URL from `gulpctl join-url`"
         case .notAssigned(let instance): "\(instance) is not assigned to this machine"
         case .unknownUser(let name):

@@ -29,7 +29,7 @@ public enum MemberProgram {
     private static let longestStart = Duration.seconds(5)
 
     /// Reads the settings from the process's arguments and environment, and runs gulpd with them.
-    /// - Returns: the process's exit code: 0 after a signal, after the member's removal, or when only a text was asked for; 1 when the settings are
+    /// - Returns: the process's exit code: 0 after a signal, the member's removal or the machine's revocation, or when only a text was asked for; 1 when the settings are
     ///   wrong, the member could not start or had to stop, or the machine has a new address; 2 for flags that cannot be parsed.
     ///
     /// - Parameters:
@@ -88,7 +88,7 @@ public enum MemberProgram {
 
     /// No process that gulpd starts may inherit the URL's secret.
     private static func forgetJoinVariables() {
-        for name in ["GULPD_DISCOVERY", "GULPD_JOIN", "ETCD_DISCOVERY", "ETCD_JOIN"] { unsetenv(name) }
+        for (name, value) in SystemText.environment where JoinURL.hidingSecrets(in: value) != value { unsetenv(name) }
     }
 
     /// Returns this machine's place in a secure cluster, and feeds the service manager's watchdog while it waits for one.
@@ -108,7 +108,7 @@ public enum MemberProgram {
             continuation.yield(.signal($0))
         }
         defer { signals.cancel() }
-        func launch(_ work: @escaping @Sendable () async throws -> Void) -> Task<Void, Never> {
+        @Sendable func launch(_ work: @escaping @Sendable () async throws -> Void) -> Task<Void, Never> {
             Task { do { try await work() } catch { continuation.yield(.ended(error)) } }
         }
 
@@ -123,6 +123,8 @@ public enum MemberProgram {
                 return await check
             }
             let trust = try await admit(own, logger: logger)
+            let revocation = launch { try await trust?.failWhenRevoked() }
+            defer { revocation.cancel() }
             try await StoreRoles(
                 configuration: trust.map(own.secured) ?? own, durability: durability, logger: logger,
                 onListening: { continuation.yield(.listening(isProxy: $0, trust)) },
@@ -160,6 +162,9 @@ public enum MemberProgram {
                 startsAgain = true
             case .ended(MemberError.removed):
                 printError("\(MemberError.removed)")
+            case .ended(TrustRefusal.revoked):
+                // The cluster will never answer this gulpd again, and the code 0 keeps systemd from restarting it.
+                printError("\(TrustRefusal.revoked)")
             case .ended(let error) where beside == nil:
                 printError(links.message("\(error)"))
                 return 1

@@ -112,7 +112,9 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
             try await site.renew("w1", key, first)
 
             #expect(try await site.ask(RevokeCall.machine(name: "w1")).map(\.id) == [key.publicKey.id])
-            await #expect(throws: TrustRefusal.revoked) { try await site.renew("w1", key, first) }
+            let refusal = await #expect(throws: TrustRefusal.self) { try await site.renew("w1", key, first) }
+            let proof: RevocationProof? = if case .revokedWithProof(let proof) = refusal { proof } else { nil }
+            #expect(proof?.revokes(key.publicKey, for: first.trusted) == true)
             await #expect(throws: TrustRefusal.revoked) { try await site.join("w1", key, by: url.secret) }
             try await site.join("w1", PrivateKey(), by: url.secret)
         }

@@ -57,10 +57,9 @@ struct MachineAdmission {
                 "this machine keeps the role as which it was admitted; another role needs a new data directory",
                 metadata: ["role": "\(trust.machine.role)", "url": "\(role)"])
         }
+        guard !trust.isRevoked(.machine(trust.machine)) else { throw TrustRefusal.revoked }
         do {
             try trust.renewLocally(hosts: configuration.certifiedHosts)
-        } catch TrustRefusal.revoked {
-            // The keeper reports it, and the agent must still look after its components.
         } catch  where trust.membership.certificate.validity.contains(Date()) {
             // A full disk must not keep a voter from starting.
             logger.warning("cannot renew this machine's certificate", metadata: ["reason": "\(error)"])

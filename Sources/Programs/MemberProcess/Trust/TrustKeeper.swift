@@ -31,8 +31,7 @@ final class TrustKeeper: Sendable {
     /// The wall clock may jump at any time, and no timer reports that.
     private static let lookInterval = Duration.seconds(20)
     /// A new certificate does not help a cluster without a quorum, so it is not asked for more often.
-    private static let shortestRenewalInterval = Duration.seconds(300)
-    private static let pauseAfterRevocation = Duration.seconds(60)
+    private static let shortestRenewalInterval = Duration.seconds(60)
 
     private let trust: MachineTrust
     private let store: Store
@@ -59,16 +58,15 @@ final class TrustKeeper: Sendable {
     private func keepFollowing() async {
         var backOff = BackOff(first: .milliseconds(250), longest: .seconds(10))
         while !Task.isCancelled {
-            var isRevoked = false
             do {
                 try await roles.withClient(of: store.endpoints) { try await follow($0) { backOff.reset() } }
             } catch {
                 // The certificate may be the cause: it has expired, or its authority was replaced meanwhile.
                 report(error)
                 let isRefused = error.isRefusalOfAccess || error is TrustRefusal || !isCertificateValid
-                if isRefused || !wasRenewedLately { isRevoked = await renewElsewhere() == .revoked }
+                if isRefused || !wasRenewedLately { await renewElsewhere() }
             }
-            try? await Task.sleep(for: isRevoked ? Self.pauseAfterRevocation : backOff.next())
+            try? await Task.sleep(for: backOff.next())
         }
     }
 
@@ -100,7 +98,6 @@ final class TrustKeeper: Sendable {
         // One damaged record must not hide the other revocations.
         let revocations = records.filter { $0.key.starts(with: TrustKeys.revoked.utf8) }
         try trust.add(revocations.compactMap { try? $0.trustRecord(Revocation.self) })
-        if trust.isRevoked(.machine(trust.machine)) { throw TrustRefusal.revoked }
         guard let state = try records.last(where: { $0.keyText == TrustKeys.state })?.trustRecord(TrustState.self)
         else { return nil }
         try trust.advance(to: state.stage)
@@ -126,22 +123,20 @@ final class TrustKeeper: Sendable {
         state.withLock { $0.renewedAt.map { .now - $0 < Self.shortestRenewalInterval } ?? false }
     }
 
-    /// Renews at the voters that this gulpd knows, or else at those that its flags lead to. Returns their refusal.
-    @discardableResult
-    private func renewElsewhere() async -> TrustRefusal? {
+    /// Renews at the voters that this gulpd knows, or else at those that its flags lead to.
+    private func renewElsewhere() async {
         var failure: any Error
         do {
             try await renew(at: store.voters() + roles.joinClientURLs)
-            return nil
+            return
         } catch { failure = error }
         if case let discovered = await roles.discoveredClientURLs(), !discovered.isEmpty {
             do {
                 try await renew(at: discovered)
-                return nil
+                return
             } catch { if error is TrustRefusal { failure = error } }
         }
         report(failure)
-        return failure as? TrustRefusal
     }
 
     private func renew(at urls: [String]) async throws {
@@ -171,5 +166,12 @@ final class TrustKeeper: Sendable {
         logger.log(
             level: isOrdinary ? .warning : .error, "cannot renew this machine's certificate",
             metadata: ["reason": "\(error)"])
+    }
+}
+
+extension MachineTrust {
+    /// Throws once this machine has proof of its own revocation, and returns when the task is cancelled.
+    func failWhenRevoked() async throws {
+        for await _ in changes where isRevoked(.machine(machine)) { throw TrustRefusal.revoked }
     }
 }
