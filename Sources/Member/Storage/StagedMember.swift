@@ -7,7 +7,7 @@ package struct StagedMember {
     private static let stageName = "unfinished-restore"
     /// A file system's own directory, and what outlasts a member: see ``DataDirectory``. Components outlive a restore.
     private static let toleratedNames = [
-        "lost+found", "agent", "cluster.json", "earlier-cluster", "set-aside", "trust",
+        "lost+found", "agent", "cluster.json", "credentials", "earlier-cluster", "set-aside", "trust",
     ]
     /// A member's entries in the data directory and in the log's directory.
     private static let memberNames = ["member", "records"]
