@@ -47,7 +47,7 @@ def make(cluster: SecureCluster, processes: Processes, name: str, url: str | Non
 
 def days_left(machine: Machine) -> float:
     """Counts from the real time to the end of the machine's certificate."""
-    end = ssl._ssl._test_decode_cert(str(machine.own.certificate))["notAfter"]
+    end = run("openssl", "x509", "-noout", "-enddate", "-in", machine.own.certificate).removeprefix("notAfter=")
     return (ssl.cert_time_to_seconds(end) - time.time()) / DAY
 
 
@@ -66,6 +66,7 @@ def test_a_worker_has_the_labels_of_its_url_and_never_the_stores_data(cluster: S
     cluster.control("member", "remove", added.split()[1])
     assert not (worker.data / "member").exists()
 
+    worker.kill()
     secret = url.split(".")[-2].encode()
     assert not any(secret in file.read_bytes() for file in [worker.log_path, *worker.data.rglob("*")] if file.is_file())
     assert (worker.data / "trust").stat().st_mode & 0o077 == 0
@@ -86,7 +87,7 @@ def test_a_machine_needs_its_url_only_once_and_ends_when_it_is_revoked(cluster: 
     cluster.control("put", f"/gulp/trust/public/revoked/{identity}", json.dumps(revocation))
     assert worker.wait_end(150) == 0 and "this machine was revoked" in worker.log
     # A machine that was off has not seen the record, and learns of it by its renewal.
-    (worker.data / "trust/revoked.json").unlink()
+    (worker.data / "trust/revoked.json").unlink(missing_ok=True)
     assert worker.start().wait_end(150) == 0 and "this machine was revoked" in worker.log
     assert worker.start().wait_end(60) == 0 and worker.membership["machine"]["id"] == identity
 

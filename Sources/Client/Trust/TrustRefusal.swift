@@ -43,7 +43,8 @@ extension TrustRefusal: CustomStringConvertible {
         case .usedURL: "the URL was for one machine, and another has used it; \(current)"
         case .nameTaken(let name):
             "another machine was admitted as \(name); choose another --name, or free the name by `megam nodes forget \(name)`"
-        case .revoked, .revokedWithProof: "this machine was revoked; to admit it again, give it a new data directory and a join URL"
+        case .revoked, .revokedWithProof:
+            "this machine was revoked; to admit it again, give it a new data directory and a join URL"
         case .unknownMachine: "the cluster does not know this machine; join it again with a URL from `gulpctl join-url`"
         case .notAssigned(let instance): "\(instance) is not assigned to this machine"
         case .unknownUser(let name):

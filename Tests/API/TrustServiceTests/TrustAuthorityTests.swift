@@ -34,7 +34,8 @@ private struct Site {
     func join(_ name: String, _ key: PrivateKey, by secret: SecretKey, hosts: [String] = []) async throws -> Admission {
         let application = Application(
             name: name, key: key.publicKey, hosts: hosts, ticket: secret.id, certificate: nil, version: nil, nonce: "")
-        return try #require(await ask(JoinCall(application: Signed(application, by: key, secret: secret)), as: Self.stranger).claim)
+        return try #require(
+            await ask(JoinCall(application: Signed(application, by: key, secret: secret)), as: Self.stranger).claim)
     }
 
     @discardableResult
@@ -42,7 +43,8 @@ private struct Site {
         let application = Application(
             name: name, key: key.publicKey, hosts: last.certificate.hosts, ticket: nil, certificate: last.certificate,
             version: last.version, nonce: "")
-        return try #require(await ask(RenewCall(application: Signed(application, by: key, secret: nil)), as: Self.stranger).claim)
+        return try #require(
+            await ask(RenewCall(application: Signed(application, by: key, secret: nil)), as: Self.stranger).claim)
     }
 }
 
@@ -74,13 +76,16 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
     @Test func aURLAdmitsOnlyOnItsTerms() async throws {
         try await withSite { site in
             let end = site.time.value + 60
-            let url = try await site.ticket(TicketTerms(role: .worker, labels: ["gpu": "yes"], expires: end, isForOneUse: true))
+            let url = try await site.ticket(
+                TicketTerms(role: .worker, labels: ["gpu": "yes"], expires: end, isForOneUse: true))
             let (key, other) = (try PrivateKey(), try PrivateKey())
             await #expect(throws: TrustRefusal.unknownURL) { try await site.join("w1", key, by: .random()) }
             await #expect(throws: TrustRefusal.self) { try await site.join("w1/assignments", key, by: url.secret) }
 
-            let admission = try await site.join("w1", key, by: url.secret, hosts: ["10.0.0.1", "10.0.0.4", "bank.example", "::1"])
-            #expect(admission.certificate.identity == .machine(Machine(role: .worker, name: "w1", id: key.publicKey.id)))
+            let admission = try await site.join(
+                "w1", key, by: url.secret, hosts: ["10.0.0.1", "10.0.0.4", "bank.example", "::1"])
+            #expect(
+                admission.certificate.identity == .machine(Machine(role: .worker, name: "w1", id: key.publicKey.id)))
             #expect(admission.certificate.hosts == ["10.0.0.4", "::1"])
             #expect(admission.labels == ["gpu": "yes"] && admission.keyring == nil)
             // A machine that has lost the answer asks again.
@@ -90,7 +95,9 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
             await #expect(throws: TrustRefusal.expiredURL(at: end)) { try await site.join("w1", key, by: url.secret) }
 
             let standing = try await site.ticket(TicketTerms(role: .worker))
-            await #expect(throws: TrustRefusal.nameTaken(name: "w1")) { try await site.join("w1", other, by: standing.secret) }
+            await #expect(throws: TrustRefusal.nameTaken(name: "w1")) {
+                try await site.join("w1", other, by: standing.secret)
+            }
             _ = try await site.ask(TicketCall.rotate(id: standing.secret.id, expires: nil))
             await #expect(throws: TrustRefusal.unknownURL) { try await site.join("w2", other, by: standing.secret) }
         }
@@ -126,10 +133,13 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
             let (kept, stolen) = (try PrivateKey(), try PrivateKey())
             try await site.join("m1", kept, by: url.secret)
             try await site.join("v2", stolen, by: url.secret)
-            await #expect(throws: TrustRefusal.lastVoter(name: "m1")) { try await site.ask(RevokeCall.machine(name: "m1")) }
+            await #expect(throws: TrustRefusal.lastVoter(name: "m1")) {
+                try await site.ask(RevokeCall.machine(name: "m1"))
+            }
             _ = try await site.ask(RevokeCall.machine(name: "v2"))
             let state = try await site.ask(ChangeKeysCall.rotateSealingKey)
-            let sealed = try #require(await site.store.trustRecords(SealedKeyring.self, in: .key(TrustKeys.keyring)).first)
+            let sealed = try #require(
+                await site.store.trustRecords(SealedKeyring.self, in: .key(TrustKeys.keyring)).first)
             #expect(sealed.open(asVoter: kept)?.sealingKey.id == state.sealingKeyID)
             #expect(sealed.open(asVoter: stolen) == nil)
             #expect(site.trust.keyring?.sealingKey.id == state.sealingKeyID)
@@ -145,7 +155,9 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
             let call = ComponentCertificateCall(instance: "shop.web.0", assignment: revision, key: key)
             let identity = try await site.ask(call, as: callers[0]).certificate.identity
             #expect(identity == .component(instance: "shop.web.0", assignment: revision, on: machines[0]))
-            await #expect(throws: TrustRefusal.notAssigned(instance: "shop.web.0")) { try await site.ask(call, as: callers[1]) }
+            await #expect(throws: TrustRefusal.notAssigned(instance: "shop.web.0")) {
+                try await site.ask(call, as: callers[1])
+            }
             let component = TrustCaller(identity: identity, isRoot: false)
             await #expect(throws: TrustRefusal.notPermitted) { try await site.ask(call, as: component) }
             await #expect(throws: TrustRefusal.notPermitted) { try await site.ask(ExportKeysCall(), as: callers[0]) }
