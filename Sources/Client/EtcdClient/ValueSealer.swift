@@ -27,7 +27,7 @@ protocol RecordHolder {
 extension EtcdClient {
     package var valueSealer: (any ValueSealer)? { options.sealer }
 
-    /// A client that does not is no client of a secure cluster.
+    /// Whether any given endpoint uses TLS. A secure cluster accepts no other client.
     package var usesTLS: Bool { givenEndpoints.contains(where: \.usesTLS) }
 
     /// - Parameter isOfWrite: the store was changed, which an error must say.
