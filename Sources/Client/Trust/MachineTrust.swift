@@ -22,7 +22,7 @@ package final class MachineTrust: Sendable {
         package var founding: Founding?
     }
 
-    /// What the first machine needs to admit the other founders, without whom there is no quorum.
+    /// With this the first machine admits the other founders, without whom there is no quorum.
     package struct Founding: Sendable, Codable {
         /// That of the voters' first URL.
         package var secret: SecretKey

@@ -62,13 +62,13 @@ package struct TrustState: Hashable, Sendable, Codable {
     }
 }
 
-/// What the authority has admitted a machine as. It is deleted when the machine is revoked, which frees the name.
+/// The authority's record of an admitted machine. It is deleted when the machine is revoked, which frees the name.
 package struct MachineRecord: Hashable, Sendable, Codable {
     package var machine: Machine
     package var publicKey: PublicKey
     /// The hosts in its certificate.
     package var hosts: [String]
-    /// Those of its URL. The labels that a worker gives itself do not count.
+    /// The labels of its URL. The labels that a worker gives itself do not count.
     package var labels: [String: String]
     package var admitted: Date
     /// The keyring's version that the machine has confirmed.

@@ -7,7 +7,7 @@ import Trust
 struct AuthorityStatus: Encodable {
     let state: TrustState
     let machines: [MachineRecord]
-    /// Those whose certificates have not expired.
+    /// The certificates that have not expired.
     let users: [PersonRecord]
     let revoked: [Revocation]
 
