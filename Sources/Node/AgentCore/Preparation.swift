@@ -10,7 +10,7 @@ package struct Preparation: Hashable, Sendable {
     package var volumes: [VolumeKey]
     /// The volumes that may be created. Any other must be on the disk.
     package var newVolumes: [VolumeKey]
-    /// The permissions that the assignment carries.
+    /// The organisation and the permissions that the assignment carries.
     package var organisation: String?
     package var permissions: Permissions?
 }
