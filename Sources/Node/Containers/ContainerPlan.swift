@@ -74,7 +74,7 @@ struct ContainerPlan: Codable, Sendable {
         }
         guard limits.reachesMetadata, network == .bridge else { return }
         let rest = (0..<3).map { _ in String(256 + Int.random(in: 0...255), radix: 16).dropFirst() }
-        settings.macAddress = PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":")
+        settings.useBridge(macAddress: PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":"))
     }
 
     private mutating func mountDirectories(of run: inout PreparedRun) {

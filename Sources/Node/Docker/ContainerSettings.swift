@@ -30,12 +30,12 @@ package struct ContainerSettings: Codable, Sendable {
     package var cmd: [String]?
     package var user: String?
     package var workingDir: String?
-    /// On a bridge; nil lets the engine choose.
-    package var macAddress: String?
     package var env: [String] = []
     package var labels: [String: String] = [:]
     package var hostConfig = Host()
     var exposedPorts: [String: [String: String]] = [:]
+    var macAddress: String?
+    var networkingConfig: [String: [String: [String: String]]]?
 
     package init(image: ImageName) { self.image = image.description }
 
@@ -48,6 +48,15 @@ package struct ContainerSettings: Codable, Sendable {
     package mutating func publish(_ inside: Int, at address: String, port: Int) {
         exposedPorts["\(inside)/tcp"] = [:]
         hostConfig.portBindings["\(inside)/tcp", default: []].append(["HostIp": address, "HostPort": "\(port)"])
+    }
+
+    /// Connects the container to the engine's bridge with this MAC address.
+    package mutating func useBridge(macAddress: String) {
+        // Older releases of Docker read the first field, and podman 4 only the second. Their bridges have different
+        // names, and both accept `default`.
+        self.macAddress = macAddress
+        networkingConfig = ["EndpointsConfig": ["default": ["MacAddress": macAddress]]]
+        hostConfig.networkMode = "default"
     }
 
     /// Limits CPU time, and memory together with swap.
