@@ -121,7 +121,7 @@ class Component:
 
     @property
     def report(self) -> dict[str, Any]:
-        return json.loads(self.scene.control("get", f"/megam/reports/{self.node}/{self.name}.main.0", "--print-value-only"))
+        return json.loads(self.scene.control("get", f"/megam/reports/{self.node}/{self.name}.main.0", "--unseal", "--print-value-only"))
 
     def __call__(self, script: str) -> str:
         """Returns the output of a script that the component runs."""
@@ -242,7 +242,7 @@ def test_root_needs_a_permission_and_the_volume_follows_the_user(scene: Scene) -
 
     scene.permit()
     key = "/megam/agents/worker/assignments/database.main.0"
-    wait_until(lambda: not json.loads(scene.control("get", key, "--print-value-only"))["permissions"], 60, "the permission to end")
+    wait_until(lambda: not json.loads(scene.control("get", key, "--unseal", "--print-value-only"))["permissions"], 60, "the permission to end")
     os.kill(database.report["pid"], signal.SIGKILL)
     assert wait_until(lambda: database.report.get("refusals"), 60, "the agent's refusal")[0]["name"] == "root"
 
@@ -312,6 +312,8 @@ def test_the_samples_run_as_their_assemblies_users(scene: Scene) -> None:
     assert json.loads(counts) == {"Welcome": 10}
     # PostgreSQL frees its shared memory only if it is asked to stop.
     scene.megam("destroy", "shop", "--volumes", "--wait")
+    scene.megam("destroy", "site", "--wait")
+    assert not any("delete operation" in (scene.processes.directory / f"{name}.log").read_text() for name in PLACES)
 
 
 def test_an_agent_that_is_not_root_says_what_it_cannot_isolate(scene: Scene) -> None:
