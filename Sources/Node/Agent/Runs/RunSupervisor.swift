@@ -183,7 +183,7 @@ final class RunSupervisor: Sendable {
         }
     }
 
-    /// Frees what an instance has held for its assignment.
+    /// Frees an instance's ports and credentials.
     private func forget(_ instance: InstanceID) {
         preparer.forget(instance)
         credentials?.forget(instance)
