@@ -35,6 +35,7 @@ def test_each_program_reads_only_its_own_credentials_under_both_units(host: Host
     host.run("gulp-join", url)
     wait_until(lambda: host.succeeds("gulpctl", "put", "greeting", "hello"), "root is not the administrator")
     wait_for_services(host)
+    host.run("megam", "organisations", "grant", "default", "user:nobody")
     launch_keeper(host)
     for user in ("gulp", "megam-gateway", "megam-analytics", "nobody"):
         assert readable_by(host, user, data) == {name for name, reader in READERS.items() if reader == user}
