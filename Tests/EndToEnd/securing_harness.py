@@ -40,7 +40,7 @@ class Root:
     def run(self, program: str, *arguments: object, stdin: str = "") -> str:
         patience = ["--command-timeout=30s"] if program == "gulpctl" else []
         done = self.attempt(program, *patience, *arguments, stdin=stdin)
-        assert done.returncode == 0, done.stdout + done.stderr
+        assert done.returncode == 0, f"it ended with {done.returncode}: {done.stdout}{done.stderr}"
         return done.stdout
 
     def keys(self, prefix: str) -> list[str]:

@@ -9,4 +9,6 @@ let arguments = (1..<max(1, Int(CommandLine.argc))).map { index in
 while (0...2).contains(open("/dev/null", O_RDWR)) {}
 // Swift's handler for crashes takes Ctrl-\ for one, and may ask a question.
 signal(SIGQUIT, SIG_DFL)
-exit(await Gulpctl.run(arguments: arguments, environment: ProcessInfo.processInfo.environment))
+let status = await Gulpctl.run(arguments: arguments, environment: ProcessInfo.processInfo.environment)
+// `exit` would let OpenSSL free its locks while an event loop still shakes hands, which crashes. The output is unbuffered.
+_exit(status)
