@@ -103,6 +103,7 @@ addWing(
         .systemLibrary(name: "CResolver"),
         .target(name: "ServiceRecords", dependencies: ["CResolver", "HostPort"]),
         .target(name: "CChecksum"),
+        .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "AtomicFiles"),
         .target(name: "Digests", dependencies: ["COpenSSL"]),
@@ -549,7 +550,9 @@ addWing(
             dependencies: ["gulpd", "gulp-guard", "megamd", "megam", "gulpctl", "megam-gateway", "megam-analytics"]),
         .executableTarget(
             name: "gulpd",
-            dependencies: ["MemberProcess", "StandardLog", "Agent", "CGuard", "Proxy", "ServiceRecords", "TLS"]
+            dependencies: [
+                "MemberProcess", "StandardLog", "Agent", "CGuard", "COpenSSLStart", "Proxy", "ServiceRecords", "TLS",
+            ]
                 + (hasJemalloc ? ["CJemalloc"] : []),
             linkerSettings: staticSwift),
         .target(
@@ -565,7 +568,7 @@ addWing(
             name: "megamd",
             dependencies: [
                 "Engine", "LocalCredentials", "MegamdFlags", "PolicyManager", "StandardLog", "StatusPages",
-                "Securing", argumentParser,
+                "Securing", "COpenSSLStart", argumentParser,
             ],
             linkerSettings: staticSwift),
         .target(
@@ -574,15 +577,15 @@ addWing(
         .executableTarget(
             name: "megam-gateway",
             dependencies: [
-                "Sealing", "TimeText",
-                "CAMP", "HostPort", "Page",
+                "CAMP", "COpenSSLStart", "HostPort", "Page", "Sealing", "TimeText",
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 "AnalyticsClient", "SearchRoutes", "StoreFlags", "AtomicFiles", "Certificates", "LocalCredentials",
                 "Trust",
                 argumentParser, logging,
             ], linkerSettings: staticSwift),
-        .executableTarget(name: "megam", dependencies: ["MegamCommands"], linkerSettings: staticSwift),
+        .executableTarget(
+            name: "megam", dependencies: ["COpenSSLStart", "MegamCommands"], linkerSettings: staticSwift),
         .target(
             name: "MegamCommands",
             dependencies: [
@@ -598,9 +601,10 @@ addWing(
             dependencies: [
                 "Analytics", "AnalyticsModel", "AssemblyFile", "Certificates", "EtcdClient", "HealthExport", "HostPort",
                 "LaunchModel", "LocalCredentials", "Prometheus", "REST", "RESTServer", "Sealing", "StandardLog",
-                "StoreFlags", "TimeText", "Trust", argumentParser, logging,
+                "StoreFlags", "TimeText", "Trust", "COpenSSLStart", argumentParser, logging,
             ], linkerSettings: staticSwift),
-        .executableTarget(name: "gulpctl", dependencies: ["GulpctlCommands"], linkerSettings: staticSwift),
+        .executableTarget(
+            name: "gulpctl", dependencies: ["COpenSSLStart", "GulpctlCommands"], linkerSettings: staticSwift),
         .target(
             name: "GulpctlCommands",
             dependencies: [

@@ -10,5 +10,4 @@ while (0...2).contains(open("/dev/null", O_RDWR)) {}
 // Swift's handler for crashes takes Ctrl-\ for one, and may ask a question.
 signal(SIGQUIT, SIG_DFL)
 let status = await Gulpctl.run(arguments: arguments, environment: ProcessInfo.processInfo.environment)
-// `exit` would let OpenSSL free its locks while an event loop still shakes hands, which crashes. The output is unbuffered.
-_exit(status)
+exit(status)
