@@ -88,7 +88,8 @@ extension SecuringBlocker: CustomStringConvertible {
             "start or upgrade each gulpd there, and read its log; --without NAME leaves out a proxy that is off"
         case .membersDown, .noSponsor: "start it, or remove it by `gulpctl member remove` and give --without NAME"
         case .membersChanging: "`gulpctl member voters` shows how far that is"
-        case .turn(let turn): "start its gulpd, and read its log; if it is no member, --without \(turn.machine) leaves it out"
+        case .turn(let turn):
+            "start its gulpd, and read its log; if it is no member, --without \(turn.machine) leaves it out"
         case .noCredentials: "run the command as root on a voter"
         case .openRuns:
             "an engine replaces them, and `megam why` says what holds it up; jobs and components with `restart: never` "

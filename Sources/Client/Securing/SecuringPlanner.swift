@@ -139,7 +139,8 @@ package struct SecuringPlanner: Sendable {
     }
 
     /// Returns nil when all these machines have done the duty.
-    private func give(_ duty: Turn.Duty, to machines: [String], _ survey: ClusterSurvey, _ order: SecuringOrder) -> Step?
+    private func give(_ duty: Turn.Duty, to machines: [String], _ survey: ClusterSurvey, _ order: SecuringOrder)
+        -> Step?
     {
         let due = machines.filter { survey.progress[$0]?.hasDone(duty) != true }
         return (due.first { $0 == order.turn?.machine } ?? due.first).map { give(Turn($0, duty), survey, order) }

@@ -124,7 +124,9 @@ struct LocalCredentialsTests {
     @Test func aProgramWaitsForAnnouncedCredentials() async throws {
         let voter = try Voter()
         CredentialsWriter.announce(dataDirectory: voter.data)
-        await #expect(throws: CredentialsProblem.notWritten(directory: voter.directory.path)) { try await voter.choose() }
+        await #expect(throws: CredentialsProblem.notWritten(directory: voter.directory.path)) {
+            try await voter.choose()
+        }
     }
 
     @Test func aWorkerHasNoneAndSendsLoginsToTheVoters() async throws {

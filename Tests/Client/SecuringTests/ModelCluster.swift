@@ -106,7 +106,8 @@ struct ModelCluster {
             #expect(stage.rawValue == (store.stage?.rawValue ?? 0) + 1)
             #expect(machines.values.allSatisfy { $0.runningStage == store.stage }, "a machine is two stages behind")
             if stage >= .closed {
-                #expect(machines.values.allSatisfy { !$0.hasOpenRun && (!$0.isMember || $0.peerURL.hasPrefix("https")) })
+                #expect(
+                    machines.values.allSatisfy { !$0.hasOpenRun && (!$0.isMember || $0.peerURL.hasPrefix("https")) })
             }
             if stage == .secure {
                 #expect(store.plainValues == 0 && store.order?.hasFreshJoinURLs == true)

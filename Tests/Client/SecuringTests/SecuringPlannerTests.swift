@@ -97,7 +97,8 @@ import Trust
         survey.standbys.insert("late")
         survey.admitted["forged"] = Machine(role: .voter, name: "forged", id: "1")
         survey.admitted["p0"] = survey.admitted["p0"].map { Machine(role: .voter, name: $0.name, id: $0.id) }
-        #expect(planner.nextStep(survey) == .refuse([.unlisted(machines: ["late"]), .stranger("forged"), .stranger("p0")]))
+        #expect(
+            planner.nextStep(survey) == .refuse([.unlisted(machines: ["late"]), .stranger("forged"), .stranger("p0")]))
         #expect(SecuringPlanner(for: survey).nextStep(survey) == .refuse([.stranger("forged"), .stranger("p0")]))
     }
 

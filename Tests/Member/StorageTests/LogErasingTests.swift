@@ -16,7 +16,8 @@ import Testing
         let data = directory.file("data")
         func open() throws -> (MemberStorage, MemberRecovery) {
             try MemberStorage.open(
-                dataDirectory: data, newIdentity: MemberIdentity(clusterID: 1, memberID: MemberID(1)), logFileSize: 4096)
+                dataDirectory: data, newIdentity: MemberIdentity(clusterID: 1, memberID: MemberID(1)), logFileSize: 4096
+            )
         }
         func holdsSecret() throws -> Bool {
             try contents(of: data + "/member/log/records").values.contains { $0.range(of: Data("secret".utf8)) != nil }

@@ -81,13 +81,17 @@ private let voter = Machine(role: .voter, name: "vm1", id: "cd34")
 
 @Suite struct AuthorityTests {
     @Test(arguments: [
-        Identity.machine(worker), .program(.engine, on: voter), .component(instance: "a.b.0", assignment: 9, on: worker),
+        Identity.machine(worker), .program(.engine, on: voter),
+        .component(instance: "a.b.0", assignment: 9, on: worker),
         .person(name: "é/x,DNS:evil.example %41", id: "ef56"),
     ])
     func aCertificateCarriesItsIdentityAndNoFurtherHost(_ identity: Identity) throws {
         let authority = try Authority(at: now)
-        let hosts = CertifiedHost.list(["10.0.0.4", "::ffff:10.0.0.4", "VM4.Example.", "*.example", "0.0.0.0", "a,DNS:b"])
-        let issued = try authority.issue(for: PrivateKey().publicKey, identity: identity, hosts: hosts, lifetime: 300, at: now)
+        let hosts = CertifiedHost.list([
+            "10.0.0.4", "::ffff:10.0.0.4", "VM4.Example.", "*.example", "0.0.0.0", "a,DNS:b",
+        ])
+        let issued = try authority.issue(
+            for: PrivateKey().publicKey, identity: identity, hosts: hosts, lifetime: 300, at: now)
         let read = try Certificate(pem: issued.pem)
         #expect(read.identity == identity)
         #expect(read.hosts.sorted() == ["10.0.0.4", "vm4.example"])
@@ -98,7 +102,8 @@ private let voter = Machine(role: .voter, name: "vm1", id: "cd34")
     }
 
     @Test(arguments: [
-        "gulp:worker/vm4/ab12/program/admin", "gulp:voter/vm1/cd34/x/admin", "gulp:voter//vm1/cd34", "gulp:person/a/b/c",
+        "gulp:worker/vm4/ab12/program/admin", "gulp:voter/vm1/cd34/x/admin", "gulp:voter//vm1/cd34",
+        "gulp:person/a/b/c",
         "gulp:worker/%76m4/ab12", "gulp:worker/vm4/ab12/component/a.b.0/09", "spiffe:voter/vm1/cd34",
     ])
     func anIdentityHasOneSpelling(_ uri: String) { #expect(Identity(uri: uri) == nil) }

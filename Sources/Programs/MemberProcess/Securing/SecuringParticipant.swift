@@ -66,8 +66,10 @@ struct SecuringParticipant: Sendable {
     }
 
     @discardableResult
-    private func report(_ progress: MachineProgress, under order: KeyValue, at store: EtcdClient) async throws -> Int64 {
-        try await store.putWhileSecuring(SecuringKeys.machines + name, TrustJSON.bytes(of: progress), lease: order.lease)
+    private func report(_ progress: MachineProgress, under order: KeyValue, at store: EtcdClient) async throws -> Int64
+    {
+        try await store.putWhileSecuring(
+            SecuringKeys.machines + name, TrustJSON.bytes(of: progress), lease: order.lease)
     }
 
     private func perform(_ turn: Turn, _ progress: MachineProgress, under order: KeyValue, at store: EtcdClient)
@@ -101,7 +103,8 @@ struct SecuringParticipant: Sendable {
         // No URL carries this secret. The command replaces it when the ports are closed.
         let founding = MachineTrust.Founding(secret: .random(), discoveryURL: nil, founders: [:])
         _ = try MachineTrust.found(
-            in: files, name: name, hosts: configuration.certifiedHosts, keyring: Keyring(authority: Authority(at: Date())),
+            in: files, name: name, hosts: configuration.certifiedHosts,
+            keyring: Keyring(authority: Authority(at: Date())),
             founding: founding, stage: .admitted)
     }
 
@@ -122,7 +125,9 @@ struct SecuringParticipant: Sendable {
     {
         guard !files.isAdmitted else { return true }
         let invitation = SecuringKeys.invitation(of: key, as: role)
-        guard let envelope = try await store.trustRecords(Envelope.self, in: .key(invitation)).first else { return false }
+        guard let envelope = try await store.trustRecords(Envelope.self, in: .key(invitation)).first else {
+            return false
+        }
         guard let text = try files.key().open(envelope) else { throw TrustRefusal.unreadableRecord(key: invitation) }
         // The other members may have no authority yet. Both request and answer are signed, so they need no TLS.
         let endpoints = try await store.members().filter { $0.name == sponsor }.flatMap(\.clientURLs)

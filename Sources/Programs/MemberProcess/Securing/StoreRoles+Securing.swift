@@ -31,7 +31,7 @@ extension StoreRoles {
         var hasLooked = false
         await keepDoing(Self.subject, every: .seconds(1), while: { !hasLooked }) {
             // A machine with a login may lack the right to read the order, and the command refuses such a cluster.
-            do { try await participant(isMember: false).follow(at: client) } catch where error.isRefusalOfAccess {}
+            do { try await participant(isMember: false).follow(at: client) } catch  where error.isRefusalOfAccess {}
             hasLooked = true
         }
     }
