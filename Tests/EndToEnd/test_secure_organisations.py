@@ -98,7 +98,7 @@ def test_a_revoked_permission_stops_nothing_and_allows_no_new_run(world: World) 
     needy = file(secrets={"P": {"file": str(megam.home / "password")}})
     plan = acme.ok("POST", "/v2/plan", json={"text": needy, "name": "shop"})
     assert [cause["name"] for cause in plan["refusals"]] == ["node-files"] and plan["instances"][0]["action"] == "blocked"
-    megam("organisations grant acme node-files")
+    assert "also its key" in megam("organisations grant acme node-files").err
     acme.ok("POST", "/v2/assemblies", json={"text": needy, "name": "shop"})
 
     def runs() -> list[int]:

@@ -31,6 +31,18 @@ extension OrganisationsCommand {
         func run(in session: Session) async throws {
             let status = try await session.cluster.grant(permissions, to: organisation)
             session.report(status, status.permissionLine)
+            session.warn(permissions.compactMap { Permission(name: $0).flatMap(Self.risk) })
+        }
+
+        /// Says what a permission gives away beyond its name.
+        private static func risk(of permission: Permission) -> String? {
+            switch permission {
+            case .root: "root lets components read their node's key and reach the cloud's metadata addresses"
+            case .nodeFiles: "node-files lets components read any file of their node, also its key"
+            case .containerEngine:
+                "container-engine lets containers run as root, and with network: host reach the cloud's metadata addresses"
+            default: nil
+            }
         }
     }
 

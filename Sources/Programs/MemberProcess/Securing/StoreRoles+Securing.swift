@@ -18,7 +18,8 @@ extension StoreRoles {
     /// An admitted proxy follows the order until the cluster is secure.
     func followSecuring(beside proxy: ProxyServer, _ note: ClusterNote) async {
         guard let trust = configuration.trust else { return }
-        await keepDoing(Self.subject, every: .seconds(1), while: { trust.stage < .secure }) {
+        func isUnderWay() -> Bool { trust.stage < .secure }
+        await keepDoing(Self.subject, every: .seconds(1), while: isUnderWay) {
             try await withClient(of: endpoints(beside: proxy, note), participant(isMember: false).follow)
         }
         // The command has left this machine out, so its ports are still open.
@@ -29,7 +30,8 @@ extension StoreRoles {
     func lookForSecuringOrder(at client: EtcdClient) async {
         guard configuration.trust == nil else { return }
         var hasLooked = false
-        await keepDoing(Self.subject, every: .seconds(1), while: { !hasLooked }) {
+        func mustLook() -> Bool { !hasLooked }
+        await keepDoing(Self.subject, every: .seconds(1), while: mustLook) {
             // A machine with a login may lack the right to read the order, and the command refuses such a cluster.
             do { try await participant(isMember: false).follow(at: client) } catch  where error.isRefusalOfAccess {}
             hasLooked = true
