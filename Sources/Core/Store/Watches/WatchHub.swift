@@ -86,8 +86,14 @@ extension [UInt8] {
 /// come in order of watch id.
 public struct WatchHub: Sendable {
     struct Watch: Sendable {
+        /// A watch is copied for each event, so its request with its many references is behind one.
+        private final class Shared: Sendable {
+            let request: WatchRequest
+            init(_ request: WatchRequest) { self.request = request }
+        }
+
         let id: WatchID
-        let request: WatchRequest
+        private let shared: Shared
         /// The least revision not delivered, as far as that matters: exact while unsynced, the start while synced.
         var next: Int64
         var isSynced: Bool
@@ -99,9 +105,19 @@ public struct WatchHub: Sendable {
         /// The revision at which its caller lost the right to it. Later events are withheld until it is cancelled.
         var lastPermitted = Int64.max
 
+        init(id: WatchID, request: WatchRequest, next: Int64, isSynced: Bool) {
+            self.id = id
+            shared = Shared(request)
+            self.next = next
+            self.isSynced = isSynced
+        }
+
+        var request: WatchRequest { shared.request }
+        var wantsPrevious: Bool { shared.request.previousKV }
+
         func wants(_ event: StoreEvent) -> Bool {
             event.revision.main >= next && event.revision.main <= lastPermitted
-                && !(event.isDelete ? request.noDelete : request.noPut)
+                && !(event.isDelete ? shared.request.noDelete : shared.request.noPut)
         }
     }
 
@@ -301,7 +317,7 @@ public struct WatchHub: Sendable {
             var shared = SharedEvent(event)
             for slot in matched {
                 guard let watch = watches[slot], watch.wants(event) else { continue }
-                let encoded = try shared.encoded(withPrevious: watch.request.previousKV) { event in
+                let encoded = try shared.encoded(withPrevious: watch.wantsPrevious) { event in
                     guard event.revision.main > store.compactedRevision, let previous = event.previous else {
                         return nil
                     }
