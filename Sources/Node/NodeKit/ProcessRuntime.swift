@@ -109,7 +109,7 @@ package final class ProcessRuntime: Runtime {
     }
 
     package func renew(_ key: RunKey, until moment: BootTime) throws {
-        // A run that is still being created gets the next renewal.
+        // The supervisor repeats the renewal of a run that is still being created.
         try runs.withLock { $0[key] }?.renew(until: moment)
     }
 

@@ -155,5 +155,28 @@ extension WithProcesses {
                 #expect(data.runs(of: web).map(\.attempt) == [2, 3, 4])
             }
         }
+
+        @Test func aRenewalThatOvertakesItsRunsStartStillReachesTheGuard() async throws {
+            try await withRuns { _, runs, events in
+                let key = RunKey(web, token: 7, attempt: 1)
+                var service = job
+                service.component = Scene.shell("exec sleep 1000")
+                let first = BootTime.now + .seconds(600)
+                let later = first + .seconds(600)
+                runs.perform([.start(key, service, deadline: first), .renew(key, later)])
+                await #expect(throws: Never.self) {
+                    try await eventually("the run has started") {
+                        events.value.contains { if case .started(key, _, _) = $0 { true } else { false } }
+                    }
+                    try await eventually("its guard has the later deadline") {
+                        try await runs.findInstances().first?.runs.first?.deadline == later
+                    }
+                }
+                runs.perform([.requestStop(key)])
+                try await eventually("it has ended") {
+                    events.value.contains { if case .ended(key, _) = $0 { true } else { false } }
+                }
+            }
+        }
     }
 }

@@ -31,6 +31,8 @@ final class RunSupervisor: Sendable {
     /// Volumes are measured one at a time, to leave the disk to the components.
     private let measureQueue = DispatchQueue(label: "agent.volumes")
     private let outputStamps = Mutex<[RunKey: Outputs.Stamp]>([:])
+    /// The newest deadline of each run that is still being created. A renewal cannot reach such a run.
+    private let earlyDeadlines = Mutex<[RunKey: BootTime]>([:])
     private let isClosed = Mutex(false)
 
     /// Whether runs begin as those of a secure cluster do.
@@ -108,6 +110,7 @@ final class RunSupervisor: Sendable {
         var renewals: [(RunKey, BootTime)] = []
         var others: [Effect] = []
         for effect in effects {
+            if case .start(let key, _, let deadline?) = effect { earlyDeadlines.withLock { $0[key] = deadline } }
             if case .renew(let key, let moment) = effect {
                 renewals.append((key, moment))
             } else {
@@ -125,7 +128,17 @@ final class RunSupervisor: Sendable {
         }
     }
 
+    /// Gives a new run the renewal that has overtaken its start. The plan sends the next one too late for the first deadline.
+    private func catchUp(_ key: RunKey, startedWith deadline: BootTime?) {
+        guard let deadline else { return }
+        renewalQueue.async { [self] in
+            guard let newest = earlyDeadlines.withLock({ $0.removeValue(forKey: key) }), newest > deadline else { return }
+            renew(key, newest)
+        }
+    }
+
     private func renew(_ key: RunKey, _ moment: BootTime) {
+        earlyDeadlines.withLock { if $0[key] != nil { $0[key] = moment } }
         do { try runtimes.of(key).renew(key, until: moment) } catch {
             logger.error("cannot move a deadline on", metadata: key.metadata.with("error", "\(error)"))
         }
@@ -154,6 +167,7 @@ final class RunSupervisor: Sendable {
         case .endChecks(let key): health.end(key)
         case .rebind(let key, let rebinding): rebind(key, rebinding)
         case .start(let key, let assignment, let deadline):
+            defer { catchUp(key, startedWith: deadline) }
             if let reason = unsaved[key.instance] { return emit(.startFailed(key, reason)) }
             start(key, assignment, deadline)
         case .watch(let key): adopt(key)
