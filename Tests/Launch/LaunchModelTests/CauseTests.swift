@@ -17,6 +17,10 @@ import Testing
             milliseconds: 8, time: Timestamp(milliseconds: 9), detail: "d", lastLines: ["l"], because: [Cause(.ended)])
         cause.needs = Resources(millicores: 1)
         cause.text = "t"
+        cause.organisation = "o"
+        cause.field = "f"
+        cause.used = 10
+        cause.needed = 11
         let unset = Mirror(reflecting: cause).children.filter { "\($0.value)" == "nil" }.map(\.label)
         #expect(unset.isEmpty, "the decoder is written by hand, so each field must be tried")
         #expect(try Cause(json: cause.json) == cause)

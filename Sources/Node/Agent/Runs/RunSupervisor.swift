@@ -132,7 +132,9 @@ final class RunSupervisor: Sendable {
     private func catchUp(_ key: RunKey, startedWith deadline: BootTime?) {
         guard let deadline else { return }
         renewalQueue.async { [self] in
-            guard let newest = earlyDeadlines.withLock({ $0.removeValue(forKey: key) }), newest > deadline else { return }
+            guard let newest = earlyDeadlines.withLock({ $0.removeValue(forKey: key) }), newest > deadline else {
+                return
+            }
             renew(key, newest)
         }
     }
