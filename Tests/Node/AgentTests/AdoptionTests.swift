@@ -5,6 +5,7 @@ import Guard
 import LaunchModel
 import Logging
 import NodeKit
+import RunModel
 import TestSupport
 import Testing
 
