@@ -164,7 +164,7 @@ extension WithProcesses {
                 service.component = Scene.shell("exec sleep 1000")
                 let first = BootTime.now + .seconds(600)
                 let later = first + .seconds(600)
-                runs.perform([.start(key, service, deadline: first), .renew(key, later)])
+                runs.perform([.start(key, service, deadline: first), .renew(key, until: later)])
                 await #expect(throws: Never.self) {
                     try await eventually("the run has started") {
                         events.value.contains { if case .started(key, _, _) = $0 { true } else { false } }
