@@ -11,6 +11,7 @@ import io
 import json
 import os
 import platform
+import resource
 import shutil
 import socket
 import subprocess
@@ -29,14 +30,16 @@ LOGIN = "ada:open:sesame"
 # The same login with bcrypt at its lowest cost.
 HTPASSWD = "ada:$2b$04$UXBJWT4SjwgK00oD5OUfFe.LTU5TMrw4eSnaLrMUZ5KEXzux2n0Dm"
 
-PODMAN_SETTINGS = """
+# The limit counts all threads of a user, and the other tests' programs run as nobody too.
+PROCESSES = min(limit for limit in (16_384, resource.getrlimit(resource.RLIMIT_NPROC)[1]) if limit > 0)
+PODMAN_SETTINGS = f"""
 [engine]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
 events_logger = "file"
 exit_command_delay = 10
 [containers]
-default_ulimits = ["nofile=1024:1024", "nproc=1000:1000"]
+default_ulimits = ["nofile=1024:1024", "nproc={PROCESSES}:{PROCESSES}"]
 """
 
 

@@ -33,6 +33,8 @@ OPEN_ONLY = {
     "test_program_metrics.py": "it reads the programs' pages without an identity",
     "test_released_platform.py": "it is about releases without secure clusters",
     "test_released_programs.py": "it is about releases without secure clusters",
+    "test_remote_commands.py::test_a_laptop_that_reaches_only_the_gateway_by_https": "it starts an open cluster of its own",
+    "test_runtimes.py::test_a_server_writes_to_the_store_and_serves_what_it_reads_there": "its client sends no credentials",
     "test_secrets.py::test_an_organisation_cannot_read_overwrite_or_inherit_anothers_secrets": "its organisations lack outside-keys",
     "test_secured_members.py": "it is about etcd's own TLS and logins",
     "test_secured_platform.py": "it is about etcd's own TLS and logins",

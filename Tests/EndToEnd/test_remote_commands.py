@@ -21,6 +21,7 @@ from harness import ROOT, Processes, Server, clean_environment, wait_until
 from hosts import Host
 from launch_harness import Answer, Programs, Site, agent_flags, running_site
 from platform_harness import Client, Platform, program
+from secure_mode import IS_SECURE, administrator
 
 SHOP = """
 inputs: {word: Hello}
@@ -126,7 +127,8 @@ def assert_same(direct: Laptop, remote: Laptop, line: str, expect: int = 0) -> N
 
 
 def give_up_messages(megam: Laptop, name: str, bodies: list[bytes]) -> None:
-    with Client(re.findall(r"http://\S+", megam(f"logs {name}.web.0").out)[-1]) as queues:
+    with Client(re.findall(r"https?://\S+", megam(f"logs {name}.web.0").out)[-1]) as queues:
+        queues.verify = str(administrator().authorities) if IS_SECURE else True
         for body in bodies:
             queues.ok("POST", "/jobs", data=body)
             receipt = queues.ok("POST", "/jobs/claim?tries=1")["receipt"]
