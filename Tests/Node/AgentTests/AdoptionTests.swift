@@ -158,8 +158,9 @@ extension WithProcesses {
         }
 
         @Test func aRenewalThatOvertakesItsRunsStartStillReachesTheGuard() async throws {
-            try await withRuns { _, runs, events in
-                let key = RunKey(web, token: 7, attempt: 1)
+            try await withRuns { data, runs, events in
+                try makeDirectory(data.run(RunKey(web, token: 7, attempt: 1)), with: ["lock": "", "exit": ""])
+                let key = RunKey(web, token: 7, attempt: 2)
                 var service = job
                 service.component = Scene.shell("exec sleep 1000")
                 let first = BootTime.now + .seconds(600)
@@ -170,7 +171,7 @@ extension WithProcesses {
                         events.value.contains { if case .started(key, _, _) = $0 { true } else { false } }
                     }
                     try await eventually("its guard has the later deadline") {
-                        try await runs.findInstances().first?.runs.first?.deadline == later
+                        try await runs.findInstances().first?.runs.last?.deadline == later
                     }
                 }
                 runs.perform([.requestStop(key)])
