@@ -1,4 +1,4 @@
-"""Who may call each route of the gateway. The tour of test_openapi.py lets every identity try each of its requests first.
+"""The callers that each route of the gateway admits. The tour of test_openapi.py lets every identity try each of its requests first.
 
 The admin's same request then succeeds, so a refusal is never due to a mistake in the request.
 """

@@ -69,7 +69,7 @@ class Machine(Member):
 
     @property
     def membership(self) -> dict:
-        """What the machine was given: `machine` (role, name, id), `labels`, `version`, `stage` and more."""
+        """The machine's admission: `machine` (role, name, id), `labels`, `version`, `stage` and more."""
         return json.loads((self.data / "trust/machine.json").read_text())
 
     @property

@@ -56,7 +56,7 @@ numbers = itertools.count(100)
 
 @dataclass(frozen=True)
 class Row:
-    """Who may make a call. A request that would change the cluster names something that does not exist."""
+    """The callers that may make a call. A request that would change the cluster names something that does not exist."""
 
     who: set[str]
     request: bytes | Callable[["World"], bytes] = b""

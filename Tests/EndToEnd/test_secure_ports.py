@@ -1,4 +1,4 @@
-"""Who gets in at the ports of a secure cluster, apart from a member's client port: peers, proxies, agents, queues, analytics.
+"""The callers that get in at the ports of a secure cluster, apart from a member's client port: peers, proxies, agents, queues, analytics.
 
 One cluster serves all tests: the voter v1, the workers w1 and w2, and the proxy p1 that may become a voter. `shop` runs on w1 and
 `blog` on w2, and both have files. The last tests take rights away.
