@@ -168,6 +168,8 @@ public struct Requirements: Record {
     public var zone: String?
     /// Labels that the node must have, with these values.
     public var labels: [String: String]
+    /// The name of a machine that only this assembly uses; nil for a share of any node. See ``Reservation``.
+    public var machine: String?
 
     public init(resources: Resources = Resources(), zone: String? = nil, labels: [String: String] = [:]) {
         self.resources = resources

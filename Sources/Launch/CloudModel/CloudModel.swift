@@ -1,0 +1,63 @@
+// # CloudModel: clouds, pools and machines, and the one door to a cloud
+//
+// ```
+//   an admin ──▶ Cloud, CloudCredentials, Pool ──▶ the leading engine ──▶ PoolMachine, PoolStatus
+//                                                        │
+//                                                   Provisioner: create, list, delete
+// ```
+//
+// The record comes before the machine. The engine writes a `PoolMachine` with a name that is never used again, creates
+// the machine with that name as tag and token, and then compares its records with the cloud's list for ever.
+//
+// This module does no I/O. `CloudKeys` lists the keys, and docs/clouds.md is the manual.
+import LaunchModel
+
+/// The store's keys for clouds, pools and machines.
+package enum CloudKeys {
+    package static let root = "/megam/cloud/"
+    /// ``CloudOwner``, written once.
+    package static let owner = root + "owner"
+
+    package static let clouds = root + "clouds/"
+    /// ``Cloud``, by an admin.
+    package static func cloud(_ name: String) -> String { clouds + name }
+
+    package static let credentials = root + "credentials/"
+    /// ``CloudCredentials``, sealed. An open cluster has none.
+    package static func credentials(_ cloud: String) -> String { credentials + cloud }
+
+    package static let pools = root + "pools/"
+    /// ``Pool``, by an admin.
+    package static func pool(_ name: String) -> String { pools + name }
+
+    package static let statuses = root + "statuses/"
+    /// ``PoolStatus``, by the leading engine.
+    package static func status(_ pool: String) -> String { statuses + pool }
+
+    package static let machines = root + "machines/"
+    /// ``PoolMachine``, by the leading engine.
+    package static func machine(_ name: String) -> String { machines + name }
+
+    package static let orders = root + "orders/"
+    /// ``MachineOrder``, by an admin. The engine deletes it when it has carried it out.
+    package static func order(_ machine: String) -> String { orders + machine }
+
+    package static let sshKeys = root + "ssh-keys/"
+    /// ``AuthorizedKeys``: the gateway's copy of an organisation's SSH keys, since the engine cannot read its database.
+    package static func sshKeys(_ organisation: String) -> String { sshKeys + organisation }
+}
+
+/// The id with which this cluster tags everything that it makes in a cloud. It outlasts a restore.
+package struct CloudOwner: Record {
+    /// Lower-case letters and digits, at most 32.
+    package var id: String
+
+    package init(id: String) { self.id = id }
+}
+
+/// The public SSH keys that new machines accept, one line of `authorized_keys` each.
+package struct AuthorizedKeys: Record {
+    package var lines: [String]
+
+    package init(lines: [String]) { self.lines = lines }
+}

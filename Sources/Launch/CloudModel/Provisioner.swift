@@ -1,0 +1,158 @@
+import LaunchModel
+
+/// The one door to a cloud, for one cluster. It sees and touches only what has that cluster's ``CloudOwner`` id.
+///
+/// A driver follows pages, renews its tokens and repeats a throttled call a few times. It never repeats a creation
+/// whose answer was lost, unless the cloud honours tokens.
+package protocol Provisioner: Sendable {
+    /// The limits within which callers must stay.
+    var habits: CloudHabits { get }
+
+    /// Tries the credentials, and changes nothing.
+    func check() async throws(CloudError) -> CloudFacts
+    /// Returns the cores and memory of a type of machine.
+    func capacity(ofSize size: String) async throws(CloudError) -> Resources
+    /// Returns the id of the image with this name or id; for nil, that of the newest Debian 12 that suits the size.
+    func image(named name: String?, forSize size: String) async throws(CloudError) -> String
+
+    /// Makes a machine and its tags at once, and first whatever the cluster's machines share, such as firewall rules.
+    /// A second call with the same name returns the same machine if the cloud can tell. Some clouds make a second one.
+    func create(_ request: MachineRequest) async throws(CloudError) -> CloudMachine
+    /// Returns all machines of the cluster. A new one may be missing for ``CloudHabits/listingDelaySeconds``.
+    func list() async throws(CloudError) -> [CloudMachine]
+    /// Asks for one machine by its id. Nil: the cloud does not know it, or it is not this cluster's.
+    func machine(id: String) async throws(CloudError) -> CloudMachine?
+    /// Begins to delete a machine and its disks. One that is gone counts as deleted, and a foreign one is refused.
+    func delete(id: String) async throws(CloudError)
+    /// Returns the end of a machine's console output, which may be empty.
+    func console(id: String) async throws(CloudError) -> String
+    /// Deletes what the cluster's machines have shared. It throws ``CloudError/Kind/busy`` while a machine uses it.
+    func cleanUp() async throws(CloudError)
+}
+
+/// A kind of cloud: how its settings are found, and how its driver is made.
+package protocol ProvisionerKind {
+    /// The settings that `megam clouds add --set` takes.
+    static var settings: [CloudSetting] { get }
+
+    /// Completes the given settings and finds the credentials, in the variables and files that the cloud's own tools
+    /// read. It calls no cloud, and never a metadata address.
+    static func discover(given: [String: String], environment: [String: String]) throws(CloudError)
+        -> (settings: [String: String], credentials: CloudCredentials)
+
+    /// Checks the settings and makes the driver. It calls no cloud.
+    static func provisioner(
+        settings: [String: String], credentials: CloudCredentials, owner: CloudOwner, environment: [String: String]
+    ) throws(CloudError) -> any Provisioner
+}
+
+/// A setting or a credential of a kind of cloud, for help texts and forms.
+package struct CloudSetting: Record {
+    package var name: String
+    package var help: String
+    /// Whether it belongs to the ``CloudCredentials``.
+    package var isSecret: Bool
+
+    package init(_ name: String, _ help: String, isSecret: Bool = false) {
+        self.name = name
+        self.help = help
+        self.isSecret = isSecret
+    }
+}
+
+/// The delays and rate limits of a cloud's API.
+package struct CloudHabits: Record {
+    /// The longest time for which a new machine may be unknown to `list` and `machine`.
+    package var listingDelaySeconds: Int
+    /// The pause between two lists while a machine comes or goes.
+    package var pollSeconds: Int
+    /// Creations, and apart from them deletions, are limited by a bucket of this size.
+    package var burst: Int
+    /// The bucket refills at this rate.
+    package var changesPerMinute: Int
+
+    package init(listingDelaySeconds: Int, pollSeconds: Int, burst: Int, changesPerMinute: Int) {
+        self.listingDelaySeconds = listingDelaySeconds
+        self.pollSeconds = pollSeconds
+        self.burst = burst
+        self.changesPerMinute = changesPerMinute
+    }
+}
+
+/// The answer of a cloud that has accepted the credentials.
+package struct CloudFacts: Record {
+    /// The account, project or host, for people.
+    package var account: String
+    /// The zones in which machines can be made; empty if the cloud has none.
+    package var zones: [String]
+    /// A size that carries a cluster's first machines, if the driver knows one.
+    package var defaultSize: String?
+
+    package init(account: String, zones: [String], defaultSize: String? = nil) {
+        self.account = account
+        self.zones = zones
+        self.defaultSize = defaultSize
+    }
+}
+
+/// All that a cloud needs to make one machine. Its description hides the user data, which holds a secret.
+package struct MachineRequest: Record, CustomStringConvertible {
+    /// The host name, the tag and the token.
+    package var name: String
+    /// Stored as a tag, so that a machine without a record can be put back into its pool.
+    package var pool: String
+    package var size: String
+    package var image: String
+    package var zone: String?
+    package var diskBytes: Int64?
+    /// For cloud-init; at most 16 KiB.
+    package var userData: String
+    /// The TCP ports that must be reachable from outside. The cluster's machines reach each other at every port.
+    package var publicPorts: [Int] = []
+
+    package init(name: String, pool: String, template: MachineTemplate, zone: String?, userData: String) {
+        self.name = name
+        self.pool = pool
+        size = template.size
+        image = template.image
+        self.zone = zone
+        diskBytes = template.diskBytes
+        self.userData = userData
+    }
+
+    package var description: String { "\(name) (\(size), \(image))" }
+}
+
+/// A machine as its cloud describes it.
+package struct CloudMachine: Record {
+    package enum State: String, Codable, Sendable, CaseIterable {
+        case starting, running, stopped
+        /// The cloud could not make or keep it. It must still be deleted.
+        case failed
+        case deleting
+        /// Some clouds list a deleted machine for a while.
+        case gone
+    }
+
+    package var id: String
+    /// ``MachineRequest/name``.
+    package var name: String
+    package var pool: String?
+    package var state: State
+    package var zone: String?
+    /// The address at which the cluster's other machines reach it.
+    package var address: String?
+    /// The address at which people reach it, if that is another.
+    package var publicAddress: String?
+    /// Why it has failed.
+    package var fault: CloudError?
+
+    package init(id: String, name: String, pool: String?, state: State, zone: String? = nil, address: String? = nil) {
+        self.id = id
+        self.name = name
+        self.pool = pool
+        self.state = state
+        self.zone = zone
+        self.address = address
+    }
+}
