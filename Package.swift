@@ -340,6 +340,7 @@ addWing(
         .target(name: "AdmissionReader", dependencies: ["Certificates", "EtcdClient", "Planning", "Trust"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "CloudModel", dependencies: ["LaunchModel"]),
+        .target(name: "Provisioners", dependencies: ["CloudModel", "NearestName"]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
         .testTarget(name: "TOSCATests", dependencies: ["Archives", "SeededRandom", "TOSCA"], exclude: ["Scenarios"]),

@@ -1,0 +1,53 @@
+import CloudModel
+import NearestName
+
+/// # Provisioners: the driver of each kind of cloud
+///
+/// Programs reach the drivers only through this module. A new driver needs a line in `drivers`.
+package enum Provisioners {
+    private static var drivers: [Cloud.Kind: any ProvisionerKind.Type] {
+        [:]
+    }
+
+    /// Returns the driver's type, which also lists its settings.
+    package static func kind(_ kind: Cloud.Kind) throws(CloudError) -> any ProvisionerKind.Type {
+        guard let driver = drivers[kind] else {
+            throw CloudError(.setting, "kind", detail: "no driver for \(kind.rawValue)", advice: "choose another kind")
+        }
+        return driver
+    }
+
+    /// Completes the settings that a person has given, and finds the credentials. It calls no cloud.
+    ///
+    /// - Parameters:
+    ///   - given: settings and secrets. An unknown name is refused.
+    ///   - environment: that person's variables. A server passes none, so that it never lends its own credentials.
+    package static func discover(
+        _ name: String, kind: Cloud.Kind, given: [String: String], environment: [String: String]
+    ) throws(CloudError) -> (cloud: Cloud, credentials: CloudCredentials) {
+        let driver = try self.kind(kind)
+        let known = driver.settings.map(\.name)
+        // The settings of a command are its own affair.
+        if kind != .command, let unknown = given.keys.sorted().first(where: { !known.contains($0) }) {
+            let nearest = Spelling.nearest(to: unknown, among: known).map { "did you mean \($0)?" }
+            throw CloudError(
+                .setting, unknown, detail: "\(kind.rawValue) has no such setting",
+                advice: nearest ?? "its settings are \(known.joined(separator: ", "))")
+        }
+        let found = try driver.discover(given: given, environment: environment)
+        return (Cloud(name: name, kind: kind, settings: found.settings), found.credentials)
+    }
+
+    /// Makes a cloud's driver. It calls no cloud. Keep the driver, because it caches tokens and lookups.
+    ///
+    /// - Parameter credentials: the stored ones. With nil, as in an open cluster, they are found in `environment`.
+    package static func provisioner(
+        for cloud: Cloud, credentials: CloudCredentials?, owner: CloudOwner, environment: [String: String]
+    ) throws(CloudError) -> any Provisioner {
+        let driver = try kind(cloud.kind)
+        var found = (settings: cloud.settings, credentials: credentials ?? CloudCredentials())
+        if credentials == nil { found = try driver.discover(given: cloud.settings, environment: environment) }
+        return try driver.provisioner(
+            settings: found.settings, credentials: found.credentials, owner: owner, environment: environment)
+    }
+}
