@@ -1,4 +1,5 @@
 import CloudModel
+import CommandProvisioner
 import NearestName
 
 /// # Provisioners: the driver of each kind of cloud
@@ -6,7 +7,7 @@ import NearestName
 /// Programs reach the drivers only through this module. A new driver needs a line in `drivers`.
 package enum Provisioners {
     private static var drivers: [Cloud.Kind: any ProvisionerKind.Type] {
-        [:]
+        [.command: CommandCloud.self, .local: LocalCloud.self]
     }
 
     /// Returns the driver's type, which also lists its settings.
