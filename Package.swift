@@ -344,12 +344,19 @@ addWing(
         .target(name: "CloudModel", dependencies: ["LaunchModel"]),
         .target(name: "CommandProvisioner", dependencies: ["ChildProcess", "CloudModel", "LaunchModel"]),
         .target(name: "Provisioners", dependencies: ["CloudModel", "CommandProvisioner", "NearestName"]),
+        .target(
+            name: "CloudOperations",
+            dependencies: [
+                "AssemblyFile", "CloudModel", "EtcdClient", "LaunchModel", "Operations", "Provisioners", "Refusals",
+                "Trust",
+            ]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
         .testTarget(name: "TOSCATests", dependencies: ["Archives", "SeededRandom", "TOSCA"], exclude: ["Scenarios"]),
         .target(
             name: "Operations",
             dependencies: [
+                "CloudModel",
                 "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
                 "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry",
                 "StoredSecrets",
@@ -457,10 +464,12 @@ addWing(
             dependencies: [
                 "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
                 "EventStream", "GatewayClient", "LaunchModel", "LaunchRequests", "Operations", "StoredSecrets",
+                "CloudOperations",
             ]),
 
         .target(
-            name: "LaunchRequests", dependencies: ["AssemblySources", "LaunchModel", "Operations", "REST", "Voters"]),
+            name: "LaunchRequests",
+            dependencies: ["AssemblySources", "CloudOperations", "LaunchModel", "Operations", "REST", "Voters"]),
 
         .target(name: "CPage"),
         .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
@@ -478,7 +487,7 @@ addWing(
             dependencies: [
                 "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
                 "EventStream", "Feedback", "LaunchModel", "LaunchRequests", "LiveView", "MessageQueues", "Operations",
-                "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
+                "CloudModel", "CloudOperations", "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
             ]),
 
         .target(
@@ -597,7 +606,7 @@ addWing(
                 "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
-                "GRPC",
+                "GRPC", "CloudModel", "CloudOperations",
                 "GatewayClient", "LaunchModel", "MessageQueues", "Operations", "Policy", "REST", "Release", "Retry",
                 "LocalCredentials", "StoreFlags", "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
             ] + nio),
