@@ -18,6 +18,7 @@ import pytest
 sys.path.insert(0, str(Path(__file__).parent))
 
 from hosts import Host, Network
+from local_cloud import PROGRAM, LocalCloud, own_network
 
 ROOT = Path(__file__).parents[2]
 PROGRAMS = (ROOT / os.environ.get("PROGRAMS", ".build/release")).resolve()
@@ -138,3 +139,21 @@ def network(folder: Path, tmp_path: Path) -> Iterator[Network]:
 def host(network: Network, layers: list[Path]) -> Host:
     """A host that has today's packages."""
     return network.boot(1, layers)[0]
+
+
+@pytest.fixture(scope="session")
+def local_image() -> Path:
+    """The image of the provisioner `local`. cluster/install-deps.sh has built it, unless its recipe has changed since."""
+    subprocess.run([PROGRAM, "image", PREPARED / "local", DEBIAN], check=True)
+    return PREPARED / "local"
+
+
+@pytest.fixture
+def local_cloud(local_image: Path, tmp_path: Path) -> Iterator[LocalCloud]:
+    """The test runs in a network namespace of its own. Ask for fixtures that need the machine's network before this one."""
+    with own_network():
+        cloud = LocalCloud(tmp_path / "cloud", local_image)
+        try:
+            yield cloud
+        finally:
+            cloud.end()

@@ -154,6 +154,8 @@ make_megam() {
     completion megam megam --generate-completion-script=SHELL
     unit megam megamd.service
     defaults megam megamd 644
+    install -D -m 644 -t "$work/megam/usr/share/megam/local" cluster/megam-local/*.py
+    install -m 755 cluster/megam-local/megam-local "$work/megam/usr/share/megam/local/"
     documents megam docs/{assemblies,commands,components,containers,files,glossary,messaging,policies,tosca,tutorial,updates}.md cluster/samples/hello.yaml
     pack megam
 }
