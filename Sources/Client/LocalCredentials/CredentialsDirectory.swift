@@ -35,7 +35,7 @@ package struct CredentialsDirectory: Hashable, Sendable {
     package init(dataDirectory: String) { path = dataDirectory + "/credentials" }
 
     /// The directory of the machine's own gulpd. The units make the link if the data is not in the usual place.
-    static var wellKnown: CredentialsDirectory {
+    package static var wellKnown: CredentialsDirectory {
         let link = "/var/lib/gulpd-credentials"
         var status = stat()
         return lstat(link, &status) == 0 ? Self(path: link) : Self(dataDirectory: "/var/lib/gulpd")
@@ -47,7 +47,7 @@ package struct CredentialsDirectory: Hashable, Sendable {
     /// The file has the key and the certificate, so that one rename replaces both.
     package func file(of program: Identity.Program) -> String { "\(path)/\(program.rawValue).pem" }
 
-    var exists: Bool { access(path, X_OK) == 0 }
+    package var exists: Bool { access(path, X_OK) == 0 }
 
     var isWellKnown: Bool {
         var own = stat()

@@ -10,6 +10,8 @@ package struct Cloud: Record {
     package var kind: Kind
     /// The driver's settings, such as `region`. Each driver's ``ProvisionerKind/settings`` lists them.
     package var settings: [String: String]
+    /// ``CloudFacts/account`` when the cloud was added.
+    package var account: String?
 
     package init(name: String, kind: Kind, settings: [String: String] = [:]) {
         self.name = name

@@ -6,7 +6,7 @@ public struct LaunchStore: Sendable {
     public let client: EtcdClient
     /// Binds the calls to one launch of an assembly, and perhaps to one revision.
     public var expectation: Expectation?
-    let caller: String?
+    package let caller: String?
     /// nil rather than false, so that records leave the field out.
     let verified: Bool?
     let warn: @Sendable (String) -> Void

@@ -73,7 +73,7 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
     }
 
     /// Returns the error for an unknown name, with the nearest known one or else the hint.
-    static func missing(
+    package static func missing(
         _ opening: String, _ name: String, as subject: RefusalCause.Subject? = nil, among known: [String],
         otherwise hint: String
     ) -> Self {

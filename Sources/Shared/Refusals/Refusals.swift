@@ -49,6 +49,7 @@ public struct RefusalCause: Codable, Hashable, Sendable {
         case storeFull = "store-full"
         case unavailable
         case serverError = "server-error"
+        case cloudFailed = "cloud-failed"
 
         case other
 
@@ -59,6 +60,7 @@ public struct RefusalCause: Codable, Hashable, Sendable {
     public enum Subject: String, Codable, Sendable, CaseIterable {
         case assembly, component, instance, revision, policy, request, node, volume, queue, group, secret, files
         case organisation, person, member, key, plan, upload, path, parameter, field, quota
+        case cloud, pool, machine, cluster
         case sshKey = "ssh-key"
         case catalogueEntry = "catalogue-entry"
         case other
@@ -82,6 +84,8 @@ public struct RefusalCause: Codable, Hashable, Sendable {
     /// The amount of a quota that is in use, and the further amount that was refused.
     public var used: Int?
     public var needed: Int?
+    /// The kind of a cloud's error, such as `credentials` or `unknown-size`.
+    public var cloudError: String?
     /// A change got no answer, so it may have been made.
     public var mayHaveBeenDone: Bool?
 

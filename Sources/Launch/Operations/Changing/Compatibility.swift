@@ -3,7 +3,7 @@ import LaunchModel
 
 /// Agents and engines of the first release drop the fields that they do not know, so they must not be given any.
 extension Inventory {
-    static let engineRanges: [KeyRange] = [.prefix(Keys.engineElection + "/"), .key(Keys.engineStatus)]
+    package static let engineRanges: [KeyRange] = [.prefix(Keys.engineElection + "/"), .key(Keys.engineStatus)]
 
     /// Names the leading engine, if it is of the first release.
     var oldEngine: Cause? { leader(lacking: Feature.revisions.rawValue).map { Cause(.oldEngine, name: $0) } }
@@ -84,7 +84,7 @@ extension LaunchStore {
         }
     }
 
-    func requireEngine(with capability: Capability, for subject: String) async throws {
+    package func requireEngine(with capability: Capability, for subject: String) async throws {
         guard let leader = try await inventory(Inventory.engineRanges).leader(lacking: capability.name) else { return }
         throw OperationError(
             .refused, "\(subject) needs a newer megamd than \(leader), which leads; \(NextStep(.upgradeEngine).text)",

@@ -13,7 +13,8 @@ extension LaunchStore {
         }
     }
 
-    private static func probe(_ host: String, _ port: Int) async -> String? {
+    /// Returns why a TCP connection fails; nil if it is accepted.
+    package static func probe(_ host: String, _ port: Int) async -> String? {
         do {
             let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
                 .connectTimeout(.seconds(3)).connect(host: host, port: port).get()

@@ -53,6 +53,7 @@ public struct Inventory: Sendable {
     public var deletions: [String: Set<Deletion.Subject>] = [:]
     /// By organisation.
     public var rules: [String: Stored<OrganisationRules>] = [:]
+    package var cloud = CloudRecords()
     var formerAssignments: [Slot: FormerAssignment] = [:]
     /// The revisions that created the reports, volumes and kept directories, by key.
     var createRevisions: [String: Int64] = [:]
@@ -107,6 +108,8 @@ public struct Inventory: Sendable {
                 rules[name] = try stored(kv)
             } else if let id = FormerAssignment.ID(key: kv.keyText) {
                 formerAssignments[Slot(instance: id.instance, node: id.node)] = try FormerAssignment(json: kv.value)
+            } else {
+                try cloud.apply(kv.value, at: kv.keyText)
             }
         }
     }
@@ -142,6 +145,7 @@ public struct Inventory: Sendable {
             if let id = FormerAssignment.ID(key: text) {
                 formerAssignments[Slot(instance: id.instance, node: id.node)] = nil
             }
+            try? cloud.apply(nil, at: text)
         }
     }
 

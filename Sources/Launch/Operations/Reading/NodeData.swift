@@ -36,7 +36,7 @@ extension Inventory {
     /// The volumes, then the kept directories.
     public var data: [NodeData] { volumeRows + directoryRows }
 
-    var volumeRows: [NodeData] {
+    package var volumeRows: [NodeData] {
         volumes.sorted { $0.key < $1.key }.flatMap { node, volumes in
             volumes.sorted { $0.key < $1.key }.map { id, volume in
                 NodeData(

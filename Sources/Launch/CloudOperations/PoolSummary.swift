@@ -1,0 +1,47 @@
+import CloudModel
+import LaunchModel
+import Operations
+
+/// A pool as people see it.
+package struct PoolSummary: Codable, Sendable {
+    package var pool: Pool
+    /// The number of its machines in each state.
+    package var counts: [String: Int]
+    package var status: PoolStatus
+    /// Why the pool is not as wanted, with the next step.
+    package var problem: String?
+    /// A sentence for each of the status's failures.
+    package var failures: [String]
+
+    init(_ pool: Pool, in records: CloudRecords) {
+        self.pool = pool
+        counts = records.machines.values.reduce(into: [:]) { counts, machine in
+            if machine.pool == pool.name { counts[machine.state.rawValue, default: 0] += 1 }
+        }
+        status = records.statuses[pool.name] ?? PoolStatus()
+        failures = status.failures.map { "\($0.machine) \($0.wording)" }
+        problem = status.problem?.description
+        if status.brakedAt == pool.generation {
+            let last = failures.last.map { " (\($0))" } ?? ""
+            problem =
+                "new machines keep failing, so the brake holds\(last); fix the cause, then run "
+                + "megam pools set \(pool.name)"
+        }
+    }
+
+    /// Lists the pools by name.
+    package static func all(in records: CloudRecords) -> [PoolSummary] {
+        records.pools.sorted { $0.key < $1.key }.map { PoolSummary($0.value, in: records) }
+    }
+}
+
+/// A pool with its machines.
+package struct PoolDetail: Codable, Sendable {
+    package var summary: PoolSummary
+    package var machines: [MachineSummary]
+
+    package init(_ name: String, in inventory: Inventory) throws {
+        summary = PoolSummary(try inventory.cloud.requirePool(name), in: inventory.cloud)
+        machines = MachineSummary.all(in: inventory).filter { $0.machine.pool == name }
+    }
+}
