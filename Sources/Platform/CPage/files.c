@@ -45,6 +45,9 @@ static const page_file files[] = {
     {"assembly/status.js", (const unsigned char[]){
 #embed "../Page/Files/assembly/status.js"
     , 0}},
+    {"assembly/workflows.js", (const unsigned char[]){
+#embed "../Page/Files/assembly/workflows.js"
+    , 0}},
     {"base/address.js", (const unsigned char[]){
 #embed "../Page/Files/base/address.js"
     , 0}},

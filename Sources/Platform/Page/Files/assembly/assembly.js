@@ -14,12 +14,17 @@ import { logTab } from "./log.js";
 import { revisionsTab, timelineTab } from "./past.js";
 import { policiesTab } from "./policies.js";
 import { statusTab } from "./status.js";
+import { workflowsTab } from "./workflows.js";
 
 /** @type {[string, string, (visit: Visit) => (assembly: Assembly) => Content][]} */
 const parts = [
   ["", "Status", statusTab], ["log", "Log", logTab], ["graphs", "Graphs", graphsTab], ["policies", "Policies", policiesTab],
   ["data", "Data", dataTables], ["timeline", "Timeline", timelineTab], ["revisions", "Revisions", revisionsTab],
+  ["workflows", "Workflows", workflowsTab],
 ];
+
+/** @param {Assembly} assembly */
+const partsOf = ({ specification }) => parts.filter(([key]) => key !== "workflows" || "workflows" in specification);
 
 /** @param {Assembly} assembly */
 function subtitle(assembly) {
@@ -65,7 +70,7 @@ export function assemblyFrame({ signal, name }) {
         : loaded(detail, "this assembly", assembly => [
           drawTroubles(troublesOf(why.value?.findings ?? [], assembly), name),
           assembly.state?.rollout && h("p.need", { class: !assembly.state.isRolloutStuck && "busy" }, plain(assembly.state.rollout, name)),
-          tabs("Assembly", parts.map(([key, title]) => [assemblyLink(name, key), title]), assemblyLink(name, part)),
+          tabs("Assembly", partsOf(assembly).map(([key, title]) => [assemblyLink(name, key), title]), assemblyLink(name, part)),
           h("div.column", { key: part }, drawTab(assembly)),
         ]),
     ];
