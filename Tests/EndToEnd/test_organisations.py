@@ -80,7 +80,7 @@ def test_a_quota_refuses_what_does_not_fit_and_stops_nothing(platform: Platform,
     assert "nothing is stopped" in megam(f"organisations set-quota {acme} --cores none --instances 1").err
     shown = json.loads(megam(f"organisations show {acme} -o json").out)
     assert shown["quota"] == {"memoryBytes": 1 << 30, "instances": 1}
-    assert shown["usage"] == shown["assemblies"][0]["usage"] == {"millicores": 200, "memoryBytes": 16 << 20, "instances": 2}
+    assert shown["usage"] == shown["assemblies"][0]["usage"] == {"millicores": 200, "memoryBytes": 16 << 20, "instances": 2, "machines": 0}
     assert megam(f"organisations show {acme}").out.split("\n")[-2].split() == ["(quota)", "none", "1GiB", "1"]
     megam(f"scale {name} web=1 --wait")
 
@@ -173,3 +173,17 @@ def test_the_page_shows_the_usage_and_changes_the_rules(platform: Platform, site
         assert not page.errors()
     status = operator.ok("GET", f"/v2/organisations/{acme}")
     assert (status["permissions"], status["quota"]) == (["user:www-data"], {"memoryBytes": 2 << 30})
+
+
+def test_a_compute_node_asks_for_its_own_machine_within_the_quota(platform: Platform, megam: Laptop, tmp_path: Path) -> None:
+    acme, _ = member(platform)
+    (tmp_path / "template.yaml").write_text(TEMPLATE)
+    (tmp_path / "create.sh").write_text("true\n")
+    launch = f"launch template.yaml --name {acme} --organisation {acme} --input password=one --own-machines"
+    megam(f"organisations set-quota {acme} --machines 0")
+    assert "needs 1 machine more" in megam(launch, 1).err
+    megam(f"organisations set-quota {acme} --machines 1")
+    assert "not its own machine" in megam(f"{launch} --wait", 3).err
+    megam(f"update {acme} --input password=two")
+    assert "not its own machine" in megam(f"plan {acme} --input password=three").out
+    megam(f"destroy {acme} --wait")

@@ -112,11 +112,14 @@ extension FileReader {
 
     private func requirements(_ field: Field?) throws(AssemblyFileError) -> Requirements {
         guard let field, !field.isNull else { return Requirements() }
-        let fields = try self.fields(of: field.node, path: field.path, known: ["cores", "memory", "zone", "labels"])
-        return Requirements(
+        let fields = try self.fields(
+            of: field.node, path: field.path, known: ["cores", "memory", "zone", "labels", "machine"])
+        var requirements = Requirements(
             resources: Resources(
                 millicores: try quantity(fields["cores"], Quantity.cores) ?? 0,
                 memoryBytes: try quantity(fields["memory"], Quantity.bytes) ?? 0),
             zone: try optionalText(fields["zone"]), labels: try texts(fields["labels"]))
+        requirements.machine = try optionalText(fields["machine"])
+        return requirements
     }
 }

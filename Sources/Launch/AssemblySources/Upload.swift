@@ -25,6 +25,8 @@ public struct Upload: Codable, Sendable {
     public var name: String?
     /// The caller checks it; this module only carries it.
     public var organisation: String?
+    /// Whether a launch gives each component a machine of its own. The caller acts on it.
+    public var ownMachines: Bool?
 
     public init(
         text: String? = nil, base64: String? = nil, fileName: String? = nil, entry: String? = nil,
@@ -46,6 +48,7 @@ public struct Upload: Codable, Sendable {
             inputs: fields.decodeIfPresent([String: InputValue].self, forKey: .inputs)?.mapValues(\.text),
             name: string(.name), organisation: string(.organisation))
         excerpt = try fields.decodeIfPresent(Excerpt.self, forKey: .excerpt)
+        ownMachines = try fields.decodeIfPresent(Bool.self, forKey: .ownMachines)
     }
 
     /// Whether a file is given at all.

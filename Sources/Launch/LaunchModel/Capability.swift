@@ -20,8 +20,19 @@ public struct Capability: Hashable, Sendable {
     public static let permissions = Capability(name: "permissions", program: .agent)
     /// The engine heeds ``OrganisationRules``.
     public static let organisations = Capability(name: "organisations", program: .engine)
+    /// The engine heeds a ``Reservation``.
+    public static let ownMachines = Capability(name: "own-machines", program: .engine)
+    /// The engine makes and deletes the machines of pools.
+    public static let pools = Capability(name: "pools", program: .engine)
+    /// The agent gives ``ComponentSpecification/scriptInputs`` to the runner of scripts.
+    public static let scriptInputs = Capability(name: "script-inputs", program: .agent)
+    /// The engine passes them on to the agents.
+    public static let scriptInputsInEngine = Capability(name: "script-inputs", program: .engine)
 
-    private static let all = [trials, healthHeaders, preflights, pins, pinsInEngine, permissions, organisations]
+    private static let all = [
+        trials, healthHeaders, preflights, pins, pinsInEngine, permissions, organisations, ownMachines, pools,
+        scriptInputs, scriptInputsInEngine,
+    ]
 
     /// The names that a program of this release lists.
     public static func names(of program: Program) -> [String] { all.filter { $0.program == program }.map(\.name) }
@@ -40,6 +51,10 @@ extension ComponentSpecification {
         if update?.stableForMilliseconds != nil { needed.append(("update.stable-for", .trials)) }
         if health?.host != nil { needed.append(("health.host", .healthHeaders)) }
         if health?.headers != nil { needed.append(("health.headers", .healthHeaders)) }
+        if requirements.machine != nil { needed.append(("requirements.machine", .ownMachines)) }
+        if scriptInputs != nil {
+            needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
+        }
         return needed
     }
 }

@@ -37,3 +37,26 @@ extension NodeRecord {
     /// The instances that alone may use this node; nil for a shared node.
     public var reservation: Reservation? { labels[Reservation.label].flatMap(Reservation.init) }
 }
+
+extension AssemblySpecification {
+    /// Gives each component a machine of its own, unless it names one. Components that a policy keeps on one node share it.
+    ///
+    /// - Parameter earlier: the revision that this one replaces. Its components keep their machines.
+    public mutating func reserveMachines(after earlier: AssemblySpecification? = nil) {
+        hasOwnMachines = true
+        var groups = Dictionary(components.map { ($0.name, $0.name) }) { first, _ in first }
+        for policy in policies ?? [] where policy.place?.kind == .together && policy.place?.by == "node" {
+            let joined = Set(policy.components.compactMap { groups[$0] })
+            guard let first = joined.min() else { continue }
+            groups = groups.mapValues { joined.contains($0) ? first : $0 }
+        }
+        var machines: [String: String] = [:]
+        for component in (earlier?.components ?? []) + components {
+            guard let group = groups[component.name], let machine = component.requirements.machine else { continue }
+            machines[group] = machine
+        }
+        for (index, component) in components.enumerated() where component.requirements.machine == nil {
+            components[index].requirements.machine = groups[component.name].map { machines[$0] ?? $0 }
+        }
+    }
+}

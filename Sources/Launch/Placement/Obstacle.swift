@@ -12,6 +12,9 @@ enum Obstacle: Sendable, Hashable {
     case noPlace(policy: String, by: String)
     case zone(String)
     case label(String)
+    /// The node is another instance's own machine.
+    case isReserved
+    case isNotOwnMachine
     case user(String)
     case lacks(Feature)
     /// The agent lacks a capability that came after release 0.2.
@@ -32,6 +35,8 @@ enum Obstacle: Sendable, Hashable {
         case .noPlace(let name, let by): Cause(.nodeLacksTopology, policy: name, detail: by)
         case .zone(let zone): Cause(.wrongZone, detail: zone)
         case .label(let label): Cause(.lacksLabel, detail: label)
+        case .isReserved: Cause(.nodeReserved)
+        case .isNotOwnMachine: Cause(.notOwnMachine)
         case .user(let user): Cause(.cannotRunAsUser, detail: user)
         case .lacks(let feature): Cause(feature == .containers ? .noContainerEngine : .oldAgent)
         case .hasOldAgent: Cause(.oldAgent)

@@ -48,6 +48,13 @@ public struct Placement: Sendable {
         for (index, node) in self.nodes.enumerated() { indexes[node.name] = index }
     }
 
+    /// Adds an empty node whose name sorts after all others, as a forecast of machines does.
+    package mutating func add(_ node: Node) {
+        indexes[node.name] = nodes.count
+        nodes.append(node)
+        census = nil
+    }
+
     /// Keeps the counts that an assembly's policies need up to date. It changes no answer, but without it each question
     /// about the assembly costs a walk over all its instances.
     public mutating func follow(_ specification: AssemblySpecification) { census = census(of: specification) }
@@ -95,7 +102,11 @@ public struct Placement: Sendable {
         only: String? = nil, excluding: Set<String> = []
     ) -> Result<String, Refusal> {
         let neighbours = Neighbours(of: instance, in: census(of: specification))
-        let needs = Needs([component] + (only == nil ? neighbours.followers : []))
+        let partners =
+            component.requirements.machine == nil
+            ? neighbours.followers : sharers(of: instance, component, specification)
+        let needs = Needs([component] + (only == nil ? partners : []))
+        let reservation = Reservation(of: instance, component)
         let candidates = only.map { [indexes[$0].map { nodes[$0] } ?? Node(name: $0, record: nil, isAlive: false)] }
         var best: (rank: [Double], name: String)?
         var obstacles: [(node: String, obstacle: Obstacle)] = []
@@ -113,6 +124,8 @@ public struct Placement: Sendable {
                     .hasOldAgent
                 } else if excluding.contains(node.name) {
                     .isExcluded
+                } else if record.reservation != reservation {
+                    reservation == nil ? .isReserved : .isNotOwnMachine
                 } else {
                     neighbours.obstacle(at: record) ?? needs.obstacle(at: record, used: node.used)
                         ?? takenPort(of: needs.ports, at: record.address, for: instance)
@@ -126,6 +139,19 @@ public struct Placement: Sendable {
         }
         if let best { return .success(best.name) }
         return .failure(Refusal(instance, obstacles, isPinned: only != nil))
+    }
+
+    /// Returns the components that must still follow an instance to its own machine, so that one machine fits them all.
+    private func sharers(
+        of instance: InstanceID, _ component: ComponentSpecification, _ specification: AssemblySpecification?
+    ) -> [ComponentSpecification] {
+        (specification?.components ?? []).filter { other in
+            guard other.requirements.machine == component.requirements.machine, other.name != component.name,
+                other.count > instance.index
+            else { return false }
+            let id = InstanceID(assembly: instance.assembly, component: other.name, index: instance.index)
+            return !nodes.contains { $0.holds(id) }
+        }
     }
 
     /// Whether a `together` or `apart` policy forbids a node for the instance.

@@ -43,7 +43,8 @@ struct Ledger: Sendable {
         if !new.isEmpty {
             let organisation = view?.organisation ?? Ownership.standard
             organisations[name] = organisation
-            usage.set(organisation, name, to: new.reduce(Usage()) { $0 + Usage(ofInstance: $1.resources) })
+            let machines = Usage(machines: Int64(Set(new.compactMap(\.machine)).count))
+            usage.set(organisation, name, to: new.reduce(machines) { $0 + Usage(ofInstance: $1.resources) })
         }
         guard old != new else { return (false, false) }
         claims[name] = new.isEmpty ? nil : new

@@ -95,6 +95,8 @@ public struct GivenFile: Sendable {
     let name: String?
     let inputs: [String: String]
     let reset: [String]
+    /// Whether a launch, or its plan, gives each component a machine of its own.
+    public var hasOwnMachines = false
 
     /// - Parameter reset: inputs that return to the file's default in an update.
     public init(_ source: SourceFile, name: String?, inputs: [String: String], reset: [String]) {

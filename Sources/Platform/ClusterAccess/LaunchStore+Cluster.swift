@@ -18,7 +18,8 @@ extension LaunchStore: Cluster {
     }
 
     public func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
-        let loaded = try file.source.load(name: file.name, inputs: file.inputs)
+        var loaded = try file.source.load(name: file.name, inputs: file.inputs)
+        if file.hasOwnMachines { loaded.specification.reserveMachines() }
         loaded.warnings.forEach(warn)
         return try await launch(loaded.specification, source: loaded.source, organisation: organisation) {
             try await BundleUpload(client).send(loaded.bundles).forEach(warn)
@@ -26,7 +27,9 @@ extension LaunchStore: Cluster {
     }
 
     public func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
-        try await plan(loadNext(file).loaded, organisation: organisation)
+        var (loaded, earlier) = try await loadNext(file)
+        if file.hasOwnMachines, earlier == nil { loaded.specification.reserveMachines() }
+        return try await plan(loaded, organisation: organisation)
     }
 
     func plan(_ loaded: LoadedAssembly, organisation: String? = nil) async throws -> Plan {

@@ -16,6 +16,7 @@ extension RemoteCluster {
         try await send(read.bundles, warn)
         var body = Upload(inputs: file.inputs, name: read.name, organisation: organisation)
         body.excerpt = read.excerpt
+        body.ownMachines = file.hasOwnMachines ? true : nil
         var launched: Launched = try await gateway.send(.post, ["assemblies"], body: body)
         launched.warnings.removeAll(where: read.warnings.contains)
         return launched
@@ -24,6 +25,7 @@ extension RemoteCluster {
     func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
         var body = try await readNext(file).body
         body.upload.organisation = organisation
+        body.upload.ownMachines = file.hasOwnMachines ? true : nil
         return try await gateway.send(.post, ["plan"], body: body, mayRepeat: true)
     }
 

@@ -70,6 +70,7 @@ public struct AssemblySnapshot: Sendable {
         if let arrival, arrival.kind != .assigned { reasons.append(arrival.fact) }
         if component.hasVolumes { reasons.append("its volumes are on \(node)") }
         let labels = component.requirements.labels.sorted { $0.key < $1.key }.map { "label \($0.key)=\($0.value)" }
+        if component.requirements.machine != nil { reasons.append("\(node) is its own machine") }
         let needs = [component.requirements.zone.map { "zone \($0)" }].compactMap(\.self) + labels
         if !needs.isEmpty { reasons.append("it needs \(needs.joined(separator: ", "))") }
         for policy in assembly.specification.policies ?? [] where policy.components.contains(component.name) {

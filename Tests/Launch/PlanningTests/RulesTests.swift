@@ -213,3 +213,63 @@ extension SimulatedCluster {
         #expect(cluster.store.keys(Keys.formerAssignments).isEmpty)
     }
 }
+
+@Suite struct OwnMachineTests {
+    private func owner(_ name: String, of machine: String, count: Int = 1) -> ComponentSpecification {
+        var component = part(name, count: count)
+        component.requirements.machine = machine
+        return component
+    }
+
+    @Test func aReservedNodeTakesItsInstancesAndNoOthers() {
+        var cluster = SimulatedCluster.secure(labels: ["n3": [Reservation.label: "a.m.0"]])
+        cluster.launch("b", [part("web", count: 6)])
+        cluster.launch("a", [owner("web", of: "m"), owner("cache", of: "m")])
+        cluster.settle()
+        #expect(cluster.runs("a").map(\.node) == ["n3", "n3"])
+        #expect(Set(cluster.runs("b").map(\.node)) == ["n1", "n2"])
+    }
+
+    @Test func anInstanceWaitsForItsOwnMachine() {
+        var cluster = SimulatedCluster.secure(labels: ["n3": [Reservation.label: "a.m.0"]])
+        cluster.launch("a", [owner("web", of: "m", count: 2)])
+        cluster.settle()
+        let cause = cluster.cause(.noNodeFits)
+        #expect(cause?.instance?.index == 1 && cause?.first(.notOwnMachine)?.count == 3)
+        #expect(cause?.nextSteps.map(\.action) == [.awaitOwnMachine])
+    }
+
+    @Test func aSharedMachineCountsOnceAndAQuotaOfCoresAllowsNone() {
+        let labels = ["n2": [Reservation.label: "a.m.0"], "n3": [Reservation.label: "b.m.0"]]
+        var cluster = SimulatedCluster.secure(labels: labels)
+        cluster.changeRules { $0.quota.millicores = 10_000 }
+        cluster.launch("a", [owner("web", of: "m"), owner("cache", of: "m")])
+        cluster.settle()
+        #expect(cluster.cause(.machineQuota)?.needed == 1 && cluster.runs("a").isEmpty)
+        cluster.changeRules { $0.quota.machines = 1 }
+        cluster.settle()
+        #expect(cluster.runs("a").count == 2)
+        cluster.launch("b", [owner("web", of: "m")])
+        cluster.settle()
+        #expect(cluster.cause(.machineQuota, of: "b")?.used == 1 && cluster.runs("b").isEmpty)
+        cluster.changeRules { $0.quota.machines = 2 }
+        cluster.settle()
+        #expect(cluster.runs("b").map(\.node) == ["n3"])
+    }
+
+    @Test func componentsThatStayTogetherShareAMachineAndKeepItInAnUpdate() {
+        func specification(together: [String]) -> AssemblySpecification {
+            var made = AssemblySpecification(name: "a", components: (together + ["web"]).map { part($0) })
+            made.policies = [Policy(name: "p", components: together, place: PlaceRule(.together))]
+            return made
+        }
+        var (first, second) = (specification(together: ["m", "n"]), specification(together: ["b", "m", "n"]))
+        first.reserveMachines()
+        second.reserveMachines(after: first)
+        #expect(first.components.map(\.requirements.machine) == ["m", "m", "web"])
+        #expect(second.components.map(\.requirements.machine) == ["m", "m", "m", "web"])
+        #expect(second.complaint() == nil)
+        second.components[0].count = 2
+        #expect(second.complaint()?.field.hasSuffix("together") == true)
+    }
+}

@@ -49,7 +49,7 @@ extension Cause {
         case .runsOnlyOnce: [NextStep(.move, instance: instance)]
         case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]
         case .placedElsewhere: [NextStep(.moveAgain, instance: instance)]
-        case .noNodeFits: total == 0 ? [] : [NextStep(.addNode)]
+        case .noNodeFits: total == 0 || first(.notOwnMachine) != nil ? [] : [NextStep(.addNode)]
         case .nodeLost: [NextStep(.restoreNode)]
         case .nodeUnreadable: [NextStep(.restartAgent)]
         case .nodeNotAdmitted: [NextStep(.admitNode)]
@@ -58,6 +58,7 @@ extension Cause {
         case .nodeLacksTopology: [NextStep(.labelNodes, name: policy)]
         case .wrongZone: [NextStep(.changeZone)]
         case .lacksLabel: [NextStep(.changeLabels)]
+        case .notOwnMachine: [NextStep(.awaitOwnMachine)]
         case .cannotRunAsUser: [NextStep(.changeUser)]
         case .oldAgent: [NextStep(.upgradeAgent)]
         case .noContainerEngine: [NextStep(.addContainerEngine)]
@@ -68,6 +69,7 @@ extension Cause {
         case .cpuQuota: freeOrRaise("cores")
         case .memoryQuota: freeOrRaise("memory")
         case .instanceQuota: freeOrRaise("instances")
+        case .machineQuota: freeOrRaise("machines")
         case .resourceUndeclared: [NextStep(.declareResource, name: field)]
         case .unreadableRules: [NextStep(.resetRules, organisation: organisation)]
         default: []

@@ -186,6 +186,7 @@ extension Cause {
         case .cpuQuota: quota { "\($0) millicore\($0 == 1 ? "" : "s")" }
         case .memoryQuota: quota { $0.isMultiple(of: 1 << 20) ? "\($0 >> 20) MiB of memory" : "\($0) bytes of memory" }
         case .instanceQuota: quota { "\($0) instance\($0 == 1 ? "" : "s")" }
+        case .machineQuota: quota { "\($0) machine\($0 == 1 ? "" : "s")" }
         case .resourceUndeclared: "\(qualifiedField) is missing, and \(owner) has a quota on it"
         case .needsSecondRun: "max-unavailable 0 needs a second run beside the old one, and \(reason)"
         case .unreadableRules: "the permissions and the quota of \(owner) cannot be read\(details)"
@@ -200,6 +201,8 @@ extension Cause {
         case .nodeLacksTopology: "\(have) no \(detail ?? ""), which policy \(rule) goes by"
         case .wrongZone: "\(be) not in zone \(detail ?? "")"
         case .lacksLabel: "\(isPlural ? "lack" : "lacks") label \(detail ?? "")"
+        case .nodeReserved: "\(be) reserved for other instances"
+        case .notOwnMachine: "\(be) not its own machine"
         case .cannotRunAsUser: "cannot run it as user \(detail ?? "")"
         case .oldAgent: "\(have) an older gulpd"
         case .noContainerEngine: "\(have) no container engine"

@@ -31,6 +31,7 @@ public struct NextStep: Record {
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
+        case awaitOwnMachine = "await-own-machine"
         case restoreNode = "restore-node"
         case restartAgent = "restart-agent"
         case admitNode = "admit-node"
@@ -115,6 +116,7 @@ public struct NextStep: Record {
         case .resetRules: "an admin replaces them with megam organisations set-quota \(organisation)"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
+        case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"
         case .restoreNode: "bring \(node ?? "the lost ones") back"
         case .restartAgent: "restart gulpd on those that cannot be read"
         case .endDrain: "end the drain (megam drain NODE --cancel)"
@@ -146,7 +148,8 @@ public struct NextStep: Record {
     private var makesNodeFit: Bool {
         switch action {
         case .addNode, .restoreNode, .restartAgent, .endDrain, .changePolicy, .labelNodes, .changeZone, .changeLabels,
-            .changeUser, .upgradeAgent, .addContainerEngine, .lowerCpu, .lowerMemory, .useAutomaticPort, .admitNode:
+            .changeUser, .upgradeAgent, .addContainerEngine, .lowerCpu, .lowerMemory, .useAutomaticPort, .admitNode,
+            .awaitOwnMachine:
             true
         default: false
         }

@@ -4,12 +4,18 @@ public struct Quota: Record {
     public var millicores: Int64?
     public var memoryBytes: Int64?
     public var instances: Int64?
+    /// The machines of its own. See ``machineLimit``.
+    public var machines: Int64?
 
-    public init(millicores: Int64? = nil, memoryBytes: Int64? = nil, instances: Int64? = nil) {
+    public init(millicores: Int64? = nil, memoryBytes: Int64? = nil, instances: Int64? = nil, machines: Int64? = nil) {
         self.millicores = millicores
         self.memoryBytes = memoryBytes
         self.instances = instances
+        self.machines = machines
     }
+
+    /// A machine has more cores and memory than its instances declare, so a quota on those allows no machine unless it says so.
+    public var machineLimit: Int64? { machines ?? (millicores == nil && memoryBytes == nil ? nil : 0) }
 
     /// Returns why an organisation may not have `more` beside `used`; nil if it may.
     ///
@@ -17,7 +23,7 @@ public struct Quota: Record {
     public func refusal(of more: Usage, beside used: Usage, organisation: String) -> Cause? {
         let amounts: [(kind: Cause.Kind, limit: Int64?, amount: KeyPath<Usage, Int64>)] = [
             (.instanceQuota, instances, \.instances), (.cpuQuota, millicores, \.millicores),
-            (.memoryQuota, memoryBytes, \.memoryBytes),
+            (.memoryQuota, memoryBytes, \.memoryBytes), (.machineQuota, machineLimit, \.machines),
         ]
         let total = used + more
         for (kind, limit, amount) in amounts {
@@ -51,14 +57,23 @@ public struct Usage: Record {
     public var millicores: Int64
     public var memoryBytes: Int64
     public var instances: Int64
+    /// The number of different ``Reservation``s.
+    public var machines: Int64
 
-    public init(millicores: Int64 = 0, memoryBytes: Int64 = 0, instances: Int64 = 0) {
+    public init(millicores: Int64 = 0, memoryBytes: Int64 = 0, instances: Int64 = 0, machines: Int64 = 0) {
         self.millicores = max(0, millicores)
         self.memoryBytes = max(0, memoryBytes)
         self.instances = max(0, instances)
+        self.machines = max(0, machines)
     }
 
-    /// The usage of one instance with these requirements.
+    /// The usage of these instances together.
+    public init(of instances: [(InstanceID, ComponentSpecification)]) {
+        self = instances.reduce(Usage()) { $0 + Usage(ofInstance: $1.1.requirements.resources) }
+        machines = Int64(Set(instances.compactMap(Reservation.init)).count)
+    }
+
+    /// The usage of one instance with these requirements, without a machine of its own.
     public init(ofInstance resources: Resources) {
         self.init(millicores: resources.millicores, memoryBytes: resources.memoryBytes, instances: 1)
     }
@@ -75,6 +90,6 @@ public struct Usage: Record {
     private func combined(with other: Usage, by combine: (Int64, Int64) -> Int64) -> Usage {
         Usage(
             millicores: combine(millicores, other.millicores), memoryBytes: combine(memoryBytes, other.memoryBytes),
-            instances: combine(instances, other.instances))
+            instances: combine(instances, other.instances), machines: combine(machines, other.machines))
     }
 }

@@ -142,6 +142,11 @@ extension Policy {
                 try require(other == value, kindName, "its components require \(by) \(other) and \(value); choose one")
             }
         }
+        if place.by == "node", members.contains(where: { $0.requirements.machine != nil }) {
+            try require(
+                Set(members.map(\.requirements.machine)).count == 1 && Set(members.map(\.count)).count == 1, kindName,
+                "to share machines of their own, its components need the same requirements.machine and the same count")
+        }
         let ports = members.flatMap(\.fixedPorts)
         try require(
             place.by != "node" || Set(ports).count == ports.count, kindName,

@@ -14,6 +14,8 @@ public struct AssemblySpecification: Record {
     public var policies: [Policy]?
     /// The outputs of a TOSCA template, each as the JSON of a `Formula`. Only readers such as `megam show` use them.
     public var outputs: [String: String]?
+    /// The launch has asked for a machine for every component, and updates keep to that; nil for false.
+    public var hasOwnMachines: Bool?
     /// Describes this revision; nil before it is stored, or if an earlier release wrote it.
     public var revision: RevisionNote?
 
@@ -55,6 +57,9 @@ public struct ComponentSpecification: Record {
     /// How many instances run.
     public var count: Int
     public var restart: RestartPolicy
+    /// The inputs of a TOSCA host's scripts, if the template has a secret: pieces of one text that only the runner reads.
+    /// They are no part of the files, which are not sealed.
+    public var scriptInputs: [String]?
     public var requirements: Requirements
     /// Components that must run before this one starts.
     public var dependsOn: [String]

@@ -143,6 +143,7 @@ extension ComponentSpecification {
         if !(0...(1 << 60)).contains(requirements.resources.memoryBytes) {
             return of("requirements.memory", "must not be negative, nor more than an exbibyte")
         }
+        if let text = requirements.machine.flatMap(Names.complaint(about:)) { return of("requirements.machine", text) }
         do { try checkParts() } catch { return error }
         return nil
     }

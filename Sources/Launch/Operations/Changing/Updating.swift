@@ -34,6 +34,7 @@ extension LaunchStore {
     {
         let current = assembly.specification
         var draft = RevisionDraft(specification: file)
+        if current.hasOwnMachines == true { draft.specification.reserveMachines(after: current) }
         for (index, component) in file.components.enumerated() {
             // The first release did not mark a limit as the user's own. The mark alone is no reason to replace a run.
             guard let old = current.component(component.name)?.restart, old.limit == component.restart.limit else {

@@ -51,16 +51,16 @@ extension Quota {
         _ dryRun: DryRun
     ) -> Cause? {
         func usage(of specification: AssemblySpecification?) -> Usage {
-            var usage = Usage()
+            var instances: [(InstanceID, ComponentSpecification)] = []
             for component in specification?.components ?? [] {
                 for index in 0..<min(max(0, component.count), AssemblySpecification.maximumInstances) {
-                    let held = dryRun.holdings(
-                        of: InstanceID(assembly: goal.name, component: component.name, index: index))
+                    let instance = InstanceID(assembly: goal.name, component: component.name, index: index)
+                    let held = dryRun.holdings(of: instance)
                     if held.contains(where: { $0.isCompleted && $0.component.runsLike(component) }) { continue }
-                    usage += Usage(ofInstance: component.requirements.resources)
+                    instances.append((instance, component))
                 }
             }
-            return usage
+            return Usage(of: instances)
         }
         let shares = dryRun.usage(of: organisation)
         let wanted = usage(of: goal)
@@ -69,7 +69,8 @@ extension Quota {
         let grown = Quota(
             millicores: growth.millicores > 0 ? millicores : nil,
             memoryBytes: growth.memoryBytes > 0 ? memoryBytes : nil,
-            instances: growth.instances > 0 ? instances : nil)
+            instances: growth.instances > 0 ? instances : nil,
+            machines: (growth.machines > 0 ? machineLimit : nil) ?? .max)
         var cause = grown.refusal(
             of: wanted.beyond(shares[goal.name] ?? Usage()), beside: shares.values.reduce(Usage(), +),
             organisation: organisation)
@@ -91,7 +92,7 @@ extension OperationError {
             cause.permission = first.name
         default:
             cause.subject = .quota
-            cause.name = first.kind == .cpuQuota ? "cores" : first.kind == .memoryQuota ? "memory" : "instances"
+            cause.name = first.nextSteps.first { $0.action == .raiseQuota }?.name
             cause.limit = first.capacity.map { Int($0) }
             cause.used = first.used.map { Int($0) }
             cause.needed = first.needed.map { Int($0) }

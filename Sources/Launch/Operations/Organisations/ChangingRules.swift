@@ -9,22 +9,26 @@ public struct QuotaChange: Codable, Sendable {
     /// Such as `8GiB`.
     public var memory: String?
     public var instances: String?
+    /// The machines that only this organisation's assemblies use.
+    public var machines: String?
 
-    public init(cores: String? = nil, memory: String? = nil, instances: String? = nil) {
+    public init(cores: String? = nil, memory: String? = nil, instances: String? = nil, machines: String? = nil) {
         self.cores = cores
         self.memory = memory
         self.instances = instances
+        self.machines = machines
     }
 
     /// Returns the changed quota, or throws an error that names the wrong field.
     public func applied(to old: Quota) throws(OperationError) -> Quota {
-        guard cores != nil || memory != nil || instances != nil else {
-            throw OperationError(.invalid, "give a limit for cores, memory or instances; none removes one")
+        guard cores != nil || memory != nil || instances != nil || machines != nil else {
+            throw OperationError(.invalid, "give a limit for cores, memory, instances or machines; none removes one")
         }
         return try Quota(
             millicores: Self.limit(cores, "cores", else: old.millicores) { try Quantity.cores($0) },
             memoryBytes: Self.limit(memory, "memory", else: old.memoryBytes) { try Quantity.bytes($0) },
-            instances: Self.limit(instances, "instances", else: old.instances) { Int64(try Quantity.wholeNumber($0)) })
+            instances: Self.limit(instances, "instances", else: old.instances) { Int64(try Quantity.wholeNumber($0)) },
+            machines: Self.limit(machines, "machines", else: old.machines) { Int64(try Quantity.wholeNumber($0)) })
     }
 
     private static func limit(_ text: String?, _ field: String, else old: Int64?, read: (String) throws -> Int64)

@@ -15,8 +15,10 @@ struct Allowance {
     private let complaint: String?
     /// The usage of the whole organisation.
     private var used = Usage()
-    /// Each instance's part of `used`.
+    /// Each instance's part of `used`, without the machines.
     private var charges: [InstanceID: Usage] = [:]
+    /// The assembly's own machines in `used`, each with the instances that share it.
+    private var machines: [Reservation: Set<InstanceID>] = [:]
 
     init(of assembly: String, in view: ClusterView, ledger: Ledger) {
         self.assembly = assembly
@@ -30,6 +32,7 @@ struct Allowance {
         used = ledger.usage(of: organisation).values.reduce(Usage(), +)
         for claim in ledger.claims[assembly] ?? [] {
             charges[claim.instance, default: Usage()] += Usage(ofInstance: claim.resources)
+            if let machine = claim.machine { machines[machine, default: []].insert(claim.instance) }
         }
     }
 
@@ -56,12 +59,19 @@ struct Allowance {
         return cause
     }
 
+    /// Returns the further usage that new instances would bring.
+    func growth(by instances: [(InstanceID, ComponentSpecification)]) -> Usage {
+        var growth = Usage(of: instances)
+        growth.machines -= Int64(Set(instances.compactMap(Reservation.init)).count { machines[$0] != nil })
+        return growth
+    }
+
     /// Returns why an instance may not have a run of `component`, alone or beside one of its present runs.
     func refusal(of instance: InstanceID, running component: ComponentSpecification, beside old: Holding? = nil)
         -> Cause?
     {
         guard isLimited else { return nil }
-        let wanted = Usage(ofInstance: component.requirements.resources) + (old?.usage ?? Usage())
+        let wanted = growth(by: [(instance, component)]) + (old?.usage ?? Usage())
         var cause = refusal(of: wanted.beyond(charges[instance] ?? Usage()))
         cause?.instance = instance
         return cause
@@ -73,6 +83,10 @@ struct Allowance {
         let more = holdings.reduce(Usage()) { $0 + $1.usage }.beyond(charges[instance] ?? Usage())
         charges[instance, default: Usage()] += more
         used += more
+        for machine in holdings.filter({ !$0.isCompleted }).compactMap(\.claim.machine) {
+            if machines[machine] == nil { used.machines += 1 }
+            machines[machine, default: []].insert(instance)
+        }
     }
 
     /// Returns the allowance as it will be when these instances are gone.
@@ -81,6 +95,9 @@ struct Allowance {
         for instance in instances {
             rest.used = rest.used.beyond(rest.charges.removeValue(forKey: instance) ?? Usage())
         }
+        let gone = Set(instances)
+        rest.machines = machines.filter { !$0.value.isSubset(of: gone) }
+        rest.used.machines -= Int64(machines.count - rest.machines.count)
         return rest
     }
 }

@@ -17,8 +17,9 @@ extension AssemblyPlanning {
             record(cause, refusing: instance)
             return (instance, cause)
         }
-        let whole = instances.reduce(Usage()) { $0 + Usage(ofInstance: $1.1.requirements.resources) }
-        guard let first = instances.first?.0, var cause = allowance.refusal(of: whole) else { return nil }
+        guard let first = instances.first?.0, var cause = allowance.refusal(of: allowance.growth(by: instances)) else {
+            return nil
+        }
         cause.name = name
         record(cause, refusing: first)
         return (first, cause)

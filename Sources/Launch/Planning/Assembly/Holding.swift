@@ -81,7 +81,10 @@ package struct Holding: Sendable {
     }
 
     var claim: Step.Reservation {
-        .init(node: node, instance: instance, resources: component.requirements.resources, ports: component.fixedPorts)
+        var claim = Step.Reservation(
+            node: node, instance: instance, resources: component.requirements.resources, ports: component.fixedPorts)
+        claim.machine = Reservation(of: instance, component)
+        return claim
     }
 }
 

@@ -85,6 +85,8 @@ public struct Step: Sendable, Hashable {
         public var instance: InstanceID
         public var resources: Resources
         public var ports: [Int]
+        /// The machine of its own that the instance counts against the quota.
+        package var machine: LaunchModel.Reservation?
 
         package init(node: String, instance: InstanceID, resources: Resources, ports: [Int] = []) {
             self.node = node

@@ -143,7 +143,8 @@ extension Launches {
 
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
         let organisation = try await choose(upload.organisation, for: call.caller)
-        let loaded = try await explaining(hiding: upload.redaction) { try await upload.load() }
+        var loaded = try await explaining(hiding: upload.redaction) { try await upload.load() }
+        if upload.ownMachines == true { loaded.specification.reserveMachines() }
         call.audit(subject: loaded.specification.name, organisation: organisation)
         let launched = try await launch(loaded, organisation: organisation, as: call.caller)
         call.setHeader("Location", "/v2/assemblies/\(launched.name)")
@@ -153,7 +154,9 @@ extension Launches {
     private func plan(_ call: Call, _ file: NextFile) async throws -> Plan {
         let (loaded, grant) = try await load(file) { try await grantPlan(of: $0, to: call.caller) }
         var organisation: String?
+        var specification = loaded.specification
         if grant.isForFreeName {
+            if file.upload.ownMachines == true { specification.reserveMachines() }
             // A caller with several organisations need not choose one for a plan.
             let own = call.caller.roles.filter { $0.value >= .operator }.keys.min()
             let usual = call.caller.may(.operator, in: Ownership.standard) ? nil : own
@@ -161,7 +164,7 @@ extension Launches {
             try call.caller.require(.operator, in: organisation ?? Ownership.standard)
         }
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
-            var plan = try await store.plan(loaded.specification, source: loaded.source, organisation: organisation)
+            var plan = try await store.plan(specification, source: loaded.source, organisation: organisation)
             plan.warnings = loaded.warnings + plan.warnings
             return plan
         }
@@ -171,6 +174,9 @@ extension Launches {
         let grant = try await grantChange(of: call[Parameters.name], call)
         guard file.upload.name ?? grant.name == grant.name else {
             throw Problem.invalid("name", "an update cannot rename \(grant.name); leave the field out")
+        }
+        guard file.upload.ownMachines == nil else {
+            throw Problem.invalid("ownMachines", "an update keeps the choice of the launch; leave the field out")
         }
         guard file.upload.organisation ?? grant.organisation == grant.organisation else {
             throw Problem.invalid("organisation", "\(grant.name) stays in \(grant.organisation); leave the field out")

@@ -72,7 +72,7 @@
  * @typedef {{email: string, name: string, admin: boolean, disabled: boolean, hasPassword: boolean, lastLoginAt?: string,
  *   organisations: {name: string, role: string}[]}} Person
  * @typedef {{name: string, createdAt: string, role?: string}} Organisation
- * @typedef {{millicores: number, memoryBytes: number, instances: number}} Usage
+ * @typedef {{millicores: number, memoryBytes: number, instances: number, machines: number}} Usage
  * @typedef {{name: string, needsPermissions: boolean, permissions: string[], quota: Partial<Usage>, usage: Usage,
  *   assemblies: {assembly: string, usage: Usage, lacks: string[]}[]}} OrganisationStatus
  * @typedef {{email: string, name: string, role: string}} Member

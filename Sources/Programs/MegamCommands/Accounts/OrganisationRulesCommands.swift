@@ -72,10 +72,14 @@ extension OrganisationsCommand {
         @Option(help: "Such as 8 or 0.5; none removes the limit.") var cores: String?
         @Option(help: "Such as 16GiB; none removes the limit.") var memory: String?
         @Option(help: "A number; none removes the limit.") var instances: String?
+        @Option(
+            help:
+                "The number of machines of its own. With none it gets any number, or 0 if cores or memory are limited.")
+        var machines: String?
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let change = QuotaChange(cores: cores, memory: memory, instances: instances)
+            let change = QuotaChange(cores: cores, memory: memory, instances: instances, machines: machines)
             let status = try await session.cluster.setQuota(of: organisation, to: change)
             session.tell { try session.print(status) { status.table.text(within: session.console.width) } }
             if status.quota.refusal(of: status.usage, beside: Usage(), organisation: organisation) != nil {
@@ -92,17 +96,18 @@ extension OrganisationStatus {
     }
 
     fileprivate var table: Table {
-        var table = Table("ASSEMBLY", "CORES", "MEMORY", "INSTANCES", "LACKS")
+        var table = Table("ASSEMBLY", "CORES", "MEMORY", "INSTANCES", "MACHINES", "LACKS")
         func add(_ title: String, _ usage: Usage, lacks: [String] = []) {
             table.add(
                 title, Words.cores(usage.millicores), Words.bytes(usage.memoryBytes), "\(usage.instances)",
-                lacks.joined(separator: ", "))
+                "\(usage.machines)", lacks.joined(separator: ", "))
         }
         for share in assemblies { add(share.assembly, share.usage, lacks: share.lacks) }
         add("(all)", usage)
         table.add(
             "(quota)", quota.millicores.map(Words.cores) ?? "none", quota.memoryBytes.map(Words.bytes) ?? "none",
-            quota.instances.map { "\($0)" } ?? "none", "")
+            quota.instances.map { "\($0)" } ?? "none", quota.machineLimit.map { "\($0)" } ?? "none", "")
+        if usage.machines == 0, quota.machines == nil { table.remove(column: "MACHINES") }
         if assemblies.allSatisfy(\.lacks.isEmpty) { table.remove(column: "LACKS") }
         return table
     }

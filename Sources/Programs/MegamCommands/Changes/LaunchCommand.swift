@@ -18,6 +18,9 @@ struct LaunchCommand: StoreCommand {
     @Option(help: "The organisation that it belongs to (default: \"default\", or else your only one).")
     var organisation: String?
 
+    @Flag(help: "Give each component, or TOSCA Compute node, a machine of its own from a pool.")
+    var ownMachines = false
+
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
@@ -28,7 +31,9 @@ struct LaunchCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        let launched = try await session.cluster.launch(source.open(), organisation: organisation) {
+        var file = try source.open()
+        file.hasOwnMachines = ownMachines
+        let launched = try await session.cluster.launch(file, organisation: organisation) {
             session.warn([$0])
         }
         await session.announce(

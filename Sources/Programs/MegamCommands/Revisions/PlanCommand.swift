@@ -14,6 +14,8 @@ struct PlanCommand: StoreCommand {
     @Option(
         help: "The organisation, if the assembly is not launched yet (default: \"default\", or else your first one).")
     var organisation: String?
+    @Flag(help: "As for megam launch, if the assembly is not launched yet.")
+    var ownMachines = false
     @OptionGroup var global: GlobalOptions
 
     func validate() throws {
@@ -23,11 +25,13 @@ struct PlanCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        let plan =
-            switch try await next.open(in: session) {
-            case .file(let file): try await session.cluster.plan(file, organisation: organisation)
-            case .inputs(let inputs): try await session.cluster.plan(inputs)
-            }
+        let plan: Plan
+        switch try await next.open(in: session) {
+        case .file(var file):
+            file.hasOwnMachines = ownMachines
+            plan = try await session.cluster.plan(file, organisation: organisation)
+        case .inputs(let inputs): plan = try await session.cluster.plan(inputs)
+        }
         try session.print(plan) {
             var table = Table("INSTANCE", "ACTION", "NODE", "FIELDS")
             for step in plan.instances {

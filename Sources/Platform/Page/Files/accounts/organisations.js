@@ -74,7 +74,7 @@ function askGrant(organisation) {
 }
 
 /** @param {OrganisationStatus} status */
-function askQuota({ name, quota: { millicores, memoryBytes, instances } }) {
+function askQuota({ name, quota: { millicores, memoryBytes, instances, machines } }) {
   // The rounded form of the table would change the quota when it is sent back.
   const memory = memoryBytes && memoryBytes % 2 ** 20 === 0 ? `${memoryBytes / 2 ** 20}MiB` : memoryBytes;
   ask({
@@ -83,6 +83,8 @@ function askQuota({ name, quota: { millicores, memoryBytes, instances } }) {
       field("Cores", "cores", { value: `${millicores === undefined ? "" : millicores / 1000}` }, "Such as 8 or 0.5."),
       field("Memory", "memory", { value: `${memory ?? ""}` }, "Such as 16GiB."),
       field("Instances", "instances", { value: `${instances ?? ""}`, inputmode: "numeric" }),
+      field("Machines of its own", "machines", { value: `${machines ?? ""}`, inputmode: "numeric" },
+        "Left empty, it is 0 if cores or memory are limited."),
       h("p", {}, "An empty field sets no limit. A lower quota stops nothing."),
     ],
     verb: "Save",
@@ -96,6 +98,7 @@ function quotaSection(status) {
   const cores = (/** @type {number} */ millicores) => figure(millicores / 1000);
   /** @type {[string, keyof Usage, (amount: number) => string][]} */
   const amounts = [["Cores", "millicores", cores], ["Memory", "memoryBytes", bytes], ["Instances", "instances", figure]];
+  if (status.usage.machines > 0 || status.quota.machines !== undefined) amounts.push(["Machines", "machines", figure]);
   return section("Quota", [
     table(amounts, ([title]) => title, {
       Resource: ([title]) => title,

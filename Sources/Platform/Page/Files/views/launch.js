@@ -34,7 +34,10 @@ class Proposal {
      * @type {Values}
      */
     this.draft = drafts.get(this.key)
-      ?? { text: "", ...file, name: current?.name ?? "", organisation: organisations[0], revision: String(current?.revision) };
+      ?? {
+        text: "", ...file, name: current?.name ?? "", organisation: organisations[0], machines: "shared",
+        revision: String(current?.revision),
+      };
     /** @type {Plan | undefined} */
     this.plan = undefined;
     this.edits = 0;
@@ -69,7 +72,7 @@ class Proposal {
     const resetInputs = typed.filter(([name, value]) => value === "" && this.given(name) !== undefined).map(([name]) => name);
     return {
       ...this.source.request, name: draft.name.trim() || undefined, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
-      ...this.current ? { resetInputs } : { organisation: draft.organisation },
+      ...this.current ? { resetInputs } : { organisation: draft.organisation, ownMachines: draft.machines === "own" || undefined },
     };
   }
 
@@ -124,6 +127,8 @@ class Proposal {
         section("Settings", h("div.sheet.padded.stack", {},
           !current && field("Name", "title", { ...bind(draft, "name", this.edited), placeholder: check?.name ?? "as in the file" }),
           organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation", this.edited)),
+          !current && choice("Machines", "machines", [["shared", "Shared with others"], ["own", "One from a pool for each component"]],
+            bind(draft, "machines", this.edited)),
           inputs.length ? inputs.map(input => this.drawInput(input)) : aside("If the file uses inputs, they appear here."))),
         h("div", { "aria-live": "polite" },
           plan && (plan.changed ? drawPlan(plan) : aside("Only the file's text changes. Everything runs on as it is."))),
