@@ -28,9 +28,16 @@ public struct Capability: Hashable, Sendable {
     public static let scriptInputs = Capability(name: "script-inputs", program: .agent)
     /// The engine passes them on to the agents.
     public static let scriptInputsInEngine = Capability(name: "script-inputs", program: .engine)
+    /// The agent's gulpd runs the playbooks of a TOSCA template.
+    public static let playbooks = Capability(name: "playbooks", program: .agent)
+    /// The agent's gulpd takes part in the workflows of a TOSCA template.
+    public static let workflows = Capability(name: "workflows", program: .agent)
+    /// The engine keeps ``AssemblySpecification/workflows`` when it rolls back.
+    public static let workflowsInEngine = Capability(name: "workflows", program: .engine)
 
     private static let all = [
-        trials, healthHeaders, preflights, pins, pinsInEngine, permissions, organisations, ownMachines, pools,
+        trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
+        organisations, ownMachines, pools,
         scriptInputs, scriptInputsInEngine,
     ]
 
@@ -55,6 +62,8 @@ extension ComponentSpecification {
         if scriptInputs != nil {
             needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
         }
+        if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
+        if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }
         return needed
     }
 }

@@ -17,4 +17,8 @@ public enum LifecycleContract {
     public static let launchVariable = "MEGAM_LAUNCH"
     /// The variable that changes with the assignment's generation and revision.
     public static let attemptVariable = "MEGAM_ATTEMPT"
+    /// The program that a runner of playbooks needs, and the reason that a node without it gives.
+    public static let playbookProgram = "ansible-playbook"
+    public static let missingAnsible =
+        "the template has Ansible playbooks, but this node lacks ansible-playbook; run apt-get install ansible-core there"
 }

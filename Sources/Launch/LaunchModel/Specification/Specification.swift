@@ -16,6 +16,8 @@ public struct AssemblySpecification: Record {
     public var outputs: [String: String]?
     /// The launch has asked for a machine for every component, and updates keep to that; nil for false.
     public var hasOwnMachines: Bool?
+    /// The workflows of a TOSCA template, each as the JSON of a `Workflow`. The engine does not read them.
+    public var workflows: [String: String]?
     /// Describes this revision; nil before it is stored, or if an earlier release wrote it.
     public var revision: RevisionNote?
 
@@ -83,6 +85,10 @@ public struct ComponentSpecification: Record {
     public var update: UpdateRule?
     /// The process is the agent's own gulpd, which follows a plan among the files. See ``LifecycleContract``.
     public var runsLifecycle: Bool?
+    /// That plan has Ansible playbooks.
+    public var runsPlaybooks: Bool?
+    /// That plan has a part in workflows.
+    public var runsWorkflows: Bool?
     /// `kind: job`: an instance is ready only when it has ended with exit code 0. ``kind`` says how it runs.
     public var isJob: Bool?
 
