@@ -363,9 +363,9 @@ addWing(
                 "Trust", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
-        .target(name: "Planning", dependencies: ["LaunchModel", "Placement", "Retry", "SecretHiding"]),
+        .target(name: "Planning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Retry", "SecretHiding"]),
         .testTarget(name: "OperationsTests", dependencies: ["Feedback", "LaunchModel", "Operations", "Planning"]),
-        .testTarget(name: "PlanningTests", dependencies: ["Planning", "SeededRandom"]),
+        .testTarget(name: "PlanningTests", dependencies: ["CloudModel", "Planning", "SeededRandom"]),
         .target(
             name: "Engine",
             dependencies: [
