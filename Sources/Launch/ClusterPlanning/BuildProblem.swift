@@ -1,0 +1,102 @@
+import CloudModel
+import LaunchModel
+
+/// Why a step has failed. Code reads the kind, and people read the description.
+package struct BuildProblem: Error, Record, CustomStringConvertible {
+    package enum Kind: String, Codable, Sendable, CaseIterable {
+        case cloud
+        /// The cloud has failed a call from the new cluster.
+        case cloudFromCluster = "cloud-from-cluster"
+        /// The credentials are those of another account than the cluster's.
+        case otherAccount = "other-account"
+        case packages
+        /// The creator's own machine lacks a program or cannot write a file.
+        case creator
+        case neverStarted = "never-started"
+        case unreachable
+        /// A command on the first machine has failed.
+        case command
+        case neverJoined = "never-joined"
+        case died
+        case incomplete
+        case gateway
+        case notDeleted = "not-deleted"
+    }
+
+    private static let longestLine = 300
+    private static let mostLines = 20
+
+    package var kind: Kind
+    package var machine: String?
+    package var detail: String
+    package var error: CloudError?
+    /// The last lines of the machine's console, or of the command's output.
+    package private(set) var output: [String] = []
+
+    package init(_ kind: Kind, machine: String? = nil, detail: String = "", error: CloudError? = nil) {
+        self.kind = kind
+        self.machine = machine
+        self.detail = Self.printable(detail, limit: 2 * Self.longestLine)
+        self.error = error
+    }
+
+    package init(_ error: CloudError) { self.init(.cloud, error: error) }
+
+    init(_ failure: MachineFailure) {
+        switch failure.kind {
+        case .refused: self.init(.cloudFromCluster, error: failure.error)
+        case .neverJoined, .lost: self.init(.neverJoined, machine: failure.machine)
+        case .died: self.init(.died, machine: failure.machine, error: failure.error)
+        }
+        self = showing((failure.console ?? []).joined(separator: "\n"))
+    }
+
+    /// Adds the end of a machine's output. It leaves out the lines that could hold a key or a join URL.
+    package func showing(_ text: String) -> Self {
+        let lines = text.split(whereSeparator: \.isNewline).suffix(10 * Self.mostLines).filter { line in
+            line.split(whereSeparator: { !$0.isLetter && !$0.isNumber && !"+/".contains($0) })
+                .allSatisfy { $0.utf8.count < 64 }
+        }
+        var problem = self
+        problem.output = lines.suffix(Self.mostLines).map { Self.printable(String($0), limit: Self.longestLine) }
+        return problem
+    }
+
+    /// Whether the same step may succeed later without a person's help.
+    var isPassing: Bool { error?.isPassing ?? [.unreachable, .gateway].contains(kind) }
+
+    /// Whether the first machine's console may explain it.
+    var wantsConsole: Bool { output.isEmpty && [.neverStarted, .unreachable].contains(kind) }
+
+    package var description: String {
+        let subject = "the machine \(machine ?? "")"
+        let said = detail.isEmpty ? "" : " (\(detail))"
+        let cloud = error?.description ?? "the cloud has refused"
+        return switch kind {
+        case .cloud: cloud
+        case .cloudFromCluster: "the new cluster cannot make its other machines: \(cloud)"
+        case .otherAccount:
+            "the credentials are for another account than the cluster's\(said); use those that created it"
+        case .packages: "the packages cannot be used\(said); name the folder or URL of make deb's files by --packages"
+        case .creator: detail
+        case .neverStarted:
+            "\(subject) has not started with an address in time; check its network, or raise --join-timeout"
+        case .unreachable:
+            "\(subject) cannot be reached by SSH\(said); check that its image has cloud-init and sshd, "
+                + "and that routes and firewalls let you reach its port 22"
+        case .command: "\(subject) has failed to \(detail); check that its image is Debian 12 and reaches a mirror"
+        case .neverJoined:
+            "\(subject) has not joined the cluster; check that the machines reach each other at every port, "
+                + "and that they reach a Debian mirror"
+        case .died: "\(subject) has stopped: " + (error?.description ?? "check its image and its size, and try again")
+        case .incomplete: "the cluster is not complete in time\(said); try again with a longer --join-timeout"
+        case .gateway: "the login has failed\(said); check that routes and firewalls let you reach port 443"
+        case .notDeleted: "the cloud has not deleted \(detail); look at them in its console"
+        }
+    }
+
+    private static func printable(_ text: String, limit: Int) -> String {
+        let scalars = text.unicodeScalars.prefix(limit).map { $0.properties.generalCategory == .control ? " " : $0 }
+        return String(String.UnicodeScalarView(scalars))
+    }
+}

@@ -1,0 +1,69 @@
+import LaunchModel
+
+/// A person's request for a cluster.
+package struct ClusterOrder: Record {
+    package static let longestName = 30
+
+    package var name: String
+    package var cloud: String
+    /// The machines that may vote and that run an engine.
+    package var machines: Int?
+    package var size: String?
+    package var image: String?
+    package var zones: [String]?
+    /// A folder or a URL with the Debian packages. Nil: those that the creator's own engine would serve.
+    package var packages: String?
+    /// The most workers that the engine adds for instances that do not fit.
+    package var maximum: Int?
+    /// The time that a machine has to boot and to join.
+    package var joinSeconds: Int?
+
+    package init(name: String, cloud: String) {
+        self.name = name
+        self.cloud = cloud
+    }
+
+    package var machineCount: Int { machines ?? 3 }
+    package var mostWorkers: Int { maximum ?? 10 }
+    package var patienceSeconds: Int { joinSeconds ?? 900 }
+
+    /// The seats in the store. An even number would survive no more losses, and more than five only slow it down.
+    package var voterCount: Int { min(5, machineCount.isMultiple(of: 2) ? machineCount - 1 : machineCount) }
+
+    /// The flags of `megam clusters create` that say what the cluster is.
+    var flags: String {
+        var words = ["--cloud \(cloud)", "--machines \(machineCount)", "--maximum \(mostWorkers)"]
+        let named = ["size": size, "image": image, "zones": zones?.joined(separator: ","), "packages": packages]
+        words += named.compactMap { name, value in value.map { "--\(name) \($0)" } }.sorted()
+        return words.joined(separator: " ")
+    }
+
+    /// Names go into host names and file names.
+    package static func isName(_ text: String) -> Bool {
+        let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
+        let digits = UInt8(ascii: "0")...UInt8(ascii: "9")
+        guard let first = text.utf8.first, letters.contains(first), !text.hasSuffix("-") else { return false }
+        return text.utf8.count <= longestName
+            && text.utf8.allSatisfy { letters.contains($0) || digits.contains($0) || $0 == UInt8(ascii: "-") }
+    }
+
+    /// The first wrong field, with the fix.
+    package var mistake: (field: String, fix: String)? {
+        if !Self.isName(name) {
+            return ("name", "give at most \(Self.longestName) lower-case letters, digits and inner '-', a letter first")
+        }
+        if !(1...9).contains(machineCount) { return ("machines", "give a number from 1 to 9; workers come on top") }
+        if !(0...1_000).contains(mostWorkers) { return ("maximum", "give a number from 0 to 1000") }
+        if !(1...86_400).contains(patienceSeconds) { return ("joinSeconds", "give from a second to a day") }
+        if let zones, zones.count > 32 || Set(zones).count < zones.count {
+            return ("zones", "name at most 32 zones, each of them once")
+        }
+        let texts = [("cloud", cloud), ("size", size), ("image", image), ("packages", packages)]
+        for case (let field, let text?) in texts + (zones ?? []).map({ ("zones", $0) }) {
+            guard (1...1_024).contains(text.utf8.count), text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f }) else {
+                return (field, "give one line of 1 to 1024 bytes")
+            }
+        }
+        return nil
+    }
+}

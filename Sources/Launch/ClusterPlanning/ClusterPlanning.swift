@@ -1,0 +1,21 @@
+// # ClusterPlanning: the steps by which a whole cluster is created and destroyed
+//
+// ```
+//   checking ─▶ creating ─▶ booting ─▶ connecting ─▶ rekeying ─▶ installing ─▶ handing-over ─▶ growing ─▶ logging-in ─▶ ready
+//                  ▲           │                                                                                        │
+//                  └ discarding┘           any failure ─▶ diagnosing ─▶ stopping ─▶ deleting ─▶ cleaning ◀── destroy ───┘
+// ```
+//
+// The creator boots one machine and hands over to it. The new cluster's own engine makes the other machines.
+//
+// A `ClusterRecord` is saved before each step, and each step may be repeated. So a creator that was killed goes on from
+// its record. `ClusterProgress` decides the next step from the finding of the last one, and does no I/O. The module
+// `ClusterBuilding` performs the steps, for `megam` on a laptop and for a platform's engine alike.
+//
+// docs/clusters.md is the manual.
+import CloudModel
+
+extension CloudKeys {
+    /// The prefix of the ``ClusterRecord``s of a platform. They are sealed.
+    package static let clusterRecords = root + "clusters/"
+}

@@ -1,0 +1,131 @@
+import CloudModel
+import LaunchModel
+
+/// All that a creator knows about a cluster. It holds secrets, so its description shows only the name.
+package struct ClusterRecord: Record, CustomStringConvertible {
+    package enum Step: String, Codable, Sendable, CaseIterable {
+        case checking, creating, booting
+        /// The first machine has failed for lack of capacity, and another zone is left to try.
+        case discarding
+        case connecting, rekeying, installing
+        case handingOver = "handing-over"
+        case growing
+        case loggingIn = "logging-in"
+        case ready
+        case diagnosing, stopping, deleting, cleaning
+        /// The creation has failed, and nothing is left in the cloud.
+        case failed
+        case destroyed
+
+        /// Whether nothing is left to do.
+        package var isFinal: Bool { [.ready, .failed, .destroyed].contains(self) }
+        /// Whether the cluster is being deleted, or is gone.
+        package var isEnding: Bool { [.diagnosing, .stopping, .deleting, .cleaning, .failed, .destroyed].contains(self) }
+    }
+
+    /// The order, as the cloud has resolved it.
+    package struct Plan: Record {
+        package var account: String
+        package var template: MachineTemplate
+        package var capacity: Resources
+        package var zones: [String]
+
+        package init(account: String, template: MachineTemplate, capacity: Resources, zones: [String]) {
+            self.account = account
+            self.template = template
+            self.capacity = capacity
+            self.zones = zones
+        }
+    }
+
+    package var order: ClusterOrder
+    /// A copy, so that a later change of the cloud's region cannot hide the machines. It has no credentials.
+    package var cloud: Cloud
+    package var owner: CloudOwner
+    package var created: Timestamp
+    package var caller: String?
+    package var step = Step.checking
+    package var plan: Plan?
+    package var keys: ShellKeys?
+    /// The number of zones that had no capacity for the first machine.
+    package var fullZones = 0
+    package var founder: CloudMachine?
+    package var readyMachines = 0
+    /// The certificates of the cluster's authority, as PEM.
+    package var authority: String?
+    /// The link of the first login.
+    package var link: String?
+    /// Why the creation has failed.
+    package var failure: BuildProblem?
+    /// Why the work cannot go on for now.
+    package var blocker: BuildProblem?
+    package var isDestroyOrdered = false
+
+    package init(_ order: ClusterOrder, in cloud: Cloud, caller: String?, at time: Timestamp, random: (UInt64, UInt64)) {
+        self.order = order
+        self.cloud = cloud
+        self.caller = caller
+        created = time
+        // The highest bit gives each half 13 digits.
+        owner = CloudOwner(id: [random.0, random.1].map { String($0 | 1 << 63, radix: 36) }.joined())
+    }
+
+    package var name: String { order.name }
+    package var description: String { "the cluster \(name)" }
+
+    /// Each attempt has a name of its own, because a cloud may take the name for a token.
+    package var founderName: String { "\(name)-\(owner.id.suffix(6))" + (fullZones == 0 ? "" : "-\(fullZones)") }
+    package var founderZone: String? { plan?.zones.dropFirst(fullZones).first }
+    /// The address at which people reach the first machine.
+    package var host: String? { founder?.publicAddress ?? founder?.address }
+    package var url: String? { host.map { $0.contains(":") ? "https://[\($0)]" : "https://\($0)" } }
+
+    /// Returns why an order of the same name cannot go on with this record; nil if it can.
+    package func refusal(of other: ClusterOrder) -> String? {
+        if step.isEnding { return "\(self) is being deleted; wait until it is gone" }
+        if order.flags == other.flags { return nil }
+        return "\(self) exists with \(order.flags); repeat those flags, choose another name, or destroy it"
+    }
+
+    /// Notes a person's word to delete the cluster.
+    package mutating func orderDestruction() {
+        isDestroyOrdered = true
+        link = nil
+        switch step {
+        case .checking, .failed, .destroyed: step = .destroyed
+        case .stopping, .deleting, .cleaning: break
+        default: step = stepThatEnds
+        }
+    }
+
+    /// Before the handover no engine makes machines, so none must be stopped.
+    var stepThatEnds: Step { [.handingOver, .growing, .loggingIn, .ready].contains(step) ? .stopping : .deleting }
+}
+
+/// The keys with which the creator and the first machine know each other, in OpenSSH's formats.
+package struct ShellKeys: Record, CustomStringConvertible {
+    package struct Pair: Record {
+        package var secret: String
+        package var line: String
+
+        package init(secret: String, line: String) {
+            self.secret = secret
+            self.line = line
+        }
+    }
+
+    package var client: Pair
+    /// The host key that travels in user data; nil once the machine has replaced it.
+    package var firstHost: Pair?
+    /// The public half of the host key that the machine has made itself.
+    package var ownHost: String?
+
+    package init(client: Pair, firstHost: Pair) {
+        self.client = client
+        self.firstHost = firstHost
+    }
+
+    /// The host keys to accept. There are two while the machine changes over.
+    package var trustedHosts: [String] { [firstHost?.line, ownHost].compactMap(\.self) }
+    package var description: String { "SSH keys" }
+}

@@ -1,0 +1,59 @@
+import CloudModel
+import LaunchModel
+
+/// The records with which a new cluster begins to own itself. Its description hides the credentials.
+package struct Handover: Record {
+    package static let voters = "voters"
+    package static let workers = "workers"
+
+    package var owner: CloudOwner
+    package var cloud: Cloud
+    package var credentials: CloudCredentials
+    package var pools: [Pool]
+    package var founder: PoolMachine
+
+    /// Returns nil before the first machine exists.
+    package init?(_ record: ClusterRecord, credentials: CloudCredentials) {
+        guard let plan = record.plan, let machine = record.founder else { return nil }
+        func pool(_ name: String, _ counts: ClosedRange<Int>) -> Pool {
+            var pool = Pool(
+                name: name, cloud: record.cloud.name, minimum: counts.lowerBound, maximum: counts.upperBound,
+                template: plan.template, capacity: plan.capacity)
+            pool.zones = plan.zones
+            pool.joinSeconds = record.order.patienceSeconds
+            return pool
+        }
+        var voters = pool(Self.voters, record.order.machineCount...record.order.machineCount)
+        voters.template.mayVote = true
+        voters.template.services = [.engine]
+        pools = [voters, pool(Self.workers, 0...record.order.mostWorkers)]
+        owner = record.owner
+        cloud = record.cloud
+        self.credentials = credentials
+        founder = PoolMachine(
+            name: record.founderName, pool: voters.name, cloud: cloud.name, zone: machine.zone ?? record.founderZone,
+            template: voters.template, purpose: .init(.founder), state: .ready, at: record.created)
+        founder.id = machine.id
+        founder.address = machine.address
+        founder.publicAddress = machine.publicAddress
+    }
+}
+
+/// A new cluster's answer to its creator.
+package struct GrowthReport: Record {
+    /// The machines of the voters' pool that have joined.
+    package var readyMachines = 0
+    /// The members of the store that vote.
+    package var voters = 0
+    package var hasAssemblies = false
+    /// The status of the voters' pool.
+    package var status = PoolStatus()
+
+    package init() {}
+
+    /// The reason why the pool will not be complete without a person's help.
+    var problem: BuildProblem? {
+        if let error = status.problem, !error.isPassing { return BuildProblem(.cloudFromCluster, error: error) }
+        return status.failures.last { $0.error?.isPassing != true }.map(BuildProblem.init)
+    }
+}
