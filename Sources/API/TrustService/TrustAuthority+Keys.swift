@@ -2,6 +2,7 @@ import Certificates
 import EtcdClient
 import Foundation
 import Trust
+import Voters
 
 /// The keyring and the state, as one read of the store has them.
 package struct CurrentKeys: Sendable {
@@ -58,6 +59,7 @@ extension TrustAuthority {
             try [.put(TrustKeys.state, record: state)]
             + [.put(TrustKeys.keyring, record: SealedKeyring(keyring, for: [trust.key.publicKey]))]
             + tickets.map { try Transaction.Operation.put(TrustKeys.tickets + $0.id, record: $0) }
+        if let count = founding.wantedVoters { try await RepairRecords(store).setWantedVoters(count) }
         _ = try await store.commit(.if(.isAbsent(TrustKeys.state)).then(records), mayRepeat: true)
         try trust.endFounding()
     }

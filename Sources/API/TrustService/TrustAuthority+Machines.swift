@@ -34,6 +34,7 @@ extension TrustAuthority {
         else { throw TrustRefusal.unknownURL }
         if let end = ticket.terms.expires, end <= now() { throw TrustRefusal.expiredURL(at: end) }
         guard ticket.usedBy == nil || ticket.usedBy == application.key.id else { throw TrustRefusal.usedURL }
+        if let name = ticket.terms.machine, name != application.name { throw TrustRefusal.otherMachinesURL(name: name) }
         guard try await !isRevoked(application.key.id, isSerializable: false) else { throw TrustRefusal.revoked }
 
         let machine = Machine(role: ticket.terms.role, name: application.name, id: application.key.id)

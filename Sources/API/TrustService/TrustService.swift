@@ -77,7 +77,7 @@ package final class TrustAuthority: Sendable {
         // The answer has only the keys that the caller may have.
         case (.scopeKeys, _): return true
         case (.revoke, .program(.engine, _)), (.revoke, .program(.gateway, _)): return true
-        case (.webCertificate, .program(.gateway, _)): return true
+        case (.webCertificate, .program(.gateway, _)), (.machineTicket, .program(.engine, _)): return true
         default: return caller.isRoot
         }
     }
@@ -101,6 +101,7 @@ package final class TrustAuthority: Sendable {
         case .personCertificate: try await serve(issue(toPerson:))
         case .webCertificate: try await serve(issue(toWebServer:))
         case .tickets: try await serve(tickets)
+        case .machineTicket: try await serve(machineTicket)
         case .revoke: try await serve { try await revoke($0, caller) }
         case .scopeKeys: try await serve { try await scopeKeys($0, caller) }
         case .isRoot: try await serve(isRoot)

@@ -22,6 +22,8 @@ package struct Scope: Hashable, Sendable, Codable {
         case analytics
         /// The gateway's catalogue, uploads and signing keys, which are stored in its database.
         case catalogue
+        /// The clouds' credentials, and the records of the clusters that this one has created.
+        case cloud
     }
 
     /// No valid name is this long. A longer one is cut, which keeps the calls for keys small.
@@ -57,6 +59,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("app", let assembly, "lifecycle") where parts.count == 4: self.init(.lifecycle, assembly)
         case ("megam", "requests", _): self.init(.requests)
         case ("megam", "analytics", _): self.init(.analytics)
+        case ("megam", "cloud", "credentials"), ("megam", "cloud", "clusters"): self.init(.cloud)
         case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
         default: return nil
         }
@@ -78,7 +81,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case .requests: [.prefix("/megam/requests/")]
         case .plans: [.prefix("/camp/plans/"), .prefix("/camp/contents/")]
         case .analytics: [.prefix("/megam/analytics/")]
-        case .catalogue: nil
+        case .catalogue, .cloud: nil
         }
     }
 

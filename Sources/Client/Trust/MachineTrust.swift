@@ -31,6 +31,8 @@ package final class MachineTrust: Sendable {
         package var founders: [String: String]
         /// The founders with their peer URLs, as `--initial-cluster` lists them.
         package var initialCluster: String?
+        /// The number of voters to which a cluster with a single founder grows.
+        package var wantedVoters: Int?
 
         package init(secret: SecretKey, discoveryURL: String?, founders: [String: String]) {
             self.secret = secret

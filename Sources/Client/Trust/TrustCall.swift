@@ -17,6 +17,7 @@ package enum TrustMethod: String, Sendable, CaseIterable {
     /// Module Sealing has its call.
     case scopeKeys = "ScopeKeys"
     case isRoot = "IsRoot"
+    case machineTicket = "MachineTicket"
 
     package var path: String { "/gulp.Trust/" + rawValue }
 
@@ -149,6 +150,20 @@ package enum TicketCall: TrustCall {
     /// Lets the URL end at that time, or never.
     case expire(id: String, at: Date?)
     case delete(id: String)
+}
+
+/// Root or the engine manages the join URL of one machine. It admits only that name, and only once.
+///
+/// The call reaches no other URL, so the engine never learns the secrets of those that people have made.
+package enum MachineTicketCall: TrustCall {
+    /// The ticket, or nothing after a deletion.
+    package typealias Answer = [TicketCall.Ticket]
+    package static var method: TrustMethod { .machineTicket }
+    package static let longestLifetime: TimeInterval = 7 * 86_400
+
+    /// A second call returns the same secret, and begins the lifetime again unless the machine has joined.
+    case issue(name: String, role: Machine.Role, labels: [String: String], lifetimeSeconds: TimeInterval)
+    case delete(name: String)
 }
 
 /// Root, the engine or the gateway revokes a key. The answer is empty if there was nothing to revoke.

@@ -125,6 +125,8 @@ package struct TicketTerms: Hashable, Sendable, Codable {
     package var expires: Date?
     /// Whether it admits one machine only.
     package var isForOneUse: Bool
+    /// The only name that it admits; nil for any name.
+    package var machine: String?
 
     package init(role: Machine.Role, labels: [String: String] = [:], expires: Date? = nil, isForOneUse: Bool = false) {
         self.role = role

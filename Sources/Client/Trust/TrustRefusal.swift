@@ -12,6 +12,7 @@ package enum TrustRefusal: Error, Hashable, Sendable, Codable {
     case unknownURL
     case expiredURL(at: Date)
     case usedURL
+    case otherMachinesURL(name: String)
     case nameTaken(name: String)
     case revoked
     /// The cluster has no record of the machine, and does not trust its certificate.
@@ -41,6 +42,7 @@ extension TrustRefusal: CustomStringConvertible {
         case .unknownURL: "the cluster does not know the URL's secret: it is wrong or was rotated; \(current)"
         case .expiredURL(let time): "the URL expired at \(time.ISO8601Format()); \(current)"
         case .usedURL: "the URL was for one machine, and another has used it; \(current)"
+        case .otherMachinesURL(let name): "the URL admits only the machine \(name); \(current)"
         case .nameTaken(let name):
             "another machine was admitted as \(name); choose another --name, or free the name by `megam nodes forget \(name)`"
         case .revoked, .revokedWithProof:

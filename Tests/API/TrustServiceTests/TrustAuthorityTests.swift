@@ -73,6 +73,34 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
 }
 
 @Suite(.serialized) struct TrustAuthorityTests {
+    @Test func theEngineGetsOneURLForEachMachineAndNoOther() async throws {
+        try await withSite { site in
+            let engine = TrustCaller(identity: .program(.engine, on: site.trust.machine), isRoot: false)
+            func issue(_ name: String, lifetime: TimeInterval = 60) async throws -> SecretKey {
+                let call = MachineTicketCall.issue(
+                    name: name, role: .voter, labels: ["a": "b"], lifetimeSeconds: lifetime)
+                return try JoinURL(#require(await site.ask(call, as: engine).first).url).secret
+            }
+            await #expect(throws: TrustRefusal.notPermitted) { try await site.ask(TicketCall.list, as: engine) }
+            await #expect(throws: TrustRefusal.self) { try await issue("p1", lifetime: 1e9) }
+            let (secret, key, end) = (try await issue("p1"), try PrivateKey(), site.time.value + 60)
+            #expect(try await issue("p2") != secret)
+            await #expect(throws: TrustRefusal.otherMachinesURL(name: "p1")) {
+                try await site.join("p2", key, by: secret)
+            }
+            site.time.change { $0 = end }
+            await #expect(throws: TrustRefusal.expiredURL(at: end)) { try await site.join("p1", key, by: secret) }
+
+            _ = try await site.ask(ChangeKeysCall.rotateSealingKey)
+            #expect(try await issue("p1") == secret)
+            #expect(try await site.join("p1", key, by: secret).labels == ["a": "b"])
+            #expect(try await issue("p1") == secret)
+            await #expect(throws: TrustRefusal.usedURL) { try await site.join("p1", PrivateKey(), by: secret) }
+            for name in ["p1", "p1", "p2"] { _ = try await site.ask(MachineTicketCall.delete(name: name), as: engine) }
+            #expect(try await site.ask(TicketCall.list).map(\.terms.machine) == [nil, nil])
+        }
+    }
+
     @Test func aURLAdmitsOnlyOnItsTerms() async throws {
         try await withSite { site in
             let end = site.time.value + 60

@@ -69,7 +69,9 @@ import Testing
             Scope(.lifecycle, "shop"): [LifecycleLayout.records("shop") + "shop.web.0"],
             Scope(.analytics): ["/megam/analytics/record", "/megam/analytics/alive"],
             Scope(.requests): [Keys.request("1f")],
+            Scope(.cloud): ["/megam/cloud/credentials/aws", "/megam/cloud/clusters/test"],
             nil: [
+                "/megam/cloud/clouds/aws", "/megam/cloud/machines/m1",
                 Keys.alive("n1"), Keys.node("n1"), Keys.binding("shop", "web"), Keys.wanted("shop"), Keys.cluster,
                 Keys.organisation("shop"), "/app/shop/secrets", "/app/shop/queues/secrets/1", "app/shop/secrets/db", "",
                 "/",

@@ -172,7 +172,8 @@ private let specification = Keys.specification("shop")
             let (assembly, lifecycle, analytics) = (
                 Scope(.assembly, "shop"), Scope(.lifecycle, "shop"), Scope(.analytics)
             )
-            let all = node + secrets + events + [assembly, lifecycle, analytics, Scope(.catalogue), Scope(.plans)]
+            let others = [assembly, lifecycle, analytics, Scope(.catalogue), Scope(.plans), Scope(.cloud)]
+            let all = node + secrets + events + others
             func granted(to identity: Identity, key: PrivateKey? = nil) async throws -> Set<Scope> {
                 let answer = try await site.client(as: identity, key: key).ask(ScopeKeysCall(scopes: all))
                 return Set(all.filter { answer.keys.key(of: $0, id: answer.keyID ?? "") != nil })
@@ -183,14 +184,23 @@ private let specification = Keys.specification("shop")
                 ])
             #expect(
                 try await granted(to: .component(instance: "shop.web.0", assignment: token, on: worker.machine)) == [])
-            #expect(
-                try await granted(to: .program(.engine, on: trust.machine)) == Set(node + secrets + events + [assembly])
-            )
+            let ofEngine = node + secrets + events + [assembly, Scope(.cloud)]
+            #expect(try await granted(to: .program(.engine, on: trust.machine)) == Set(ofEngine))
             #expect(
                 try await granted(to: .program(.analytics, on: trust.machine)) == Set(secrets + [assembly, analytics]))
             #expect(try await granted(to: .program(.gateway, on: trust.machine)) == Set(all))
             let key = try PrivateKey()
             #expect(try await granted(to: .person(name: "reader", id: key.publicKey.id), key: key) == [events[0]])
+
+            // A reader without the key still gets the other values of a range.
+            try await site.client(as: .program(.gateway, on: trust.machine)).put("/megam/cloud/credentials/a", "key")
+            try await admin.put("/megam/cloud/pools/a", "pool")
+            let clouds = KeyRange.prefix("/megam/cloud/")
+            let hidden = try await site.client(as: .program(.analytics, on: trust.machine)).get(clouds).kvs
+            #expect(hidden.map(\.isSealed) == [true, false])
+            let opened = try await site.client(as: .program(.engine, on: trust.machine)).get(clouds).kvs
+            #expect(opened.map(\.valueText) == ["key", "pool"])
+
             try await admin.delete(.key(Keys.assignment("w1", instance)))
             #expect(try await granted(to: .machine(worker.machine), key: worker.key) == [node[0]])
         }

@@ -109,8 +109,8 @@ import Testing
             "/megam/secrets/bank/a": ["", "", "rwd", "rwd", "r"],
             "/megam/analytics/record": ["", "", "rwd", "rwd", "rwd"],
             "/camp/plans/1": ["", "", "", "rwd", ""],
-            "/gulp/standbys/1": ["", "", "r", "rwd", ""],
-            "/gulp/retired/w1": ["r", "", "r", "rwd", ""],
+            "/gulp/standbys/1": ["", "", "rwd", "rwd", ""],
+            "/gulp/retired/w1": ["r", "", "rwd", "rwd", ""],
             "/gulp/trust/public/state": ["r", "", "r", "r", "r"],
             "/gulp/trust/public/revoked/key1": ["r", "", "r", "r", "r"],
             "/gulp/trust/machines/w1": ["", "", "r", "r", ""],
@@ -123,7 +123,7 @@ import Testing
             for request in [AccessRequest.auth(.addRole("a")), .snapshot, .hash, .leaseList, .userList] {
                 #expect(!permits(request, caller))
             }
-            #expect(permits(.changeMembers, caller) == (caller == program(.gateway)))
+            #expect(permits(.changeMembers, caller) == [program(.engine), program(.gateway)].contains(caller))
         }
     }
 

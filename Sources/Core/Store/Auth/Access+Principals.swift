@@ -5,13 +5,14 @@ extension AuthState {
         // A lease without keys belongs to anybody who knows its id.
         if case .leaseList = request { return false }
         switch principal.role {
-        case .engine: return PlatformRights.engine.permits(request, leases)
         case .analytics: return PlatformRights.analytics.permits(request, leases)
-        case .gateway:
+        case .engine, .gateway:
             switch request {
             // Retiring a voter removes its member.
             case .changeMembers, .moveLeader: return true
-            default: return PlatformRights.gateway.permits(request, leases)
+            default:
+                let rights = principal.role == .engine ? PlatformRights.engine : PlatformRights.gateway
+                return rights.permits(request, leases)
             }
         case .worker:
             guard let node = roster.nodes[principal.name], node.keyID == principal.keyID else { return false }

@@ -3,10 +3,10 @@
 /// `LaunchModel` and `Trust` define these keys. Members apply the table to the log, so it may change only with a new
 /// protocol version.
 enum PlatformRights {
+    /// The engine and the gateway retire nodes, for which they write the keys of self-repair.
     static let engine = rights(
-        read: common + outsideTrust + [prefix(machines)], write: [prefix("/megam/"), prefix("/app/")])
+        read: common + [prefix(machines)], write: outsideTrust + [prefix("/megam/"), prefix("/app/")])
 
-    /// The gateway retires nodes, for which it writes the keys of self-repair.
     static let gateway = rights(
         read: common + [prefix(machines)], write: outsideTrust + [prefix("/megam/"), prefix("/app/"), prefix("/camp/")])
 

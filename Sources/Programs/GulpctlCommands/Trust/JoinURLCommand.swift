@@ -112,7 +112,8 @@ enum JoinURLCommand {
         let rows = tickets.map { Row(id: $0.id, terms: $0.terms, created: $0.created, isValid: isValid($0)) }
         let lines = tickets.map { ticket in
             let labels = ticket.terms.labels.map { "\($0)=\($1)" }.sorted()
-            return ([ticket.id, ticket.terms.role.rawValue, state(of: ticket)] + labels).joined(separator: ", ")
+            let role = ticket.terms.role.rawValue + (ticket.terms.machine.map { " \($0)" } ?? "")
+            return ([ticket.id, role, state(of: ticket)] + labels).joined(separator: ", ")
         }
         try invocation.report(json: TrustJSON.bytes(of: rows), lines: lines)
     }
