@@ -22,6 +22,8 @@ public struct DiscoverySettings: Hashable, Sendable {
     public var join: [JoinAddress] = []
     /// The URL of a secure cluster, from `--discovery` or `--join`. ``source`` or ``join`` has its part before the secret.
     package var joinURL: JoinURL?
+    /// The value of `--found`: the number of voters to which the secure cluster grows that this machine founds alone.
+    package var foundedSize: Int?
     /// Whether `--initial-cluster` was given. A gulpd without data then goes by that list, and not by ``join``.
     public var hasListOfFounders = false
     public var fallback = Fallback.proxy
@@ -56,6 +58,9 @@ public struct DiscoverySettings: Hashable, Sendable {
         Flag(
             "join", .text, "",
             "HOST[:PORT],… of any member or proxy, or a join URL. Without data, gulpd becomes a proxy of that cluster."),
+        Flag(
+            "found", .unsigned, "0",
+            "Without data, found a secure cluster alone. It grows to this many voters as machines join."),
         Flag(
             "discovery-fallback", .choice(["proxy", "exit"]), "proxy",
             "'proxy' or 'exit', if the cluster is full already."),
@@ -97,6 +102,7 @@ public struct DiscoverySettings: Hashable, Sendable {
     init(_ settings: Settings) throws(ConfigurationError) {
         try Self.checkCombination(settings)
         let discoveryURL = try readPlaces(settings)
+        foundedSize = try Self.readFoundedSize(settings)
         hasListOfFounders = settings["initial-cluster"]?.text.isEmpty == false
         fallback = try settings.choice("discovery-fallback")
         maxVoters = try settings.integer("max-voters")
@@ -132,6 +138,17 @@ public struct DiscoverySettings: Hashable, Sendable {
         } else if case let domain = settings.text("discovery-srv"), !domain.isEmpty {
             source = .dns(domain: domain, suffix: settings.text("discovery-srv-name"))
         }
+    }
+
+    private static func readFoundedSize(_ settings: Settings) throws(ConfigurationError) -> Int? {
+        let size = try settings.integer("found")
+        guard size != 0 else { return nil }
+        guard size <= 9 else { throw ConfigurationError("--found: give the number of voters, from 1 to 9") }
+        let others = ["initial-cluster", "discovery", "join", "discovery-endpoints", "discovery-srv", "agent-endpoints"]
+        if let other = others.first(where: { settings[$0]?.text.isEmpty == false }) {
+            throw ConfigurationError("--found makes a cluster of its own, and --\(other) names another; choose one")
+        }
+        return size
     }
 
     /// Reads `--join` and `--discovery`, and returns the discovery URL without a secret.

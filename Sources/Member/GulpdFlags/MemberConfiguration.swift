@@ -163,7 +163,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     }
 
     private func checkCertificates() throws(ConfigurationError) {
-        if discovery.joinURL != nil, trust == nil { return try refuseOwnCredentials() }
+        let seeksAuthority = discovery.joinURL != nil || discovery.foundedSize != nil
+        if seeksAuthority, trust == nil { return try refuseOwnCredentials() }
         do {
             try clientTLS.checkListening(on: allClientURLs, as: .client)
             try peerTLS.checkListening(on: listenPeerURLs, as: .peer)

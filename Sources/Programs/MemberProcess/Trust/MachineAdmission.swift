@@ -15,6 +15,7 @@ import struct MemberIdentity.InitialCluster
 /// Gives a gulpd its place in a secure cluster, before it listens.
 ///
 ///     DATA/trust/ ───────────────────────────────────────────► renew a voter's certificate
+///     --found ───────────────────────────────────────────────► make the authority
 ///     a join URL ─► first of the founders at the service? ─┬─► make the authority
 ///                                                          └─► ask a member for admission
 ///
@@ -35,6 +36,7 @@ struct MachineAdmission {
         // The storage explains a data directory that cannot be entered.
         let hasKey = access(directory.path, F_OK) == 0
         if hasKey, let trust = try MachineTrust.open(directory) { return try resume(trust) }
+        if let size = configuration.discovery.foundedSize { return try foundAlone(growingTo: size) }
         if let url = configuration.discovery.joinURL {
             try check(url)
             return try await seekAdmission(by: url)
@@ -74,8 +76,7 @@ struct MachineAdmission {
         )
     }
 
-    /// Refuses a machine that could not start, before it takes a seat or a name.
-    private func check(_ url: JoinURL) throws {
+    private func checkName() throws {
         let name = configuration.name
         let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
         guard configuration.isNamed, isPlain, (1...253).contains(name.utf8.count) else {
@@ -83,6 +84,11 @@ struct MachineAdmission {
                 "a secure cluster knows each machine by its --name; give one of up to 253 letters, digits, '.', '_' and '-'"
             )
         }
+    }
+
+    /// Refuses a machine that could not start, before it takes a seat or a name.
+    private func check(_ url: JoinURL) throws {
+        try checkName()
         if case .founders(let size) = url.anchor, let token = SecureToken.find(in: url.description),
             token != SecureToken.make(secret: url.secret, size: size)
         {
@@ -153,6 +159,26 @@ struct MachineAdmission {
             secret: url.secret, discoveryURL: url.description,
             founders: Dictionary(founders.map { ($0.keyID, $0.member.name) }) { first, _ in first })
         founding.initialCluster = try InitialCluster(founders.map(\.member)).text
+        return try makeAuthority(founding)
+    }
+
+    private func foundAlone(growingTo size: Int) throws -> MachineTrust {
+        try checkName()
+        if let cluster = try clusterOfData() {
+            throw ConfigurationError(
+                "--found needs a new --data-dir, but \(data.path) belongs to cluster \(cluster); "
+                    + "`gulpctl secure` converts an open cluster")
+        }
+        try AddressCheck.refuseUnusable(in: configuration)
+        CredentialsWriter.announce(dataDirectory: configuration.dataDirectory)
+        let peerURLs = try configuration.advertisingTLS().initialAdvertisePeerURLs
+        var founding = MachineTrust.Founding(secret: .random(), discoveryURL: nil, founders: [:])
+        founding.initialCluster = InitialCluster.single(name: configuration.name, peerURLs: peerURLs).text
+        founding.wantedVoters = size
+        return try makeAuthority(founding)
+    }
+
+    private func makeAuthority(_ founding: MachineTrust.Founding) throws -> MachineTrust {
         let authority = try Authority(at: Date())
         let trust = try MachineTrust.found(
             in: directory, name: configuration.name, hosts: configuration.certifiedHosts,

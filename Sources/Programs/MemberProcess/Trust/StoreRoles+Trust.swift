@@ -53,7 +53,8 @@ extension StoreRoles {
     /// other takes the list of members from a voter, so no two clusters share an authority.
     func findFirstCluster(admittedAs trust: MachineTrust) async throws -> Role {
         if let founding = trust.membership.founding, let founders = founding.initialCluster {
-            let token = founding.discoveryURL ?? configuration.initialClusterToken
+            // Without a token of its own, each cluster that is founded at this address would get the same id.
+            let token = founding.discoveryURL ?? founding.secret.id
             return .member(try await startMember(configuration.founding(try .parse(founders), token: token)))
         }
         if mayVote, configuration.discovery.hasListOfFounders, configuration.initialClusterState == .existing {
