@@ -144,7 +144,9 @@ public struct DiscoverySettings: Hashable, Sendable {
         let size = try settings.integer("found")
         guard size != 0 else { return nil }
         guard size <= 9 else { throw ConfigurationError("--found: give the number of voters, from 1 to 9") }
-        let others = ["initial-cluster", "discovery", "join", "discovery-endpoints", "discovery-srv", "agent-endpoints"]
+        let others = [
+            "initial-cluster", "discovery", "join", "discovery-endpoints", "discovery-srv", "agent-endpoints",
+        ]
         if let other = others.first(where: { settings[$0]?.text.isEmpty == false }) {
             throw ConfigurationError("--found makes a cluster of its own, and --\(other) names another; choose one")
         }

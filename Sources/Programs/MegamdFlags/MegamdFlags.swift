@@ -4,6 +4,7 @@ import EtcdClient
 import Foundation
 import GoValues
 import LocalCredentials
+import MachineBoot
 import StoreFlags
 
 /// The engine as a process, until SIGTERM or SIGINT. Its exit code is 0 after a signal, 1 when it could not go on, and 2
@@ -45,6 +46,17 @@ package struct Megamd: ParsableCommand {
     @Option(
         help: ArgumentHelp("Serve /metrics and /health here. Without it no port is opened.", valueName: "host:port"))
     var metricsListen: String?
+
+    @Option(
+        name: .customLong("packages"),
+        help: ArgumentHelp(
+            "The Debian packages for the machines of pools. (default: $MEGAMD_PACKAGES, or \(MachineBoot.standardFolder))",
+            valueName: "folder"))
+    var packageFolder: String?
+
+    package var packages: String {
+        packageFolder ?? ProcessInfo.processInfo.environment["MEGAMD_PACKAGES"] ?? MachineBoot.standardFolder
+    }
 
     @Option(help: ArgumentHelp("debug, info, warn or error.", valueName: "level"))
     package var logLevel = LogLevel.info

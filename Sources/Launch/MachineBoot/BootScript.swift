@@ -1,0 +1,187 @@
+import CloudModel
+import HostPort
+
+/// The places from which a machine fetches its packages.
+enum PackageSources {
+    /// It ends with a slash.
+    case url(String)
+    case engines([HostAndPort])
+}
+
+/// The shell script that installs the packages on a Debian machine, and makes it a node.
+///
+/// It needs no program that an image with cloud-init may lack, so it fetches with Python and not with curl.
+struct BootScript {
+    /// The script's own lines on the console begin with this.
+    static let mark = "megam-boot: "
+
+    var name: String
+    var zone: String?
+    /// Empty if the join URL has them.
+    var labels: [String: String]
+    var services: [MachineTemplate.Service]
+    /// The script gives up waiting after this long.
+    var patienceSeconds: Int
+
+    /// - Parameter cluster: a join URL, or the addresses of an open cluster's members.
+    func joining(_ cluster: String, packages: [PackageFile], from sources: PackageSources) throws(CloudError) -> String
+    {
+        let sums = packages.map { "\($0.sha256)  \($0.name)" }.joined(separator: "\n")
+        let (urls, keeping) =
+            switch sources {
+            case .url(let url): ([url], #"rm -f $files; echo "$sums" >SHA256SUMS; echo "$sources" >URL"#)
+            // An engine passes the packages on, also those of other architectures.
+            case .engines(let addresses):
+                (
+                    addresses.map { "http://\($0)/" },
+                    #"for file in $(echo "$sums" | cut -c 67-); do obtain "$file"; done"#
+                )
+            }
+        return text(
+            """
+            sums=\(sums.quotedForShell)
+            sources=\(urls.joined(separator: " ").quotedForShell)
+            cluster=\(cluster.quotedForShell)
+            install_packages
+            # As an argument, the URL's secret would show in the list of processes.
+            said=$(printf '%s\\n' "$cluster" | gulp-join \(try joinOptions()) - 2>&1) || fail "$said"
+            await test -e /var/lib/gulpd/cluster.json -- \\
+                "cannot join the cluster at ${cluster%%#*}" "let this machine reach those ports, and check its clock"
+            say "joined the cluster"
+            \(services.contains(.engine) ? keeping : "rm -f $files")
+            """)
+    }
+
+    func founding(voters: Int, beforeServices: String) throws(CloudError) -> String {
+        text(
+            """
+            sources=$(cat URL 2>/dev/null || true)
+            if [ -n "$sources" ]; then sources=${sources%/}/ sums=$(tr '*' ' ' <SHA256SUMS); else sums=$(find . -name '*.deb' -printf '%P\\n' | xargs -r sha256sum); fi
+            install_packages
+            said=$(gulp-join --found --size \(voters) \(try joinOptions()) 2>&1) || fail "$said"
+            await gulpctl join-url -- "the store does not start" "read journalctl -u gulpd on this machine"
+            say "founded the cluster"
+            \(beforeServices)
+            """)
+    }
+
+    private func joinOptions() throws(CloudError) -> String {
+        try MachineBoot.check(labels: labels)
+        var options = ["--name", name]
+        // gulp-join refuses any other zone. The node then has it from its join URL, or not at all.
+        if let zone, zone.hasOnlyLettersDigits(and: "._-"), zone.first?.isPunctuation == false {
+            options += ["--zone", zone]
+        }
+        if !labels.isEmpty { options += ["--labels", labels.map { "\($0)=\($1)" }.sorted().joined(separator: ",")] }
+        return options.map(\.quotedForShell).joined(separator: " ")
+    }
+
+    /// The steps are a function, so that the shell has read them all before a command can read its standard input.
+    private func text(_ steps: String) -> String {
+        let services = MachineTemplate.Service.allCases.filter(services.contains)
+        var starts = services.isEmpty ? [] : ["start_units " + services.map(\.unit).joined(separator: " ")]
+        if services.contains(.analytics) { starts.insert(Self.analyticsSetting, at: 0) }
+        return """
+            set -eu
+            umask 022
+            export DEBIAN_FRONTEND=noninteractive
+            folder=\(MachineBoot.standardFolder)
+            packages='\(PackageFile.packages(for: services).joined(separator: " "))'
+            patience=\(patienceSeconds)
+            \(Self.functions)
+            main() {
+            mkdir -p $folder
+            cd $folder
+            \(steps)
+            \(starts.joined(separator: "\n"))
+            }
+            main </dev/null
+
+            """
+    }
+
+    /// Gateways on other machines must reach the analytics, which by default listens on loopback.
+    private static let analyticsSetting = #"""
+        address=$(sed -n 's/^GULPD_AGENT_LISTEN_ADDRESS=\(.*\):2390$/\1/p' /etc/default/gulpd-join)
+        grep -q ^MEGAM_ANALYTICS_FLAGS= /etc/default/megam-analytics ||
+            echo "MEGAM_ANALYTICS_FLAGS=--listen $address:9010" >>/etc/default/megam-analytics
+        """#
+
+    private static let functions = #"""
+        say() { printf '\#(mark)%s\n' "$(printf %s "$*" | tr '\n' ' ')"; }
+        fail() { say "$*"; exit 1; }
+        now() { cut -d . -f 1 /proc/uptime; }
+        begin() { began=$(now) warned=false; }
+        # Reports a lasting problem once, and ends the script when the patience is used up.
+        endure() {
+            waited=$(($(now) - began))
+            [ $waited -lt $patience ] || fail "$1 ($($3)); $2"
+            if [ $waited -ge 20 ] && ! $warned; then say "$1 ($($3)), and keeps trying; $2"; warned=true; fi
+            if $warned; then sleep 3; else sleep 0.3; fi
+        }
+        gulpd_reason() {
+            journalctl -u gulpd -o cat -n 100 2>/dev/null | grep -E '"level":"(warn|error)|^gulpd:' | tail -n 1 |
+                sed -E 's/.*"reason":"([^"]*)".*/\1/; s/.*"msg":"([^"]*)".*/\1/' | cut -c -300
+        }
+        # await WORD WORD [WORD] -- PROBLEM ADVICE
+        await() {
+            check=
+            while [ "$1" != -- ]; do check="$check $1"; shift; done
+            begin
+            until $check >/dev/null 2>&1; do endure "$2" "$3" gulpd_reason; done
+        }
+        download() {
+            python3 -I -c '
+        import sys, urllib.request
+        try:
+            answer = urllib.request.urlopen(sys.argv[1], timeout=10)
+            for _ in range(2048):
+                sys.stdout.buffer.write(answer.read(1 << 20))
+            sys.exit("the answer is cut short" if answer.length else 0)
+        except Exception as error:
+            sys.exit(str(getattr(error, "reason", error)))' "$1"
+        }
+        matches() { echo "$digest  $1" | sha256sum --check --status 2>/dev/null; }
+        download_reason() { echo "$first"; }
+        obtain() {
+            digest=$(echo "$sums" | awk -v file="$1" '$2 == file { print $1; exit }')
+            begin
+            until matches "$1"; do
+                wrong= first=
+                for source in $sources; do
+                    if reason=$(download "$source$(echo "$1" | sed s/+/%2B/g)" 2>&1 >"$1.part"); then
+                        if matches "$1.part"; then mv "$1.part" "$1"; return; fi
+                        wrong=$source
+                    fi
+                    first=${first:-$reason}
+                done
+                rm -f "$1.part"
+                [ -z "$wrong" ] || fail "$1 from $wrong has the wrong digest, so nothing of it is installed; put the right file there, or correct SHA256SUMS"
+                endure "cannot fetch $1 from $sources" "let this machine reach that address" download_reason
+            done
+        }
+        apt_get() { apt-get -q -y -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 --no-install-recommends "$@"; }
+        install_packages() {
+            architecture=$(dpkg --print-architecture)
+            files=
+            for package in $packages; do
+                file=$(echo "$sums" | cut -c 67- | grep -x "${package}_.*_$architecture\.deb" | sort -V | tail -n 1)
+                [ -n "$file" ] || fail "there is no package $package for $architecture; put one into $folder on the engines' machines, or choose another size"
+                obtain "$file"
+                files="$files ./$file"
+            done
+            # An image that has all dependencies needs no mirror.
+            if dpkg --install $files; then return; fi
+            apt_get update || true
+            apt_get --fix-broken --no-remove install $files ||
+                fail "cannot install the packages' dependencies; use an image of Debian 12, and let it reach a mirror"
+            apt_get install ansible-core || say "cannot install ansible-core, which only TOSCA's playbooks need"
+        }
+        start_units() { systemctl --quiet enable --now "$@" || fail "cannot start $*; read journalctl on this machine"; }
+        """#
+}
+
+extension MachineTemplate.Service {
+    var debianPackage: String { self == .engine ? "megam" : unit }
+    fileprivate var unit: String { self == .engine ? "megamd" : "megam-" + rawValue }
+}
