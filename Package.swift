@@ -342,6 +342,8 @@ addWing(
         .target(name: "AdmissionReader", dependencies: ["Certificates", "EtcdClient", "Planning", "Trust"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "CloudModel", dependencies: ["LaunchModel"]),
+        .target(
+            name: "PoolPlanning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Planning", "SeededRandom"]),
         .target(name: "CommandProvisioner", dependencies: ["ChildProcess", "CloudModel", "LaunchModel"]),
         .target(name: "Provisioners", dependencies: ["CloudModel", "CommandProvisioner", "NearestName"]),
         .target(

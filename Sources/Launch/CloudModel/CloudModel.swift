@@ -53,6 +53,13 @@ package struct CloudOwner: Record {
     package var id: String
 
     package init(id: String) { self.id = id }
+
+    /// Takes the id from the cluster's identity, so that a snapshot from before the first cloud leads to the same one.
+    /// It is random if no agent has registered yet.
+    package init(of cluster: ClusterIdentity?) {
+        id = String((cluster?.id ?? "").lowercased().filter { $0.isASCII && ($0.isLetter || $0.isNumber) }.prefix(32))
+        if id.count < 8 { id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16) }
+    }
 }
 
 /// The public SSH keys that new machines accept, one line of `authorized_keys` each.

@@ -58,12 +58,44 @@ package struct MachineTemplate: Record {
 
 /// The engine's notes on a pool. It writes them only when they change.
 package struct PoolStatus: Record {
-    /// The failures of new machines since one last joined, the oldest first. Only the newest few are kept.
+    /// The latest failures, the oldest first. A machine that never joined is listed until another joins.
     package var failures: [MachineFailure] = []
     /// The pool's generation at which the brake stopped the making of machines; nil while it is released.
     package var brakedAt: Int?
     /// The last error of the cloud, while it keeps the pool from what is wanted.
     package var problem: CloudError?
+    /// The zones that have had no capacity lately. The empty name stands for a pool without zones.
+    package var fullZones: [String]?
+    /// The resources and features that the pool's newest node has reported.
+    package var node: NodeShape?
 
     package init() {}
+
+    /// Returns why the pool makes no machine now; nil if nothing is in its way.
+    package func reason(of pool: Pool) -> PoolReason? {
+        if brakedAt == pool.generation { return PoolReason(.braked, pool: pool.name, failure: failures.last) }
+        if let problem { return PoolReason(.cloud, pool: pool.name, error: problem) }
+        return openZones(of: pool).isEmpty ? PoolReason(.zonesFull, pool: pool.name, names: pool.zones) : nil
+    }
+
+    /// Returns the zones that are not full. A pool without zones has the one zone nil.
+    package func openZones(of pool: Pool) -> [String?] {
+        let all: [String?] = pool.zones.isEmpty ? [nil] : pool.zones
+        return all.filter { fullZones?.contains($0 ?? "") != true }
+    }
+}
+
+/// The part of a node's record that every machine of one template shares.
+package struct NodeShape: Record {
+    package var template: MachineTemplate
+    package var capacity: Resources
+    package var features: [String]?
+    package var onlyUser: [String]?
+
+    package init(of node: NodeRecord, madeFrom template: MachineTemplate) {
+        self.template = template
+        capacity = node.capacity
+        features = node.features
+        onlyUser = node.onlyUser
+    }
 }

@@ -66,7 +66,15 @@ package struct PoolMachine: Record {
     /// The id of its join URL in a secure cluster.
     package var ticket: String?
     package var leaving: Leaving?
+    /// A machine that has failed counts no longer, even if it is kept.
     package var failure: MachineFailure?
+    /// Why it stays or waits, while it is not as wanted.
+    package var reason: PoolReason?
+    /// The id of the store in which the engine has last seen this record. A restored store has another.
+    package var store: String?
+    /// The store was restored or had no record, so the machine may have volumes that the store does not know. This ends
+    /// when its agent has been registered for a while.
+    package var isUnverified: Bool?
 
     package init(
         name: String, pool: String, cloud: String, zone: String?, template: MachineTemplate, purpose: Purpose,
@@ -102,6 +110,8 @@ package struct MachineFailure: Record {
     package var error: CloudError?
     /// The last lines of its console, without secrets.
     package var console: [String]?
+    /// When the machine was made.
+    package var created: Timestamp?
 
     package init(machine: String, kind: Kind, time: Timestamp, error: CloudError? = nil, console: [String]? = nil) {
         self.machine = machine

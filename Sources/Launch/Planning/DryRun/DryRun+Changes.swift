@@ -20,13 +20,8 @@ extension DryRun {
         package var isApproximate: Bool
     }
 
-    /// Foresees a launch or an update. A stopped assembly is taken to be started.
-    ///
-    /// - Parameters:
-    ///   - file: a sound specification. It becomes the next revision unless `isChange` is false.
-    ///   - organisation: that of a launch; nil for `default`.
-    package func forecast(_ file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> Forecast
-    {
+    /// Returns the view as it is when a launch or an update has just been written. The parameters are `forecast`'s.
+    package func changedView(by file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> ClusterView {
         let (name, revision) = (file.name, view.revision + 1)
         let old = view.assemblies[name]
         var start = view
@@ -44,7 +39,19 @@ extension DryRun {
         }
         start.apply(Keys.wanted(name), .put(wanted.json, createRevision: revision), at: revision)
         start.advance(to: revision)
+        return start
+    }
 
+    /// Foresees a launch or an update. A stopped assembly is taken to be started.
+    ///
+    /// - Parameters:
+    ///   - file: a sound specification. It becomes the next revision unless `isChange` is false.
+    ///   - organisation: that of a launch; nil for `default`.
+    package func forecast(_ file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> Forecast
+    {
+        let name = file.name
+        let old = view.assemblies[name]
+        let start = changedView(by: file, isChange: isChange, organisation: organisation)
         let playback = Playback(start, playing: [name], at: now)
         let end = DryRun(playback.view, at: now)
         let findings = end.findings(of: name)

@@ -1,0 +1,155 @@
+import LaunchModel
+
+/// Why a machine stays or waits, or why a pool makes none. Code reads the kind, and people read the description.
+package struct PoolReason: Record, CustomStringConvertible {
+    package enum Kind: String, Codable, Sendable, CaseIterable {
+        // About a machine.
+        /// The names are its volumes.
+        case volumes
+        case volumeInUse = "volume-in-use"
+        case founder
+        case neededVoter = "needed-voter"
+        case instancesStay = "instances-stay"
+        /// The detail is the retirement's refusal.
+        case notRetired = "not-retired"
+        /// The detail is the store's or the authority's refusal.
+        case noUserData = "no-user-data"
+        case unclaimed
+        case unverified
+        case networkCut = "network-cut"
+        /// The names are the ids of the cloud's machines.
+        case duplicates
+
+        // About a pool.
+        case cloud
+        case noCloud = "no-cloud"
+        case braked
+        /// The names are the zones.
+        case zonesFull = "zones-full"
+        case atMaximum = "at-maximum"
+        /// The cause is placement's obstacle at a new node.
+        case unfit
+        case votersPool = "voters-pool"
+        /// The instance's own machine exists, and is unreachable or does not fit.
+        case hasOwnMachine = "has-own-machine"
+        case other
+
+        /// A later release may add kinds.
+        package init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
+    }
+
+    package var kind: Kind
+    package var pool: String?
+    package var machine: String?
+    package var instance: InstanceID?
+    package var names: [String]?
+    package var count: Int?
+    package var detail: String?
+    package var error: CloudError?
+    package var failure: MachineFailure?
+    package var cause: Cause?
+
+    package init(
+        _ kind: Kind, pool: String? = nil, machine: String? = nil, instance: InstanceID? = nil, names: [String]? = nil,
+        count: Int? = nil, detail: String? = nil, error: CloudError? = nil, failure: MachineFailure? = nil,
+        cause: Cause? = nil
+    ) {
+        self.kind = kind
+        self.pool = pool
+        self.machine = machine
+        self.instance = instance
+        self.names = names
+        self.count = count
+        self.detail = detail
+        self.error = error
+        self.failure = failure
+        self.cause = cause
+    }
+
+    package var description: String {
+        let pool = pool ?? "POOL"
+        let machine = machine ?? "MACHINE"
+        let list = (names ?? []).joined(separator: ", ")
+        let id = instance?.description ?? "INSTANCE"
+        let remove = "megam machines rm \(machine)"
+        switch kind {
+        case .volumes: return "it keeps the volumes \(list); delete them by megam volumes rm, or give them up by \(remove)"
+        case .volumeInUse:
+            return "\(id) has volumes on it; to free it, save the data and run megam move \(id) --without-data"
+        case .founder: return "it has founded the cluster and holds the gateway's database; only \(remove) deletes it"
+        case .neededVoter: return "the store needs its vote; it goes when another machine has taken its seat"
+        case .instancesStay: return "\(id) has not left it yet; megam why \(instance?.assembly ?? "NAME") has the reason"
+        case .notRetired: return "it cannot be retired: \(detail ?? "")"
+        case .noUserData: return "its user data cannot be made, and the engine tries again: \(detail ?? "")"
+        case .unclaimed:
+            return "it has this cluster's id, but the store had no record of it; keep it by megam machines adopt "
+                + "\(machine), or delete it by \(remove)"
+        case .unverified:
+            return "the store was restored and may not know its volumes; wait for its agent, or check its disk and run \(remove)"
+        case .networkCut:
+            return "many nodes are unreachable at once, so it is not replaced; check the network, or run \(remove)"
+        case .duplicates:
+            return "the cloud has made it more than once (\(list)); the others go when its node's address identifies it"
+        case .cloud: return error?.description ?? "the cloud has refused"
+        case .noCloud: return "the cloud \(detail ?? "") is unknown; add it by megam clouds add"
+        case .braked:
+            let last = failure.map { " (\($0.finding))" } ?? ""
+            return "the machines of pool \(pool) keep failing, so it makes no more\(last); megam machines shows the "
+                + "console's output; fix the cause, then run megam pools set \(pool)"
+        case .zonesFull:
+            return "the cloud has no capacity for pool \(pool)\(list.isEmpty ? "" : " in \(list)"); the engine tries "
+                + "again, or choose another zone or size by megam pools set \(pool)"
+        case .atMaximum:
+            return "pool \(pool) would pass its maximum of \(count ?? 0); raise it by megam pools set \(pool) --maximum N"
+        case .unfit: return "a machine of pool \(pool) would not fit\(cause.map { ": it " + $0.sentence } ?? "")"
+        case .votersPool: return "pool \(pool) is for voters, which no assembly gets for itself"
+        case .hasOwnMachine: return "\(id) has the machine \(machine) already; megam machines shows its state"
+        case .other: return "a newer engine has a reason that this program does not know; upgrade it"
+        }
+    }
+}
+
+extension PoolMachine.Purpose: CustomStringConvertible {
+    /// Says why the machine exists.
+    package var description: String {
+        switch kind {
+        case .founder: "founded the cluster"
+        case .minimum: "the pool's minimum"
+        case .demand: "\(subject ?? "an instance") did not fit"
+        case .replacement: "replaces \(subject ?? "another")"
+        case .reserved: "reserved for \(subject ?? "an assembly")"
+        case .found: "found in the cloud"
+        }
+    }
+}
+
+extension PoolMachine.Leaving {
+    /// Says why the machine goes.
+    package var sentence: String {
+        switch self {
+        case .idle: "no instance needs it"
+        case .surplus: "its pool does not want it"
+        case .outdated: "its pool's template has changed"
+        case .failed: "it has failed"
+        case .ordered: "an admin has ordered its deletion"
+        }
+    }
+}
+
+extension MachineFailure: CustomStringConvertible {
+    /// The failure with its next step, and without the console's output.
+    package var description: String {
+        if let error { return "\(finding): \(error)" }
+        guard kind == .neverJoined else { return finding }
+        return finding + "; check its console's output, and that the pool's machines can reach the cluster's addresses"
+    }
+
+    fileprivate var finding: String {
+        switch kind {
+        case .refused: "\(machine) could not be made"
+        case .neverJoined: "\(machine) never joined the cluster"
+        case .died: "\(machine) has stopped or vanished in the cloud"
+        case .lost: "\(machine) runs in the cloud, but its node is lost"
+        }
+    }
+}

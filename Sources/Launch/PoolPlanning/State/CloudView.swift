@@ -1,0 +1,72 @@
+import CloudModel
+import LaunchModel
+
+/// A copy of the records of clouds, pools and machines, each by its name. It holds no credentials.
+package struct CloudView: Sendable {
+    package var clouds: [String: Cloud] = [:]
+    package var pools: [String: Pool] = [:]
+    package var statuses: [String: PoolStatus] = [:]
+    package var machines: [String: PoolMachine] = [:]
+    package var orders: [String: MachineOrder] = [:]
+    /// The mod revision of each key, also of those that cannot be read.
+    package var revisions: [String: Int64] = [:]
+
+    package init() {}
+
+    /// Applies a change of a key; nil deletes it. Keys of other records are ignored.
+    ///
+    /// - Returns: why the value cannot be read, if it cannot.
+    @discardableResult
+    package mutating func apply(_ key: String, _ json: [UInt8]?, at revision: Int64) -> RecordError? {
+        var complaint: RecordError?
+        func file<Value: Record>(_ prefix: String, _ values: inout [String: Value], name: (Value) -> String?) -> Bool {
+            guard key.hasPrefix(prefix) else { return false }
+            let id = String(key.dropFirst(prefix.count))
+            values[id] = nil
+            guard let json else { return true }
+            do throws(RecordError) {
+                let value = try Value(json: json)
+                guard name(value) ?? id == id else { throw RecordError("its name differs from its key") }
+                values[id] = value
+            } catch {
+                complaint = error
+            }
+            return true
+        }
+        var isKnown = key.hasPrefix(CloudKeys.credentials)
+        if file(CloudKeys.clouds, &clouds, name: { $0.name }) { isKnown = true }
+        if file(CloudKeys.pools, &pools, name: { $0.name }) { isKnown = true }
+        if file(CloudKeys.statuses, &statuses, name: { _ in nil }) { isKnown = true }
+        if file(CloudKeys.machines, &machines, name: { $0.name }) { isKnown = true }
+        if file(CloudKeys.orders, &orders, name: { _ in nil }) { isKnown = true }
+        if isKnown { revisions[key] = json == nil ? nil : revision }
+        return complaint
+    }
+
+    /// Whether there is nothing to plan.
+    package var isEmpty: Bool { pools.isEmpty && machines.isEmpty && statuses.isEmpty && orders.isEmpty }
+
+    /// Returns the revision at which a cloud's settings or credentials have last changed.
+    package func revision(ofCloud name: String) -> Int64 {
+        max(revisions[CloudKeys.cloud(name)] ?? 0, revisions[CloudKeys.credentials(name)] ?? 0)
+    }
+
+    /// The machines of each pool, in the order of their names.
+    var machinesByPool: [String: [PoolMachine]] {
+        var pools: [String: [PoolMachine]] = [:]
+        for name in machines.keys.sorted() {
+            if let machine = machines[name] { pools[machine.pool, default: []].append(machine) }
+        }
+        return pools
+    }
+}
+
+extension PoolMachine {
+    /// Whether it is on its way to join.
+    var isComing: Bool { (state == .requested || state == .booting) && failure == nil }
+    var isLeaving: Bool { state == .draining || state == .deleting }
+    /// Whether it counts towards its pool's bounds.
+    var counts: Bool { isComing || (state == .ready && failure == nil) }
+
+    func isOutdated(in pool: Pool) -> Bool { template != pool.template || cloud != pool.cloud }
+}
