@@ -248,7 +248,9 @@ addWing(
         .target(
             name: "DiscoveryService",
             dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC"] + nio),
-        .target(name: "TrustService", dependencies: ["Certificates", "EtcdClient", "HostPort", "Sealing", "Trust"]),
+        .target(
+            name: "TrustService",
+            dependencies: ["Certificates", "EtcdClient", "HostPort", "Sealing", "Trust", "Voters"]),
         .testTarget(name: "TrustServiceTests", dependencies: ["LaunchModel", "TestSupport", "TrustService"]),
         .testTarget(name: "DiscoveryServiceTests", dependencies: ["DiscoveryService", "SeededRandom"]),
         .target(
@@ -343,6 +345,12 @@ addWing(
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "CloudModel", dependencies: ["LaunchModel"]),
         .target(
+            name: "MachineBoot",
+            dependencies: [
+                "Certificates", "CloudModel", "Digests", "EtcdClient", "HostPort", "LaunchModel", "Release", "Trust",
+                logging,
+            ] + nio),
+        .target(
             name: "PoolPlanning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Planning", "SeededRandom"]),
         .target(name: "CommandProvisioner", dependencies: ["ChildProcess", "CloudModel", "LaunchModel"]),
         .target(name: "Provisioners", dependencies: ["CloudModel", "CommandProvisioner", "NearestName"]),
@@ -351,6 +359,12 @@ addWing(
             dependencies: [
                 "AssemblyFile", "CloudModel", "EtcdClient", "LaunchModel", "Operations", "Provisioners", "Refusals",
                 "Trust",
+            ]),
+        .testTarget(
+            name: "MachineBootTests",
+            dependencies: [
+                "CloudModel", "EtcdClient", "HostPort", "LaunchModel", "MachineBoot", "Release", "SeededRandom",
+                "TestSupport", "Trust", logging, yams,
             ]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
@@ -506,7 +520,7 @@ addWing(
         .target(
             name: "Accounts",
             dependencies: [
-                "EtcdClient", "Sealing",
+                "CloudModel", "EtcdClient", "Sealing",
                 "AccountModel", "AssemblySources", "CArgon2", "LaunchModel", "REST", "Refusals", "SQL", logging,
             ]),
         .testTarget(name: "AccountModelTests", dependencies: ["AccountModel", "LaunchModel", "SeededRandom"]),
@@ -588,7 +602,8 @@ addWing(
             ],
             linkerSettings: staticSwift),
         .target(
-            name: "MegamdFlags", dependencies: ["Engine", "GoValues", "LocalCredentials", "StoreFlags", argumentParser]),
+            name: "MegamdFlags",
+            dependencies: ["Engine", "GoValues", "LocalCredentials", "MachineBoot", "StoreFlags", argumentParser]),
         .target(name: "StoreFlags", dependencies: ["EtcdClient", argumentParser]),
         .executableTarget(
             name: "megam-gateway",

@@ -156,7 +156,10 @@ make_megam() {
     defaults megam megamd 644
     install -D -m 644 -t "$work/megam/usr/share/megam/local" cluster/megam-local/*.py
     install -m 755 cluster/megam-local/megam-local "$work/megam/usr/share/megam/local/"
-    documents megam docs/{assemblies,commands,components,containers,files,glossary,messaging,policies,tosca,tutorial,updates}.md cluster/samples/hello.yaml
+    install -D -m 755 $source/megam/keep-packages "$work/megam/usr/libexec/megam-keep-packages"
+    install -D -m 644 $source/megam/apt.conf "$work/megam/etc/apt/apt.conf.d/80megam"
+    mkdir -p "$work/megam/var/lib/megam/packages"
+    documents megam docs/{assemblies,booting,commands,components,containers,files,glossary,messaging,policies,tosca,tutorial,updates}.md cluster/samples/hello.yaml
     pack megam
 }
 

@@ -1,0 +1,134 @@
+import CloudModel
+import Foundation
+import HostPort
+import Release
+import SeededRandom
+import TestSupport
+import Testing
+
+@testable import MachineBoot
+
+@Suite(.serialized) struct BootScriptTests {
+    private let scene: Scene
+    private let url = "gulp://10.0.0.1:2379#worker.\(String(repeating: "5e", count: 32)).pin0"
+
+    init() throws { scene = try Scene() }
+
+    private func serve() async throws -> HostAndPort {
+        try await HostAndPort(
+            host: "127.0.0.1", port: PackageServer.listen(at: "127.0.0.1", serving: PackageFolder(scene.packages)))
+    }
+
+    private func script(_ services: [MachineTemplate.Service] = [], from sources: PackageSources, patience: Int = 0)
+        throws -> String
+    {
+        try BootScript(name: "p-1", zone: "a", labels: ["k": "v"], services: services, patienceSeconds: patience)
+            .joining(url, packages: PackageFolder(scene.packages).packages(for: services), from: sources)
+    }
+
+    @Test func aWorkerTriesEachEngineAndNeedsNoMirror() async throws {
+        let file = try scene.add("gulpd")
+        try scene.add("gulpd", for: "arm64")
+        let dead = HostAndPort(host: "127.0.0.1", port: try TestSupport.freePorts(1)[0])
+        let result = try await scene.run(script(from: .engines([dead, serve()]), patience: 120))
+        #expect(result.succeeded && result.lines.last == "megam-boot: joined the cluster")
+        let calls = "dpkg --install ./\(file) gulp-join --name p-1 --zone a --labels k=v - "
+        #expect(scene.read("calls").replacingOccurrences(of: "\n", with: " ") == calls)
+        #expect(scene.read("input") == url + "\n" && scene.keptFiles.isEmpty)
+    }
+
+    @Test func anEngineKeepsAllPackagesAndAptBringsMissingDependencies() async throws {
+        let files = try [scene.add("gulpd"), scene.add("gulpd", for: "arm64"), scene.add("megam")]
+        try scene.write("lacks", "")
+        #expect(try await scene.run(script([.engine], from: .engines([serve()]), patience: 120)).succeeded)
+        #expect(try PackageFolder(scene.machineFolder).packages(for: [.engine]).map(\.name) == files)
+        let calls = scene.read("calls")
+        #expect(calls.contains("--no-remove\ninstall\n./\(files[0])\n./\(files[2])\n"))
+        #expect(calls.hasSuffix("enable\n--now\nmegamd\n"))
+    }
+
+    @Test func aFounderAndItsSuccessorsTakeThePackagesFromAURL() async throws {
+        for package in ["gulpd", "megam"] { try scene.add(package) }
+        let source = "http://\(try await serve())/"
+        #expect(try await scene.run(script([.engine], from: .url(source), patience: 120)).succeeded)
+        let kept = PackageFolder(scene.machineFolder)
+        #expect(try kept.url() == source && scene.keptFiles == ["SHA256SUMS", "URL"])
+        #expect(try kept.packages(for: [.engine]) == PackageFolder(scene.packages).packages(for: [.engine]))
+
+        let founding = try MachineBoot.foundingScript(
+            name: "f", pool: "voters", zone: "no zone", template: MachineTemplate(size: "s", image: "i"), voters: 3,
+            beforeServices: "say hello")
+        #expect(try await scene.run(founding).lines.last == "megam-boot: hello")
+        #expect(scene.read("calls").contains("--found\n--size\n3\n--name\nf\n--labels\nmegam.pool=voters\ngulpctl"))
+    }
+
+    @Test func eachFailureIsOneLineWithTheNextStep() async throws {
+        func failure(_ script: String) async throws -> String {
+            let result = try await scene.run(script)
+            #expect(!result.succeeded && result.lines.count == 1 && !scene.read("console").contains("5e5e5e"))
+            return result.lines.joined()
+        }
+        let engine = PackageSources.engines([try await serve()])
+        try scene.add("gulpd", for: "arm64")
+        #expect(try await failure(script(from: engine)).contains("no package gulpd for amd64; put one into"))
+        let file = try scene.add("gulpd")
+        let dead = PackageSources.url("http://127.0.0.1:\(try TestSupport.freePorts(1)[0])/")
+        #expect(try await failure(script(from: dead)).contains("refused); let this machine reach that address"))
+        let outdated = try script(from: engine)
+        try scene.write("packages/" + file, "another")
+        #expect(try await failure(outdated).contains("has the wrong digest"))
+        #expect(scene.read("calls").isEmpty && scene.keptFiles.isEmpty)
+        try scene.write("cut-off", "")
+        #expect(try await failure(script(from: engine)).contains("gulp://10.0.0.1:2379 (no route to host); let this"))
+    }
+
+    @Test func theServerHasNothingButPackages() async throws {
+        let file = try scene.add("gulpd")
+        for name in ["packages/notes", "gulpd_1_amd64.deb"] { try scene.write(name, "private") }
+        let paths = ["", "notes", "../gulpd_1_amd64.deb", "..%2Fgulpd_1_amd64.deb", "gulpd_%00_a.deb", "%", file]
+        let address = try await serve()
+        let urls = paths.map { "http://\(address)/\($0)".quotedForShell }.joined(separator: " ")
+        let curl = "curl --silent --path-as-is --output /dev/null --write-out '%{http_code} '"
+        let result = try await scene.run("for url in \(urls); do \(curl) $url; done; \(curl) -X PUT $url")
+        #expect(result.lines == ["404 404 404 404 404 404 200 405 "])
+    }
+
+    @Test func theNewestBuildOfThisReleaseIsChosen() throws {
+        let folder = PackageFolder(scene.packages)
+        try scene.add("gulpd", "0.2.0")
+        try scene.add("gulpd-dbgsym")
+        let error = #expect(throws: CloudError.self) { try folder.packages(for: []) }
+        #expect(error?.detail == "\(scene.packages) has no package gulpd of release \(Release.version), only 0.2.0")
+        try scene.add("gulpd", Release.version + "+git9")
+        try scene.add("gulpd", Release.version + "1")
+        let newest = try scene.add("gulpd", Release.version + "+git10")
+        #expect(try folder.packages(for: []).map(\.name) == [newest])
+        try scene.write("packages/" + newest, "abc")
+        #expect(try folder.packages(for: []).first?.sha256.hasPrefix("ba7816bf") == true)
+        #expect(throws: CloudError.self) { try folder.packages(for: [.gateway]) }
+        try scene.write("packages/URL", "https://example.org/$(reboot)/")
+        #expect(throws: CloudError.self) { try folder.url() }
+    }
+
+    @Test func usersTextStaysText() async throws {
+        var random = SplitMix64(seed: 30)
+        let pieces = ["'", "\"", "\\", "$(echo x)", "`", "\n", "\r", ": ", " #", "{{", "é", "\u{301}", "\u{2028}", "😀", "a"]
+        let texts = (0..<200).map { _ in (0..<6).compactMap { _ in pieces.randomElement(using: &random) }.joined() }
+        for text in texts {
+            let read = try CloudConfig.read(UserData(hostName: text, script: text, sshKeys: [text]).text)
+            #expect(read.hostname == text && read.script == text)
+            #expect(read.keys == (text.contains(where: \.isNewline) ? nil : [text]))
+            guard text != "aaaaaa" else { continue }
+            #expect(throws: CloudError.self) { try MachineBoot.check(labels: ["key": text]) }
+        }
+        _ = try await scene.run("printf '%s|' " + texts.map(\.quotedForShell).joined(separator: " "))
+        #expect(scene.read("console") == texts.map { $0 + "|" }.joined())
+    }
+
+    @Test func keysThatDoNotFitAreCounted() throws {
+        let keys = (0..<40).map { "ssh-rsa \(String(repeating: "A", count: 700)) \($0)" }
+        let data = try UserData(hostName: "m", script: "true", sshKeys: keys + keys)
+        #expect(try CloudConfig.read(data.text).keys == Array(keys.dropLast(data.omittedKeys)))
+        #expect((1...20).contains(data.omittedKeys))
+    }
+}

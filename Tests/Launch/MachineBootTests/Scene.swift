@@ -1,0 +1,84 @@
+import CloudModel
+import Foundation
+import Release
+import Testing
+import Yams
+
+@testable import MachineBoot
+
+/// A folder with an engine's packages, and a machine whose programs only record their arguments.
+final class Scene {
+    let root = NSTemporaryDirectory() + "boot-\(UUID().uuidString)"
+    var packages: String { root + "/packages" }
+    var machineFolder: String { root + "/machine" }
+
+    init() throws {
+        for folder in [packages, root + "/bin"] {
+            try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        }
+        let record = #"printf '%s\n' "${0##*/}" "$@" >>"$ROOT/calls""#
+        try program("dpkg", #"[ "$1" = --install ] || exec echo amd64; \#(record); [ ! -e "$ROOT/lacks" ]"#)
+        try program("gulp-join", #"\#(record); cat >"$ROOT/input"; [ -e "$ROOT/cut-off" ] || touch "$ROOT/joined""#)
+        try program("journalctl", #"echo '{"level":"warn","msg":"not admitted yet","reason":"no route to host"}'"#)
+        for name in ["systemctl", "apt-get", "gulpctl"] { try program(name, record) }
+    }
+
+    deinit { try? FileManager.default.removeItem(atPath: root) }
+
+    private func program(_ name: String, _ text: String) throws {
+        try write("bin/" + name, "#!/bin/sh\n\(text)\n")
+        chmod("\(root)/bin/\(name)", 0o755)
+    }
+
+    func write(_ name: String, _ text: String) throws {
+        try text.write(toFile: "\(root)/\(name)", atomically: false, encoding: .utf8)
+    }
+
+    func read(_ name: String) -> String { (try? String(contentsOfFile: "\(root)/\(name)", encoding: .utf8)) ?? "" }
+    var keptFiles: [String] { ((try? FileManager.default.contentsOfDirectory(atPath: machineFolder)) ?? []).sorted() }
+
+    @discardableResult
+    func add(_ package: String, _ version: String = Release.version + "+git1", for architecture: String = "amd64") throws
+        -> String
+    {
+        let name = "\(package)_\(version)_\(architecture).deb"
+        try write("packages/" + name, String(repeating: name, count: 20_000))
+        return name
+    }
+
+    /// Runs a boot script in this scene's folders, and returns its own lines and whether it has succeeded.
+    func run(_ script: String) async throws -> (lines: [String], succeeded: Bool) {
+        let moved = script.replacingOccurrences(of: MachineBoot.standardFolder, with: machineFolder)
+            .replacingOccurrences(of: "/var/lib/gulpd/cluster.json", with: root + "/joined")
+        try write("script", moved)
+        let process = Process()
+        process.executableURL = URL(fileURLWithPath: "/bin/sh")
+        process.arguments = ["-c", #"cd "$ROOT" && sh -n script && sh -s <script >console 2>&1"#]
+        process.environment = ["ROOT": root, "PATH": root + "/bin:/usr/bin:/bin"]
+        let (ends, ending) = AsyncStream.makeStream(of: Int32.self)
+        process.terminationHandler = { ending.yield($0.terminationStatus) }
+        try process.run()
+        let status = await ends.first { _ in true }
+        return (MachineBoot.findings(inConsole: read("console")), status == 0)
+    }
+}
+
+/// The fields of the user data, as a real parser reads them.
+struct CloudConfig: Decodable {
+    let hostname: String
+    private let files: [[String: String]]
+    let keys: [String]?
+
+    private enum CodingKeys: String, CodingKey {
+        case hostname
+        case files = "write_files"
+        case keys = "ssh_authorized_keys"
+    }
+
+    var script: String { files.first?["content"] ?? "" }
+
+    static func read(_ text: String) throws -> Self {
+        #expect(text.hasPrefix("#cloud-config\n") && text.utf8.count < 16 << 10)
+        return try YAMLDecoder().decode(Self.self, from: text)
+    }
+}
