@@ -87,6 +87,8 @@ package struct CloudFacts: Record {
     package var zones: [String]
     /// A size that carries a cluster's first machines, if the driver knows one.
     package var defaultSize: String?
+    /// Sentences for the person who adds or checks the cloud, such as that its credentials will expire.
+    package var warnings: [String]?
 
     package init(account: String, zones: [String], defaultSize: String? = nil) {
         self.account = account
