@@ -37,6 +37,10 @@ final class ContextSource: Sendable {
                 rules.keyPair.map { [($0.certificateFile, "certificate"), ($0.keyFile, "key")] } ?? []),
             authorityFiles: WatchedFiles(rules.authoritiesFile.map { [($0, "authorities")] } ?? []),
             revocationFiles: WatchedFiles(rules.revocationsFile.map { [($0, "revocation list")] } ?? []))
+        if let text = rules.authoritiesPEM {
+            state.authorities = Certificates(pem: Array(text.utf8))
+            guard state.authorities != nil else { throw .unusable("cannot read the authorities") }
+        }
         for change in Self.reload(&state, rules) {
             if let error = change.error { throw error }
         }

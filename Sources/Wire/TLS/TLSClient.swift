@@ -29,13 +29,20 @@ public final class TLSClient: Sendable {
         try self.init(settings, isLenient: true, logger: nil)
     }
 
-    private init(_ settings: TLSClientSettings, isLenient: Bool, logger: Logger?) throws(TLSError) {
+    /// A client for web servers that trusts only the certificates in this text.
+    package convenience init(authoritiesPEM: String) throws(TLSError) {
+        try self.init(TLSClientSettings(), isLenient: true, authoritiesPEM: authoritiesPEM, logger: nil)
+    }
+
+    private init(
+        _ settings: TLSClientSettings, isLenient: Bool, authoritiesPEM: String? = nil, logger: Logger?
+    ) throws(TLSError) {
         self.settings = settings
         let rules = TLSRules(
             isServer: false, keyPair: settings.keyPair, verifiesPeer: settings.verifiesServer,
             authoritiesFile: settings.authoritiesFile, revocationsFile: settings.revocationsFile,
             allowedNames: settings.allowedNames, protocols: settings.protocols, isLenient: isLenient,
-            identityRule: settings.verifiesServer ? settings.identityRule : nil)
+            identityRule: settings.verifiesServer ? settings.identityRule : nil, authoritiesPEM: authoritiesPEM)
         let source = try ContextSource(rules, logger: logger)
         self.source = source
         connections = rules.identityRule.map { OpenConnections($0, source: source, logger: logger) }

@@ -15,6 +15,8 @@ struct TLSRules: Sendable {
     var isLenient = false
     var allowsAnonymousPeers = false
     var identityRule: IdentityRule?
+    /// Authorities that are in no file.
+    var authoritiesPEM: String?
 }
 
 /// OpenSSL's context for one version of the files.

@@ -1,0 +1,106 @@
+import CloudCalls
+import CloudModel
+
+/// A token from Keystone, with the addresses of the services.
+struct Login: Sendable {
+    enum Service: String, CaseIterable {
+        case compute, image, network
+
+        var version: String {
+            switch self {
+            case .compute: "v2.1"
+            case .image: "v2"
+            case .network: "v2.0"
+            }
+        }
+    }
+
+    let token: String
+    let projectID: String
+    /// The project, for people.
+    let account: String
+    /// The time at which the password expires, as Keystone writes it.
+    let passwordExpiry: String?
+    private(set) var urls: [Service: String] = [:]
+
+    init(token: String, _ body: JSON, settings: DriverSettings) throws(CloudError) {
+        self.token = token
+        projectID = body["project"].id
+        guard !projectID.isEmpty else { throw CloudError(.setting, "project", detail: "the token is for no project") }
+        account = "project \(body["project"].name) (\(projectID))"
+        passwordExpiry = settings["password"] == nil ? nil : body["user"]["password_expires_at"].text
+        let allowsHTTP = try settings.flag("allow-http") ?? false
+        for service in Service.allCases {
+            let setting = "\(service.rawValue)-endpoint"
+            let url = try Self.url(of: service, in: body["catalog"], settings: settings)
+            let endpoint = try Endpoint(Self.withoutSlash(url), setting: setting, allowsHTTP: allowsHTTP)
+            let hasVersion = endpoint.path.split(separator: "/").contains { $0 == "v2" || $0.hasPrefix("v2.") }
+            urls[service] = hasVersion ? endpoint.url : "\(endpoint.url)/\(service.version)"
+        }
+    }
+
+    /// Returns Keystone's URL without its version.
+    static func root(of url: String) -> String {
+        let url = withoutSlash(url)
+        return ["/v3", "/v2.0"].first(where: url.hasSuffix).map { String(url.dropLast($0.count)) } ?? url
+    }
+
+    /// Returns the body of the request for a token.
+    static func request(_ settings: DriverSettings) throws(CloudError) -> [UInt8] {
+        func domain(_ setting: String) -> [String: String]? {
+            settings["\(setting)-id"].map { ["id": $0] } ?? settings[setting].map { ["name": $0] }
+        }
+        func reference(id: String, name: String, in domain: [String: String]?) throws(CloudError) -> [String: Any] {
+            if let id = settings[id] { return ["id": id] }
+            guard let text = settings[name] else { throw CloudError(.setting, name, detail: "it has no value") }
+            return ["name": text, "domain": domain ?? ["id": "default"]]
+        }
+        let (userDomain, projectDomain) = (domain("user-domain"), domain("project-domain"))
+        if let secret = settings["application-credential-secret"] {
+            var credential: [String: Any] = ["secret": secret]
+            if let id = settings["application-credential-id"] {
+                credential["id"] = id
+            } else if let name = settings["application-credential-name"] {
+                credential["name"] = name
+                credential["user"] = try reference(id: "user-id", name: "username", in: userDomain)
+            } else {
+                throw CloudError(.setting, "application-credential-id", detail: "it has no value")
+            }
+            // The credential has its project, and Keystone refuses a scope beside it.
+            let identity: [String: Any] = ["methods": ["application_credential"], "application_credential": credential]
+            return JSON.bytes(of: ["auth": ["identity": identity]])
+        }
+        guard let password = settings["password"] else {
+            throw CloudError(
+                .setting, "password", detail: "there is neither a password nor an application credential",
+                advice: "put one into clouds.yaml or secure.yaml, or set OS_PASSWORD")
+        }
+        var user = try reference(id: "user-id", name: "username", in: userDomain)
+        user["password"] = password
+        let project = try reference(id: "project-id", name: "project", in: projectDomain ?? userDomain)
+        let identity: [String: Any] = ["methods": ["password"], "password": ["user": user]]
+        return JSON.bytes(of: ["auth": ["identity": identity, "scope": ["project": project]]])
+    }
+
+    private static func url(of service: Service, in catalog: JSON, settings: DriverSettings) throws(CloudError) -> String {
+        if let own = settings["\(service.rawValue)-endpoint"] { return own }
+        let all = catalog.items.filter { $0["type"].text == service.rawValue }.flatMap { $0["endpoints"].items }
+        let written = settings["interface"] ?? "public"
+        let interface = written.hasSuffix("URL") ? String(written.dropLast(3)) : written
+        let offered = all.filter { $0["interface"].text == interface }
+        guard !offered.isEmpty else {
+            throw CloudError(
+                .setting, all.isEmpty ? "\(service.rawValue)-endpoint" : "interface",
+                detail: "the catalogue has no \(interface) endpoint of the \(service.rawValue) service")
+        }
+        func region(_ endpoint: JSON) -> String { endpoint["region_id"].text ?? endpoint["region"].text ?? "" }
+        let regions = Set(offered.map(region)).sorted()
+        let wanted = settings["region"] ?? (regions.count == 1 ? regions[0] : nil)
+        guard let url = offered.first(where: { region($0) == wanted })?["url"].text else {
+            throw CloudError(.setting, "region", detail: "the cloud's regions are \(regions.joined(separator: ", "))")
+        }
+        return url
+    }
+
+    private static func withoutSlash(_ url: String) -> String { url.hasSuffix("/") ? String(url.dropLast()) : url }
+}
