@@ -353,7 +353,13 @@ addWing(
         .target(
             name: "PoolPlanning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Planning", "SeededRandom"]),
         .target(name: "CommandProvisioner", dependencies: ["ChildProcess", "CloudModel", "LaunchModel"]),
-        .target(name: "Provisioners", dependencies: ["CloudModel", "CommandProvisioner", "NearestName"]),
+        .target(
+            name: "CloudCalls",
+            dependencies: ["CloudModel", "Digests", "HostPort", "Retry", "TLS", "TextFile", "WebClient"] + nio),
+        .target(name: "EC2", dependencies: ["COpenSSL", "CloudCalls", "CloudModel", "Digests", "LaunchModel"]),
+        .target(name: "OpenStack", dependencies: ["CloudCalls", "CloudModel", "LaunchModel", "TextFile", yams]),
+        .target(
+            name: "Provisioners", dependencies: ["CloudModel", "EC2", "OpenStack", "CommandProvisioner", "NearestName"]),
         .target(
             name: "CloudOperations",
             dependencies: [

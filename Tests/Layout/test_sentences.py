@@ -13,6 +13,7 @@ READERS = {
     "Client/EtcdClient/EtcdError+Reason.swift",
     "Launch/LaunchModel/Causes/ReleasedSentences.swift",
     "Launch/AssemblyFile/YAMLDocument.swift",
+    "Launch/OpenStack/OpenStackError.swift",
     "Launch/TOSCA/Syntax/Composer.swift",
 }
 

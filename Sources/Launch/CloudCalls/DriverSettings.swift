@@ -40,7 +40,9 @@ package struct DriverSettings: Sendable {
     /// Divides the values into those that anybody may read and the credentials.
     package func divided(by known: [CloudSetting]) -> (settings: [String: String], credentials: CloudCredentials) {
         let secrets = Set(known.filter(\.isSecret).map(\.name))
-        return (values.filter { !secrets.contains($0.key) }, CloudCredentials(values.filter { secrets.contains($0.key) }))
+        return (
+            values.filter { !secrets.contains($0.key) }, CloudCredentials(values.filter { secrets.contains($0.key) })
+        )
     }
 
     /// Replaces the path in `ca-certificates` by the file's certificates, since the engine runs on another machine.

@@ -11,13 +11,15 @@ struct AWSFile {
         for (index, whole) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
             // The message leaves the line out, because it may hold a secret.
             func failure(_ detail: String) -> CloudError {
-                CloudError(.setting, "profile", detail: "\(path), line \(index + 1): \(detail)", advice: "correct that file")
+                CloudError(
+                    .setting, "profile", detail: "\(path), line \(index + 1): \(detail)", advice: "correct that file")
             }
             let line = whole.trimmingCharacters(in: .whitespaces)
             guard let first = line.first, first != "#", first != ";" else { continue }
             if first == "[" {
                 guard let end = line.firstIndex(of: "]") else { throw failure("the ] is missing") }
-                let words = line[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(whereSeparator: \.isWhitespace)
+                let words = line[..<end].dropFirst().filter { $0 != "\"" && $0 != "'" }.split(
+                    whereSeparator: \.isWhitespace)
                 let name = words.joined(separator: " ")
                 guard sections.updateValue([:], forKey: name) == nil else { throw failure("[\(name)] comes twice") }
                 section = name

@@ -31,7 +31,8 @@ enum AWSProfile {
                     .setting, "profile", detail: "neither ~/.aws/config nor ~/.aws/credentials has the profile \(name)",
                     advice: "aws configure list-profiles shows the names")
             }
-            var source = Dictionary(uniqueKeysWithValues: keyNames.values.map { ($0, variables[$0.uppercased()] ?? "") })
+            var source = Dictionary(
+                uniqueKeysWithValues: keyNames.values.map { ($0, variables[$0.uppercased()] ?? "") })
             if given["profile"] != nil || variables["AWS_ACCESS_KEY_ID"] == nil {
                 // The parts of a key never come from two places.
                 source = (credentials[name]?["aws_access_key_id"] != nil ? credentials[name] : configured) ?? [:]
@@ -66,7 +67,8 @@ enum AWSProfile {
         guard hasKey else {
             throw CloudError(
                 .setting, "access-key-id",
-                detail: "neither the variables nor the profile \(name) have a key, and instance roles are not supported",
+                detail:
+                    "neither the variables nor the profile \(name) have a key, and instance roles are not supported",
                 advice: "run aws configure, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
         }
     }

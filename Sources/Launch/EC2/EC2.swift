@@ -13,7 +13,8 @@ package enum EC2: ProvisionerKind {
             CloudSetting("region", "the region, such as eu-central-1; by default AWS_REGION or the profile's"),
             CloudSetting("profile", "the profile in ~/.aws; by default AWS_PROFILE or default"),
             CloudSetting("subnets", "the ids of subnets of one VPC, with commas; by default those of the default VPC"),
-            CloudSetting("security-groups", "the ids of your own groups, with commas; by default the driver makes some"),
+            CloudSetting(
+                "security-groups", "the ids of your own groups, with commas; by default the driver makes some"),
             CloudSetting("public-addresses", "whether machines get a public address; by default the subnet decides"),
             CloudSetting("endpoint", "the URL of the API; by default AWS_ENDPOINT_URL or the region's"),
             CloudSetting("access-key-id", "the id of the access key", isSecret: true),

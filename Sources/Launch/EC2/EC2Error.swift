@@ -18,7 +18,8 @@ extension CloudError {
             return error(.credentials, advice: "check the key, its secret and the region, and add the cloud again")
         // EC2 also calls the request expired when it is the session token that has.
         case "RequestExpired", "ExpiredToken":
-            return error(.credentials, advice: "temporary credentials expire; add the cloud again with an IAM user's key")
+            return error(
+                .credentials, advice: "temporary credentials expire; add the cloud again with an IAM user's key")
         case "UnauthorizedOperation", "AccessDenied":
             return error(.forbidden, action, advice: "add it to the IAM policy of the key's user")
         case "InvalidAMIID.NotFound", "InvalidAMIID.Malformed", "InvalidAMIID.Unavailable":
@@ -28,9 +29,11 @@ extension CloudError {
             return error(.setting, "subnets")
         // A zone that does not offer the type answers Unsupported.
         case "InsufficientInstanceCapacity", "InsufficientCapacity", "InsufficientHostCapacity",
-            "InsufficientVolumeCapacity", "InsufficientAddressCapacity", "InsufficientFreeAddressesInSubnet", "Unsupported":
+            "InsufficientVolumeCapacity", "InsufficientAddressCapacity", "InsufficientFreeAddressesInSubnet",
+            "Unsupported":
             return error(.capacity)
-        case "DependencyViolation", "InvalidGroup.InUse", "InvalidGroup.NotFound": return error(.busy, "a security group")
+        case "DependencyViolation", "InvalidGroup.InUse", "InvalidGroup.NotFound":
+            return error(.busy, "a security group")
         // The token has made an instance already.
         case "IdempotentParameterMismatch": return error(.noAnswer)
         case _ where code.hasSuffix("LimitExceeded"):

@@ -50,7 +50,9 @@ extension EC2Provisioner {
 
     private func instanceType(_ size: String) async throws(CloudError) -> XMLTree {
         let types = try await client.describe("DescribeInstanceTypes", "instanceTypeSet", ["InstanceType.1": size])
-        guard let type = types.first(where: { $0["instanceType"] == size }) else { throw CloudError(.unknownSize, size) }
+        guard let type = types.first(where: { $0["instanceType"] == size }) else {
+            throw CloudError(.unknownSize, size)
+        }
         return type
     }
 }

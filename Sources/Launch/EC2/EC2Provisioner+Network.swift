@@ -92,12 +92,14 @@ extension EC2Provisioner {
                 }
             var fields = ["GroupId": id]
             for (name, value) in permission { fields["IpPermissions.1.\(name)"] = value }
-            _ = try await client.call("AuthorizeSecurityGroupIngress", fields, tolerating: ["InvalidPermission.Duplicate"])
+            _ = try await client.call(
+                "AuthorizeSecurityGroupIngress", fields, tolerating: ["InvalidPermission.Duplicate"])
         }
         return id
     }
 
     private func securityGroups(_ filters: [String: String]) async throws(CloudError) -> [XMLTree] {
-        try await client.describe("DescribeSecurityGroups", "securityGroupInfo", ["MaxResults": "500"], filters: filters)
+        try await client.describe(
+            "DescribeSecurityGroups", "securityGroupInfo", ["MaxResults": "500"], filters: filters)
     }
 }

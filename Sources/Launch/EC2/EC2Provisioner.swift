@@ -91,7 +91,8 @@ struct EC2Provisioner: Provisioner {
     func delete(id: String) async throws(CloudError) {
         guard let instance = try await instance(id), Self.machine(of: instance)?.state != .gone else { return }
         guard isOurs(instance) else { throw CloudError(.refused, id, detail: "it does not have this cluster's tag") }
-        _ = try await client.call("TerminateInstances", ["InstanceId.1": id], tolerating: ["InvalidInstanceID.NotFound"])
+        _ = try await client.call(
+            "TerminateInstances", ["InstanceId.1": id], tolerating: ["InvalidInstanceID.NotFound"])
     }
 
     func console(id: String) async throws(CloudError) -> String {

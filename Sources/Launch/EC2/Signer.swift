@@ -36,7 +36,9 @@ struct Signer {
     /// - Parameter time: the seconds since 1970.
     func headers(for form: [UInt8], to endpoint: Endpoint, at time: Int) -> [String: String] {
         let stamp = Self.stamp(time)
-        var headers = ["content-type": "application/x-www-form-urlencoded", "host": endpoint.authority, "x-amz-date": stamp]
+        var headers = [
+            "content-type": "application/x-www-form-urlencoded", "host": endpoint.authority, "x-amz-date": stamp,
+        ]
         headers["x-amz-security-token"] = sessionToken
         let sorted = headers.sorted { $0.key < $1.key }
         let names = sorted.map(\.key).joined(separator: ";")

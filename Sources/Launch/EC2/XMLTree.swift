@@ -63,7 +63,9 @@ struct XMLTree: Equatable, Sendable {
         private mutating func characters() -> String? {
             guard skip("&") else { return take { $0 != UInt8(ascii: "<") && $0 != UInt8(ascii: "&") } }
             guard let name = take(upTo: ";") else { return nil }
-            guard name.hasPrefix("#") else { return ["lt": "<", "gt": ">", "amp": "&", "quot": "\"", "apos": "'"][name] }
+            guard name.hasPrefix("#") else {
+                return ["lt": "<", "gt": ">", "amp": "&", "quot": "\"", "apos": "'"][name]
+            }
             let number = name.hasPrefix("#x") ? UInt32(name.dropFirst(2), radix: 16) : UInt32(name.dropFirst())
             return number.flatMap { Unicode.Scalar($0) }.map { String($0) }
         }

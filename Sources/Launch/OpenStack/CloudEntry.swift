@@ -67,7 +67,8 @@ enum CloudEntry {
         let secure = try CloudsFile.find("secure", namedBy: "OS_CLIENT_SECURE_FILE", in: variables).entries
         let entries = clouds.merging(secure) { open, secret in open.merging(secret) { $1 } }
         if name == nil, entries.isEmpty { return DriverSettings([:]) }
-        guard let fields = name == nil && entries.count == 1 ? entries.first?.value : name.flatMap({ entries[$0] }) else {
+        guard let fields = name == nil && entries.count == 1 ? entries.first?.value : name.flatMap({ entries[$0] })
+        else {
             let known = entries.isEmpty ? "no entry" : entries.keys.sorted().joined(separator: ", ")
             throw CloudError(
                 .setting, "cloud", detail: "clouds.yaml has \(known)" + (name.map { ", and \($0) is wanted" } ?? ""),

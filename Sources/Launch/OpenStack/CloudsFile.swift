@@ -12,7 +12,8 @@ struct CloudsFile {
 
     /// Reads the first file that exists, as openstacksdk does.
     /// - Parameter stem: `clouds` or `secure`.
-    static func find(_ stem: String, namedBy variable: String, in variables: DriverSettings) throws(CloudError) -> Self {
+    static func find(_ stem: String, namedBy variable: String, in variables: DriverSettings) throws(CloudError) -> Self
+    {
         let own = variables["XDG_CONFIG_HOME"].map { ["\($0)/openstack"] } ?? []
         let folders = ["."] + own + ["~/.config/openstack", "/etc/xdg/openstack", "/etc/openstack"]
         let usual = folders.flatMap { folder in ["yaml", "yml", "json"].map { "\(folder)/\(stem).\($0)" } }

@@ -82,7 +82,9 @@ struct Login: Sendable {
         return JSON.bytes(of: ["auth": ["identity": identity, "scope": ["project": project]]])
     }
 
-    private static func url(of service: Service, in catalog: JSON, settings: DriverSettings) throws(CloudError) -> String {
+    private static func url(of service: Service, in catalog: JSON, settings: DriverSettings) throws(CloudError)
+        -> String
+    {
         if let own = settings["\(service.rawValue)-endpoint"] { return own }
         let all = catalog.items.filter { $0["type"].text == service.rawValue }.flatMap { $0["endpoints"].items }
         let written = settings["interface"] ?? "public"

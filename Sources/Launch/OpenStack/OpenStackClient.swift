@@ -19,7 +19,8 @@ struct OpenStackClient: Sendable {
                 advice: "save the dashboard's clouds.yaml in ~/.config/openstack, or source its openrc file")
         }
         let allowsHTTP = try settings.flag("allow-http") ?? false
-        tokensURL = try Endpoint(Login.root(of: url), setting: "auth-url", allowsHTTP: allowsHTTP).url + "/v3/auth/tokens"
+        tokensURL =
+            try Endpoint(Login.root(of: url), setting: "auth-url", allowsHTTP: allowsHTTP).url + "/v3/auth/tokens"
         loginRequest = try Login.request(settings)
         logins = Lookups(link: link)
         self.settings = settings
@@ -82,8 +83,11 @@ struct OpenStackClient: Sendable {
         var members: [JSON] = []
         for _ in 0..<Self.mostPages {
             // Nova and Neutron refuse a marker that has been deleted meanwhile.
-            let page = try await call("GET", service, path, query: query, tolerating: members.isEmpty ? [] : [400, 404])
-            guard let page else { throw CloudError(.busy, "its list of \(path[0])", detail: "it changed between two pages") }
+            let page = try await call(
+                "GET", service, path, query: query, tolerating: members.isEmpty ? [] : [400, 404])
+            guard let page else {
+                throw CloudError(.busy, "its list of \(path[0])", detail: "it changed between two pages")
+            }
             guard let items = page[key].list else { throw strangeAnswer(of: service) }
             members += items
             // The link itself is not followed: behind a proxy it often names a wrong host, which would get the token.
@@ -97,7 +101,8 @@ struct OpenStackClient: Sendable {
     /// Creates a member of a collection, and returns it.
     func create(_ service: Login.Service, _ noun: String, _ fields: [String: Any]) async throws(CloudError) -> JSON {
         let collection = noun.split(separator: "_").joined(separator: "-") + "s"
-        guard let made = try await call("POST", service, [collection], body: [noun: fields])?[noun], !made.id.isEmpty else {
+        guard let made = try await call("POST", service, [collection], body: [noun: fields])?[noun], !made.id.isEmpty
+        else {
             throw CloudError(.noAnswer, detail: "the answer names no \(noun)")
         }
         return made
@@ -124,8 +129,10 @@ struct OpenStackClient: Sendable {
             // Keystone answers 404 for an application credential that it does not know.
             let isKeystone = JSON(parsing: answer.body)["error"]["code"].number != nil
             if error.kind == .credentials || (answer.status == 404 && isKeystone && secret != nil) {
-                let parts = secret == nil ? "user, password, project and domains" : "application credential and its expiry"
-                error = CloudError(.credentials, detail: error.detail, advice: "check the \(parts), and add the cloud again")
+                let parts =
+                    secret == nil ? "user, password, project and domains" : "application credential and its expiry"
+                error = CloudError(
+                    .credentials, detail: error.detail, advice: "check the \(parts), and add the cloud again")
             } else if error.kind == .refused, answer.status != 400 {
                 error = CloudError(.setting, "auth-url", detail: "\(tokensURL) answers \(error.detail)")
             }

@@ -32,7 +32,8 @@ extension OpenStackProvisioner {
             return image.id
         }
         // A flavor has no architecture, but a cloud with several names it among the extra specs.
-        let specs = try await client.call("GET", .compute, ["flavors", flavor.id, "os-extra_specs"], tolerating: [403, 404])
+        let specs = try await client.call(
+            "GET", .compute, ["flavors", flavor.id, "os-extra_specs"], tolerating: [403, 404])
         let wantsARM = (specs?["extra_specs"].fields ?? []).contains { name, value in
             value.text != "forbidden" && Self.namesARM("\(name) \(value.text ?? "")")
         }
@@ -47,10 +48,13 @@ extension OpenStackProvisioner {
 
     func image(withID id: String) async throws(CloudError) -> JSON {
         try await knownImages.value(for: id) {
-            guard Self.isID(id), let image = try await client.call("GET", .image, ["images", id], tolerating: [404]) else {
+            guard Self.isID(id), let image = try await client.call("GET", .image, ["images", id], tolerating: [404])
+            else {
                 throw CloudError(.unknownImage, id)
             }
-            guard image["status"].text == "active" else { throw CloudError(.unknownImage, id, detail: "it is not active") }
+            guard image["status"].text == "active" else {
+                throw CloudError(.unknownImage, id, detail: "it is not active")
+            }
             return image
         }
     }
@@ -79,7 +83,9 @@ extension OpenStackProvisioner {
     private static func isDebian12(_ image: JSON) -> Bool {
         let words = words(in: image.name)
         // A snapshot inherits its image's properties, and Debian's nocloud image has no cloud-init.
-        guard !["snapshot", "backup"].contains(image["image_type"].text), !words.contains("nocloud") else { return false }
+        guard !["snapshot", "backup"].contains(image["image_type"].text), !words.contains("nocloud") else {
+            return false
+        }
         if let distribution = image["os_distro"].text?.lowercased(), let version = image["os_version"].text {
             return distribution == "debian" && ["12", "bookworm"].contains(Self.words(in: version).first)
         }

@@ -39,7 +39,8 @@ extension OpenStackProvisioner {
             let network = try Self.choose(name, among: name == nil ? usual : all, setting: "network")
             var networks = Networks(id: network.id, isExternal: network["router:external"].flag == true)
             if let name = settings["floating-network"] {
-                networks.floating = name == "none" ? nil : try Self.choose(name, among: external, setting: "floating-network").id
+                networks.floating =
+                    name == "none" ? nil : try Self.choose(name, among: external, setting: "floating-network").id
             } else if owned.contains(where: { $0.id == network.id }) {
                 let defaults = external.count == 1 ? external : external.filter { $0["is_default"].flag == true }
                 networks.floating = defaults.first?.id
@@ -88,7 +89,8 @@ extension OpenStackProvisioner {
         if names == ["none"] { return [] }
         guard network["port_security_enabled"].flag != false else {
             throw CloudError(
-                .setting, "network", detail: "\(network.name) has no port security, so no firewall would protect the store",
+                .setting, "network",
+                detail: "\(network.name) has no port security, so no firewall would protect the store",
                 advice: "choose another network, or accept that by --set security-groups=none")
         }
         guard !names.isEmpty else { return nil }
@@ -115,7 +117,8 @@ extension OpenStackProvisioner {
                 fields["direction"] = "ingress"
                 // Neutron answers 409 for a rule that exists.
                 try await client.call(
-                    "POST", .network, ["security-group-rules"], body: ["security_group_rule": fields], effect: .changesOnce,
+                    "POST", .network, ["security-group-rules"], body: ["security_group_rule": fields],
+                    effect: .changesOnce,
                     tolerating: [409])
             }
         }
@@ -154,7 +157,8 @@ extension OpenStackProvisioner {
         if matches.count == 1 { return matches[0] }
         let choices = (matches.isEmpty ? members : matches).map { "\($0.name) \($0.id)" }.joined(separator: ", ")
         throw CloudError(
-            .setting, setting, detail: choices.isEmpty ? "the project has none to choose" : "the choices are \(choices)",
+            .setting, setting,
+            detail: choices.isEmpty ? "the project has none to choose" : "the choices are \(choices)",
             advice: "give a name or an id by --set \(setting)=NAME")
     }
 }

@@ -67,7 +67,8 @@ struct OpenStackProvisioner: Provisioner {
         do throws(CloudError) {
             var publicAddress: String?
             if let floatingNetwork {
-                let port = try await publicPort(of: request.name, in: networks.id, groups: groups, from: floatingNetwork)
+                let port = try await publicPort(
+                    of: request.name, in: networks.id, groups: groups, from: floatingNetwork)
                 server["networks"] = [["port": port.id]]
                 publicAddress = port.floatingAddress
             } else {
@@ -75,7 +76,8 @@ struct OpenStackProvisioner: Provisioner {
                 if !groups.isEmpty { server["security_groups"] = groups.map { ["name": $0] } }
             }
             let id = try await client.create(.compute, "server", server).id
-            var machine = CloudMachine(id: id, name: request.name, pool: request.pool, state: .starting, zone: request.zone)
+            var machine = CloudMachine(
+                id: id, name: request.name, pool: request.pool, state: .starting, zone: request.zone)
             machine.publicAddress = publicAddress
             return machine
         } catch {
@@ -99,7 +101,9 @@ struct OpenStackProvisioner: Provisioner {
             throw CloudError(.refused, id, detail: "the server is locked", advice: "run openstack server unlock \(id)")
         }
         // The port goes first, because nothing leads to it once the server is gone.
-        if server["metadata"]["megam-port"].text != nil { try await deletePorts(of: Self.machine(of: server).name, server: id) }
+        if server["metadata"]["megam-port"].text != nil {
+            try await deletePorts(of: Self.machine(of: server).name, server: id)
+        }
         try await client.call("DELETE", .compute, ["servers", id], tolerating: [404])
     }
 
@@ -114,7 +118,9 @@ struct OpenStackProvisioner: Provisioner {
 
     private func serverFields(for request: MachineRequest) async throws(CloudError) -> [String: Any] {
         if let name = request.zone {
-            guard let zone = try await zones().first(where: { $0.name == name }) else { throw CloudError(.unknownZone, name) }
+            guard let zone = try await zones().first(where: { $0.name == name }) else {
+                throw CloudError(.unknownZone, name)
+            }
             guard zone.isAvailable else { throw CloudError(.capacity, detail: "the zone \(name) is not available") }
         }
         let flavor = try await flavor(request.size)
@@ -153,7 +159,8 @@ struct OpenStackProvisioner: Provisioner {
     }
 
     private func server(_ id: String) async throws(CloudError) -> JSON? {
-        guard Self.isID(id), let answer = try await client.call("GET", .compute, ["servers", id], tolerating: [404]) else {
+        guard Self.isID(id), let answer = try await client.call("GET", .compute, ["servers", id], tolerating: [404])
+        else {
             return nil
         }
         guard answer["server"].id == id else { throw client.strangeAnswer(of: .compute) }
@@ -166,7 +173,8 @@ struct OpenStackProvisioner: Provisioner {
     private func isOurs(_ server: JSON) -> Bool {
         if server["tags"].items.contains(where: { $0.text == tag }) { return true }
         // Nova stores the tags only when it has scheduled the server. The metadata is there from the start.
-        return server["metadata"]["megam-cluster"].text == owner.id && ["BUILD", "ERROR"].contains(server["status"].text)
+        return server["metadata"]["megam-cluster"].text == owner.id
+            && ["BUILD", "ERROR"].contains(server["status"].text)
     }
 
     private static func machine(of server: JSON) -> CloudMachine {
@@ -191,7 +199,9 @@ struct OpenStackProvisioner: Provisioner {
             pool: server["metadata"]["megam-pool"].text, state: state, zone: zone == "" ? nil : zone,
             address: address(floating: false))
         machine.publicAddress = address(floating: true)
-        if state == .failed { machine.fault = .openStack(fault: server["fault"]["message"].text ?? "its status is ERROR") }
+        if state == .failed {
+            machine.fault = .openStack(fault: server["fault"]["message"].text ?? "its status is ERROR")
+        }
         return machine
     }
 }

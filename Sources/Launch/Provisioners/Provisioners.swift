@@ -1,13 +1,15 @@
 import CloudModel
 import CommandProvisioner
+import EC2
 import NearestName
+import OpenStack
 
 /// # Provisioners: the driver of each kind of cloud
 ///
 /// Programs reach the drivers only through this module. A new driver needs a line in `drivers`.
 package enum Provisioners {
     private static var drivers: [Cloud.Kind: any ProvisionerKind.Type] {
-        [.command: CommandCloud.self, .local: LocalCloud.self]
+        [.command: CommandCloud.self, .local: LocalCloud.self, .ec2: EC2.self, .openstack: OpenStack.self]
     }
 
     /// Returns the driver's type, which also lists its settings.
