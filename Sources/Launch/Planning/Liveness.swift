@@ -59,7 +59,7 @@ struct Liveness: Sendable {
         }
         return NodesNow(
             alive: alive, lost: lost, seeminglyDead: dead.sorted(), isBraked: isBraked, heldByBrake: heldByBrake,
-            draining: view.drains, records: view.nodes)
+            draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty)
     }
 
     func forgetNodes(
@@ -94,6 +94,8 @@ struct NodesNow: Sendable {
     var heldByBrake: Set<String>
     var draining: Set<String>
     var records: [String: Stored<NodeRecord>]
+    /// Whether a pool is making a machine.
+    var awaitsMachines = false
 
     /// Returns nil if the node's record is missing or unreadable.
     func address(_ node: String) -> String? { records[node]?.value?.address }

@@ -1,3 +1,4 @@
+import CloudModel
 import LaunchModel
 import Testing
 
@@ -237,6 +238,20 @@ extension SimulatedCluster {
         let cause = cluster.cause(.noNodeFits)
         #expect(cause?.instance?.index == 1 && cause?.first(.notOwnMachine)?.count == 3)
         #expect(cause?.nextSteps.map(\.action) == [.awaitOwnMachine])
+    }
+
+    @Test func aRevisionWaitsForANodeWhileAMachineBoots() {
+        var cluster = SimulatedCluster.calm([part("web")])
+        var machine = PoolMachine(
+            name: "p-1", pool: "p", cloud: "c", zone: nil, template: MachineTemplate(size: "s", image: "i"),
+            purpose: .init(.demand), state: .booting, at: Timestamp(milliseconds: 0))
+        cluster.store.put(CloudKeys.machine(machine.name), machine)
+        cluster.revise("a") { $0.components.append(part("cache", millicores: 1_000_000)) }
+        cluster.run(atMost: 20_000)
+        #expect(cluster.cause(.noNodeFits) != nil && cluster.cause(.noPlaceInTime) == nil)
+        machine.state = .deleting
+        cluster.store.put(CloudKeys.machine(machine.name), machine)
+        cluster.expect(.failed)
     }
 
     @Test func aSharedMachineCountsOnceAndAQuotaOfCoresAllowsNone() {

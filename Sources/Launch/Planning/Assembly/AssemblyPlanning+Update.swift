@@ -126,11 +126,15 @@ extension AssemblyPlanning {
         countAsUnplaced(old.instance, reason, turn)
     }
 
+    /// A VM needs longer to boot than `healthy-within` usually allows.
+    private static let longestMachineWaitMilliseconds: Int64 = 30 * 60_000
+
     /// Runs the deadline of an instance for which the update finds no node.
     mutating func countAsUnplaced(_ instance: InstanceID, _ reason: Cause, _ turn: Turn) {
         guard goal.isUpdating, turn.awaited == nil else { return }
         progress.isTimed = true
-        let limit = turn.rule.healthyWithinMilliseconds
+        let mayGetMachine = nodes.awaitsMachines && reason.first(.noNodeFits) != nil
+        let limit = max(turn.rule.healthyWithinMilliseconds, mayGetMachine ? Self.longestMachineWaitMilliseconds : 0)
         if draft.clocks.hasHeld(.unplaced(instance, revision: goal.number), for: limit), progress.failure == nil {
             progress.failure = Cause(.noPlaceInTime, instance: instance, milliseconds: limit, because: [reason])
         }

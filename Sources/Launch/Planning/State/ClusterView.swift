@@ -1,3 +1,4 @@
+import CloudModel
 import LaunchModel
 
 /// The engine's copy of the keys under `/megam/`.
@@ -14,6 +15,8 @@ public struct ClusterView: Sendable {
     /// The view contains all changes up to this revision.
     public private(set) var revision: Int64
     package private(set) var drains: Set<String> = []
+    /// The machines of pools that were asked for and have not joined yet.
+    private(set) var comingMachines: Set<String> = []
     /// By organisation.
     package private(set) var rules: [String: Stored<OrganisationRules>] = [:]
     /// They come from other keys, by a watch of their own.
@@ -104,6 +107,12 @@ public struct ClusterView: Sendable {
         case .rules(let organisation):
             rules[organisation] = stored()
             changes.concernAll = true
+        case .machine(let name):
+            let machine: Stored<PoolMachine>? = stored()
+            let isComing = [.requested, .booting].contains(machine?.value?.state)
+            let wasEmpty = comingMachines.isEmpty
+            if isComing { comingMachines.insert(name) } else { comingMachines.remove(name) }
+            if comingMachines.isEmpty != wasEmpty { changes.concernAll = true }
         case nil: break
         }
         switch parsed {
@@ -238,6 +247,7 @@ private enum NewerKey {
     case formerAssignment(FormerAssignment.ID)
     case ownership(assembly: String)
     case rules(organisation: String)
+    case machine(String)
 
     init?(_ key: String) {
         if let id = Preflight.ID(key: key) {
@@ -248,6 +258,8 @@ private enum NewerKey {
             self = .ownership(assembly: name)
         } else if let name = OrganisationRules.organisation(ofKey: key) {
             self = .rules(organisation: name)
+        } else if key.hasPrefix(CloudKeys.machines) {
+            self = .machine(String(key.dropFirst(CloudKeys.machines.count)))
         } else {
             return nil
         }
