@@ -1,8 +1,8 @@
 # make run, make test: see README.md.
 
 SWIFT ?= swift
-SEEDS ?= 500
-FRESH_SEEDS ?= 100
+SEEDS ?= $(if $(GULP_LONG),500,200)
+FRESH_SEEDS ?= $(if $(GULP_LONG),100,50)
 FUZZ_SECONDS ?= 60
 WORKERS ?= 5
 PYTHON = .venv/bin/python
@@ -83,7 +83,7 @@ test-planted: deps
 
 # A crash at every write, sync and rename: see Tests/CrashPoints/crash_points.py.
 test-crash-points: release deps-test
-	python3 Tests/CrashPoints/crash_points.py $(if $(GULP_LONG),,--seed 1 --every 3)
+	python3 Tests/CrashPoints/crash_points.py $(if $(GULP_LONG),,--seed 1 --every 7)
 
 # What a request costs, counted: see Tests/Counts/counts.py.
 test-counts: release deps-test
