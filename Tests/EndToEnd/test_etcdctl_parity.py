@@ -1,6 +1,6 @@
 """The real etcdctl, of 3.4.23 and of 3.5.1, prints for gulpd what it prints for etcd 3.5.1.
 
-One script of calls runs against each member of three etcd 3.5.1 and, on the same ports, of three members of the
+One script of calls runs against members of three etcd 3.5.1 and, on the same ports, of three members of the
 server under test. Every call's exit status and output must be equal after `normalise`.
 """
 
@@ -18,6 +18,10 @@ from harness import Cluster, Processes, clean_environment, free_ports, in_venv, 
 from normalise import normalise
 
 DEBIAN_ETCDCTL = "/usr/bin/etcdctl"
+# Each pair of an etcdctl and a member takes some seconds, so only `make test-long` tries all six.
+PAIRS = [(version, member) for version in ("3.4.23", "3.5.1") for member in ("m1", "m2", "m3")]
+if not os.environ.get("GULP_LONG"):
+    PAIRS = [("3.4.23", "m1"), ("3.5.1", "m2")]
 
 
 @dataclass(frozen=True)
@@ -202,6 +206,7 @@ def run_scripts(server, ports):
             (f"/{version}/{member.name}", member, Etcdctl(program, member.endpoint))
             for version, program in programs.items()
             for member in cluster.members
+            if (version, member.name) in PAIRS
         ]
 
         def run(at, etcdctl, steps):
@@ -246,8 +251,7 @@ def describe(want, got):
     return "\n".join([f"$ etcdctl {want[0]}", *parts])
 
 
-@pytest.mark.parametrize("member", ["m1", "m2", "m3"])
-@pytest.mark.parametrize("version", ["3.4.23", "3.5.1"])
+@pytest.mark.parametrize("version, member", PAIRS)
 def test_etcdctl_prints_what_it_prints_for_etcd(both, version, member):
     expected, actual = (results[f"/{version}/{member}"] for results in both)
     differences = [describe(want, got) for want, got in zip(expected, actual, strict=True) if want != got]
