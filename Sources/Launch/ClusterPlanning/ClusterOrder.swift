@@ -31,7 +31,7 @@ package struct ClusterOrder: Record {
     package var voterCount: Int { min(5, machineCount.isMultiple(of: 2) ? machineCount - 1 : machineCount) }
 
     /// The flags of `megam clusters create` that say what the cluster is.
-    var flags: String {
+    package var flags: String {
         var words = ["--cloud \(cloud)", "--machines \(machineCount)", "--maximum \(mostWorkers)"]
         let named = ["size": size, "image": image, "zones": zones?.joined(separator: ","), "packages": packages]
         words += named.compactMap { name, value in value.map { "--\(name) \($0)" } }.sorted()

@@ -29,6 +29,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         package var template: MachineTemplate
         package var capacity: Resources
         package var zones: [String]
+        /// The driver's warnings about the account.
+        package var warnings: [String]?
 
         package init(account: String, template: MachineTemplate, capacity: Resources, zones: [String]) {
             self.account = account
@@ -91,6 +93,7 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package mutating func orderDestruction() {
         isDestroyOrdered = true
         link = nil
+        blocker = nil
         switch step {
         case .checking, .failed, .destroyed: step = .destroyed
         case .stopping, .deleting, .cleaning: break

@@ -1,0 +1,152 @@
+import CloudModel
+import ClusterPlanning
+import Provisioners
+
+/// Takes one cluster from its record to the end of its creation or destruction.
+package struct ClusterBuilder: Sendable {
+    private let cloud: any Provisioner
+    private let credentials: CloudCredentials
+    private let shell: SecureShell
+    /// The login that this builder has tried.
+    package private(set) var visit: Founder.Visit?
+
+    package init(_ record: ClusterRecord, credentials: CloudCredentials, shell: SecureShell) throws(BuildProblem) {
+        self.credentials = credentials
+        self.shell = shell
+        do {
+            cloud = try Provisioners.provisioner(
+                for: record.cloud, credentials: credentials, owner: record.owner, environment: shell.environment)
+        } catch { throw BuildProblem(error) }
+    }
+
+    /// Returns the cluster's machines.
+    ///
+    /// - Throws: a problem if the credentials are wrong or for another account, where the cluster would seem gone.
+    package func machines(of record: ClusterRecord) async throws(BuildProblem) -> [CloudMachine] {
+        let (account, machines): (String, [CloudMachine])
+        do { (account, machines) = (try await cloud.check().account, try await cloud.list()) } catch {
+            throw BuildProblem(error)
+        }
+        if machines.isEmpty, let known = record.plan?.account, known != account {
+            throw BuildProblem(.otherAccount, detail: "\(account), and not \(known)")
+        }
+        return machines.filter { $0.state != .gone }
+    }
+
+    /// Works until the record has a final step or a blocker, and returns it.
+    ///
+    /// - Parameters:
+    ///   - save: gets each changed record, before its step is performed.
+    ///   - warn: gets each passing problem that makes a step wait.
+    package mutating func run(
+        _ start: ClusterRecord, save: (ClusterRecord) async throws -> Void, warn: (BuildProblem) -> Void
+    ) async throws -> ClusterRecord {
+        if start.plan != nil, !start.step.isFinal { _ = try await machines(of: start) }
+        var progress = ClusterProgress(start, habits: cloud.habits)
+        var saved = start
+        // This clock stands still while a laptop sleeps.
+        let began = SuspendingClock.now
+        while !progress.hasEnded {
+            let finding: ClusterProgress.Finding
+            do { finding = try await perform(progress) } catch let error as CloudError {
+                finding = .problem(BuildProblem(error))
+            } catch let problem as BuildProblem { finding = .problem(problem) }
+            // A cancelled step fails, which says nothing about the cluster.
+            try Task.checkCancellation()
+            let pause = progress.advance(by: finding, at: began.duration(to: .now))
+            if progress.record != saved { try await save(progress.record) }
+            saved = progress.record
+            if let obstacle = progress.obstacle { warn(obstacle) }
+            try await Task.sleep(for: pause)
+        }
+        return progress.record
+    }
+
+    private mutating func perform(_ progress: ClusterProgress) async throws -> ClusterProgress.Finding {
+        let record = progress.record
+        switch record.step {
+        case .checking: return try await check(record.order)
+        case .creating where !progress.isInDoubt: return .machines([try await createFounder(record)])
+        case .creating, .booting: return .machines(try await cloud.list())
+        case .discarding: try await cloud.delete(id: require(record.founder).id)
+        case .connecting: return .hostKey(try await founder(record).makeHostKey())
+        case .rekeying: try await founder(record).switchHostKey()
+        case .installing:
+            let founder = try founder(record)
+            for file in try await PackageSource(record.order.packages, shell: shell).files {
+                try await founder.upload(file)
+            }
+            try await founder.found(record, require(Handover(record, credentials: credentials)))
+        case .handingOver:
+            let report = try await founder(record).takeOver(require(Handover(record, credentials: credentials)))
+            if let error = report.status.problem { throw BuildProblem(.cloudFromCluster, error: error) }
+            return .report(report)
+        case .growing: return .report(try await founder(record).report())
+        case .loggingIn:
+            let visit = try await founder(record).visit()
+            self.visit = visit
+            return .login(link: visit.link, authority: visit.authority)
+        case .diagnosing: return .console(try await cloud.console(id: require(record.founder).id))
+        case .stopping: try await founder(record).standDown()
+        case .deleting: return .machines(try await deleteMachines())
+        case .cleaning: try await cloud.cleanUp()
+        case .ready, .failed, .destroyed: break
+        }
+        return .done
+    }
+
+    private func require<Value>(_ value: Value?) throws(BuildProblem) -> Value {
+        guard let value else { throw BuildProblem(.creator, detail: "the cluster's record is damaged; destroy it") }
+        return value
+    }
+
+    private func founder(_ record: ClusterRecord) throws(BuildProblem) -> Founder {
+        Founder(try require(ClusterEntry(record)), shell: shell)
+    }
+
+    private func check(_ order: ClusterOrder) async throws -> ClusterProgress.Finding {
+        let facts = try await cloud.check()
+        if let unknown = order.zones?.first(where: { !facts.zones.contains($0) }) {
+            let zones = facts.zones.isEmpty ? "leave --zones out" : "it has \(facts.zones.joined(separator: ", "))"
+            throw CloudError(.unknownZone, unknown, advice: zones)
+        }
+        guard let size = order.size ?? facts.defaultSize else {
+            throw CloudError(.setting, "size", advice: "name a machine type with at least 2 GiB by --size")
+        }
+        let capacity = try await cloud.capacity(ofSize: size)
+        let template = MachineTemplate(size: size, image: try await cloud.image(named: order.image, forSize: size))
+        _ = try await PackageSource(order.packages, shell: shell)
+        let keys = ShellKeys(client: try await shell.makePair(), firstHost: try await shell.makePair())
+        let zones = order.zones ?? facts.zones
+        var plan = ClusterRecord.Plan(account: facts.account, template: template, capacity: capacity, zones: zones)
+        plan.warnings = facts.warnings
+        return .planned(plan, keys)
+    }
+
+    private func createFounder(_ record: ClusterRecord) async throws -> CloudMachine {
+        let keys = try require(record.keys)
+        let userData = Founder.userData(name: record.founderName, client: keys.client, host: try require(keys.firstHost))
+        var request = MachineRequest(
+            name: record.founderName, pool: Handover.voters, template: try require(record.plan).template,
+            zone: record.founderZone, userData: userData)
+        request.publicPorts = Founder.publicPorts
+        return try await cloud.create(request)
+    }
+
+    /// Returns the list from before the deletions. The voters go first, because their engines would replace the others.
+    private func deleteMachines() async throws -> [CloudMachine] {
+        let machines = try await cloud.list()
+        let living = machines.filter { $0.state != .deleting && $0.state != .gone }
+        let ordered = living.filter { $0.pool == Handover.voters } + living.filter { $0.pool != Handover.voters }
+        var refusal: CloudError?
+        for (index, machine) in ordered.enumerated() {
+            if index >= cloud.habits.burst {
+                try await Task.sleep(for: .seconds(60) / max(1, cloud.habits.changesPerMinute))
+            }
+            // A machine that the cloud refuses to delete must not keep the others running.
+            do { try await cloud.delete(id: machine.id) } catch { refusal = refusal ?? error }
+        }
+        if let refusal { throw refusal }
+        return machines
+    }
+}

@@ -1,0 +1,9 @@
+// # ClusterBuilding: performs the steps that create and destroy a cluster
+//
+// ```
+//   megam clusters (a file) ──┐                     ┌─▶ Provisioner: the first machine; at the end, all machines
+//                             ├─▶ ClusterBuilder ───┤
+//   ClusterManager (the store)┘                     └─▶ Founder ─▶ ssh: packages, records, login links
+// ```
+//
+// `ClusterPlanning` decides. Credentials travel on ssh's standard input, to a machine whose host key is pinned.

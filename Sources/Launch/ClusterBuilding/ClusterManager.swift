@@ -1,0 +1,96 @@
+import CloudModel
+import ClusterPlanning
+import EtcdClient
+import Foundation
+import LaunchModel
+import Logging
+
+/// Creates and destroys the clusters that a platform's admins order. It runs beside the leading engine.
+///
+/// It keeps nothing of its own, and compares a record's revision when it writes. So a new leader goes on from the
+/// record, and a former one stops at its next step. Without orders it only holds a watch.
+package struct ClusterManager: Sendable {
+    private struct RecordChanged: Error {}
+
+    private static let blockedPause = Duration.seconds(60)
+
+    private let client: EtcdClient
+    private let logger: Logger
+
+    /// Works for one leadership, until its task is cancelled.
+    package static func run(_ client: EtcdClient, logger: Logger) async {
+        let manager = ClusterManager(client: client, logger: logger)
+        var workers: [String: (errand: String, task: Task<Void, Never>)] = [:]
+        repeat {
+            do {
+                let stored = try await client.get(.prefix(CloudKeys.clusterRecords))
+                let errands = Dictionary(uniqueKeysWithValues: stored.kvs.compactMap(errand))
+                for (key, worker) in workers where errands[key] != worker.errand {
+                    worker.task.cancel()
+                    await worker.task.value
+                    workers[key] = nil
+                }
+                for (key, errand) in errands where workers[key] == nil {
+                    workers[key] = (errand, Task { await manager.work(on: key) })
+                }
+                let watch = client.watch(.prefix(CloudKeys.clusterRecords), from: stored.header.revision + 1)
+                for try await update in watch { if case .events = update { break } }
+            } catch {
+                logger.debug("cannot read the clusters", metadata: ["error": "\(error)"])
+                try? await Task.sleep(for: .seconds(5))
+            }
+        } while !Task.isCancelled
+        for worker in workers.values { worker.task.cancel() }
+        for worker in workers.values { await worker.task.value }
+    }
+
+    /// Names the work that a record asks for. An order to destroy changes the name, which interrupts a creation.
+    private static func errand(_ stored: KeyValue) -> (key: String, errand: String)? {
+        guard let record = try? ClusterRecord(json: stored.value), !record.step.isFinal else { return nil }
+        return (stored.keyText, "\(record.owner.id) \(record.isDestroyOrdered)")
+    }
+
+    private func work(on key: String) async {
+        // The unit gives the engine a temporary folder of its own.
+        let folder = FileManager.default.temporaryDirectory.path + "/megam-cluster-\(UUID())"
+        let shell = SecureShell(folder: folder, environment: ProcessInfo.processInfo.environment)
+        defer { shell.removeFiles() }
+        while !Task.isCancelled {
+            do {
+                if try await attempt(key, shell) { return }
+                try await Task.sleep(for: Self.blockedPause)
+            } catch {
+                try? await Task.sleep(for: .seconds(1))
+            }
+        }
+    }
+
+    /// Returns false if the work is blocked.
+    private func attempt(_ key: String, _ shell: SecureShell) async throws -> Bool {
+        guard let stored = try await client.get(.key(key)).first else { return true }
+        var record = try ClusterRecord(json: stored.value)
+        var revision = stored.modRevision
+        func save(_ next: ClusterRecord) async throws {
+            let answer = try await client.commit(
+                Transaction.if(.modRevision(.key(key), .equal, revision))
+                    .then(next.step == .destroyed ? .delete(.key(key)) : .put(key, next.json)))
+            guard answer.succeeded else { throw RecordChanged() }
+            revision = answer.header.revision
+            record = next
+            let summary = ClusterSummary(next)
+            logger.info("cluster \(next.name): \(summary.doing)", metadata: summary.message.map { ["problem": "\($0)"] })
+        }
+        let secrets = try await client.get(.key(CloudKeys.credentials(record.cloud.name))).first
+        let credentials = try secrets.map { try CloudCredentials(json: $0.value) } ?? CloudCredentials()
+        do {
+            var builder = try ClusterBuilder(record, credentials: credentials, shell: shell)
+            return try await builder.run(record, save: save) { _ in }.blocker == nil
+        } catch let problem as BuildProblem {
+            try Task.checkCancellation()
+            var blocked = record
+            blocked.blocker = problem
+            if blocked != record { try await save(blocked) }
+            return false
+        }
+    }
+}

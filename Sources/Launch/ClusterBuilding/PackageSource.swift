@@ -1,0 +1,71 @@
+import CloudModel
+import ClusterPlanning
+import Digests
+import Foundation
+import MachineBoot
+import NIOCore
+import WebClient
+
+/// The files from which a new cluster installs its machines: the packages, or their URL and their digests.
+struct PackageSource {
+    struct File {
+        let folder: String
+        let name: String
+        let sha256: String
+
+        func read() throws(BuildProblem) -> [UInt8] { try PackageSource.read("\(folder)/\(name)") }
+    }
+
+    private static let urlFile = "URL"
+    private static let digestsFile = "SHA256SUMS"
+
+    let files: [File]
+
+    /// - Parameter place: a folder or a URL; nil for the folder from which an engine on this machine serves.
+    init(_ place: String?, shell: SecureShell) async throws(BuildProblem) {
+        var folder = place ?? MachineBoot.standardFolder
+        if folder.contains("://") {
+            try shell.write(await Self.fetchDigests(at: folder, shell.environment), as: Self.digestsFile)
+            try shell.write(folder + "\n", as: Self.urlFile)
+            folder = shell.folder
+        }
+        let packages: [PackageFile]
+        do { packages = try PackageFolder(folder).packages() } catch {
+            throw BuildProblem(.packages, detail: error.detail.replacing(shell.folder, with: place ?? folder))
+        }
+        guard access("\(folder)/\(Self.urlFile)", F_OK) == 0 else {
+            files = packages.map { File(folder: folder, name: $0.name, sha256: $0.sha256) }
+            return
+        }
+        var pointers: [File] = []
+        for name in [Self.digestsFile, Self.urlFile] {
+            let digest = Digest.sha256(try Self.read("\(folder)/\(name)")).hexadecimal
+            pointers.append(File(folder: folder, name: name, sha256: digest))
+        }
+        files = pointers
+    }
+
+    private static func read(_ path: String) throws(BuildProblem) -> [UInt8] {
+        guard let data = FileManager.default.contents(atPath: path) else {
+            throw BuildProblem(.packages, detail: "\(path) cannot be read")
+        }
+        return Array(data)
+    }
+
+    private static func fetchDigests(at base: String, _ environment: [String: String]) async throws(BuildProblem)
+        -> String
+    {
+        // The URL goes into the user data of every machine.
+        guard !base.contains("@"), let url = WebURL(base + (base.hasSuffix("/") ? "" : "/") + digestsFile) else {
+            throw BuildProblem(.packages, detail: "the URL must be http or https, without a user")
+        }
+        let web = WebClient(proxies: ProxyRules(environment: environment), connectTimeout: .seconds(10))
+        let reason: String
+        do {
+            let answer = try await web.request(url, timeout: .seconds(30))
+            if answer.status == 200 { return String(decoding: answer.body, as: UTF8.self) }
+            reason = "HTTP \(answer.status)"
+        } catch { reason = "\(error)" }
+        throw BuildProblem(.packages, detail: "\(digestsFile) cannot be fetched from \(base): \(reason)")
+    }
+}
