@@ -27,6 +27,8 @@ test_packages=(make curl valgrind etcd-client etcd-discovery openssl openssh-cli
 test_packages+=(podman runc containernetworking-plugins iptables docker-registry busybox-static)
 # A browser, the checks of the page's modules, and Ganglia.
 test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescript ganglia-monitor gmetad)
+# The operations of TOSCA templates may be playbooks.
+test_packages+=(ansible-core)
 # The keys of Debian 13's archive, which has a newer etcd.
 test_packages+=(debian-archive-keyring)
 long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn)
