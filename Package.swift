@@ -372,6 +372,13 @@ addWing(
                 "CloudModel", "EtcdClient", "HostPort", "LaunchModel", "MachineBoot", "Release", "SeededRandom",
                 "TestSupport", "Trust", logging, yams,
             ]),
+        .target(
+            name: "PoolManager",
+            dependencies: [
+                "CloudModel", "Engine", "EtcdClient", "LaunchModel", "MachineBoot", "Operations", "Planning",
+                "PoolPlanning",
+                "Prometheus", "Provisioners", "Retry", "Voters", logging,
+            ]),
         .target(name: "TOSCAModel"),
         .target(name: "TOSCA", dependencies: ["AssemblyFile", "TOSCAModel", "TextFile", yams]),
         .testTarget(name: "TOSCATests", dependencies: ["Archives", "SeededRandom", "TOSCA"], exclude: ["Scenarios"]),
@@ -403,6 +410,9 @@ addWing(
             dependencies: [
                 "Engine", "EtcdClient", "FeedbackClient", "LaunchModel", "Planning", "Policy", "Retry", logging,
             ]),
+        .testTarget(
+            name: "PoolPlanningTests",
+            dependencies: ["CloudModel", "LaunchModel", "Planning", "PoolPlanning", "SeededRandom"]),
         .testTarget(name: "PolicyTests", dependencies: ["AssemblyFile", "Policy"]),
         .testTarget(name: "PolicyManagerTests", dependencies: ["AssemblyFile", "PolicyManager", "SeededRandom"]),
         .testTarget(name: "AssemblyFileTests", dependencies: ["AssemblyFile", "SeededRandom"]),
@@ -603,7 +613,8 @@ addWing(
         .executableTarget(
             name: "megamd",
             dependencies: [
-                "Engine", "LocalCredentials", "MegamdFlags", "PolicyManager", "StandardLog", "StatusPages",
+                "Engine", "LocalCredentials", "MachineBoot", "MegamdFlags", "PolicyManager", "PoolManager",
+                "StandardLog", "StatusPages",
                 "Securing", "COpenSSLStart", argumentParser,
             ],
             linkerSettings: staticSwift),

@@ -12,7 +12,7 @@ import StoredSecrets
 /// cancelled.
 actor LeaderLoop {
     private let client: EtcdClient
-    private let leadership: Leadership
+    let leadership: Leadership
     private let maximumCommits: Int
     private let counters: CounterBoard
     private let logger: Logger

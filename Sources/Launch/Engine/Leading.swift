@@ -7,6 +7,9 @@ public struct Leading: Sendable {
     /// The engine's client of the store, whose credentials also reach the agents.
     package let client: EtcdClient
 
+    /// Holds while this engine leads. A companion's own transactions must compare it.
+    package var condition: Transaction.Compare { loop.leadership.condition }
+
     /// Returns the engine's view of the store; nil while the engine reads it again.
     ///
     /// The view is copied on write, so a caller should not keep it between its rounds.

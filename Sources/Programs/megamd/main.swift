@@ -5,8 +5,10 @@ import EtcdClient
 import Foundation
 import LocalCredentials
 import Logging
+import MachineBoot
 import MegamdFlags
 import PolicyManager
+import PoolManager
 import Securing
 import StandardLog
 import StatusPages
@@ -21,14 +23,23 @@ struct ListenFailure: Error, CustomStringConvertible {
 }
 
 /// Runs the engine until the task is cancelled.
-func runEngine(_ configuration: EngineConfiguration, _ logger: Logger, metricsAddress: EtcdEndpoint?, isSecure: Bool)
-    async throws
-{
-    let engine = Engine(configuration: configuration, logger: logger) { await PolicyManager.run($0, logger: logger) }
+func runEngine(
+    _ configuration: EngineConfiguration, _ pools: PoolManager, _ logger: Logger, metricsAddress: EtcdEndpoint?,
+    isSecure: Bool
+) async throws {
+    let engine = Engine(configuration: configuration, logger: logger) { leading in
+        async let policies: Void = PolicyManager.run(leading, logger: logger)
+        await pools.run(leading)
+        await policies
+    }
     if let address = metricsAddress {
         let pages = StatusPages(
             hasLocalMetrics: isSecure, trouble: { engine.hasLease ? nil : "the store gives this engine no lease" },
-            metrics: engine.metrics)
+            metrics: {
+                var page = await engine.metrics()
+                pools.addMetrics(to: &page)
+                return page
+            })
         do { try await pages.listen(host: address.host, port: address.port) } catch {
             throw ListenFailure(
                 description: "--metrics-listen: cannot listen on \(address): \(error); choose another address")
@@ -55,9 +66,13 @@ func reportCredentials(_ configuration: EngineConfiguration) async {
 
 /// Runs the engine until a signal.
 func run(
-    _ given: EngineConfiguration, _ search: StoreSearch, _ level: Logger.Level, metricsAddress: EtcdEndpoint?
+    _ given: EngineConfiguration, _ search: StoreSearch, _ level: Logger.Level, metricsAddress: EtcdEndpoint?,
+    packages: String
 ) async -> Int32 {
     let logger = StandardLog.logger(label: "megamd", level: level)
+    let pools = PoolManager(
+        boot: MachineBoot(packageFolder: packages, logger: logger), environment: ProcessInfo.processInfo.environment,
+        logger: logger)
     // The log's first line says that signals are handled, so the engine starts after the handlers.
     let (handlers, handlersAreSet) = AsyncStream.makeStream(of: Void.self)
     let running = Task {
@@ -70,7 +85,7 @@ func run(
                 if store.isLocal, store.stage == .encrypted { await reportCredentials(configuration) }
             }
             defer { report.cancel() }
-            try await runEngine(configuration, logger, metricsAddress: metricsAddress, isSecure: store.isLocal)
+            try await runEngine(configuration, pools, logger, metricsAddress: metricsAddress, isSecure: store.isLocal)
         }
     }
     let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in
@@ -100,11 +115,13 @@ let configuration: EngineConfiguration
 let search: StoreSearch
 let level: Logger.Level
 let metricsAddress: EtcdEndpoint?
+let packages: String
 do {
     let command = try Megamd.parse()
     configuration = try command.engineConfiguration()
     search = command.storeSearch(for: configuration)
     metricsAddress = try command.metricsAddress()
+    packages = command.packages
     level =
         switch command.logLevel {
         case .debug: .debug
@@ -119,4 +136,4 @@ do {
     StandardLog.print(text)
     exit(2)
 }
-exit(await run(configuration, search, level, metricsAddress: metricsAddress))
+exit(await run(configuration, search, level, metricsAddress: metricsAddress, packages: packages))

@@ -33,6 +33,13 @@ extension LaunchStore {
     ///
     /// - Parameter abandonsVolumes: the person's word that unused volumes may stay behind on the machine.
     public func retire(node: String, abandonsVolumes: Bool) async throws -> Retiring {
+        try await retire(node: node, abandonsVolumes: abandonsVolumes, while: [])
+    }
+
+    /// - Parameter conditions: each step needs them to hold, such as an engine's leadership.
+    package func retire(node: String, abandonsVolumes: Bool, while conditions: [Transaction.Compare]) async throws
+        -> Retiring
+    {
         // A member that has not started has the empty name.
         guard !node.isEmpty else { throw OperationError(.invalid, "the node's name is empty; megam nodes lists them") }
         while true {
@@ -42,11 +49,14 @@ extension LaunchStore {
             let planner = RetirementPlanner(
                 node: node, inventory: inventory, records: records, members: try await client.members(),
                 abandonsVolumes: abandonsVolumes, isAdmitted: try await isAdmitted(node))
+            if !conditions.isEmpty, try await !client.commit(.if(conditions), mayRepeat: true).succeeded {
+                throw CancellationError()
+            }
             switch try planner.nextStep() {
             case .drain: _ = try await drain(node)
-            case .mark: try await markRetired(planner)
+            case .mark: try await markRetired(planner, conditions)
             case .dismiss: try await dismiss(planner)
-            case .forget: try await forgetRetired(planner)
+            case .forget: try await forgetRetired(planner, conditions)
             case .report(let stage): return try await report(stage, planner)
             }
         }
@@ -68,10 +78,10 @@ extension LaunchStore {
         return planner.inventory.nodes[node] == nil ? unchanged : unchanged.and([.exists(Keys.drain(node))])
     }
 
-    private func markRetired(_ planner: RetirementPlanner) async throws {
+    private func markRetired(_ planner: RetirementPlanner, _ conditions: [Transaction.Compare]) async throws {
         let retirement = Exclusion(of: planner.member.map { HexID($0.id) }, in: planner.records.cluster, by: caller)
         let key = RepairRecords.retirementKey(of: planner.node)
-        let mark = stillEmpty(planner).then(.put(key, try RepairRecords.encode(retirement)))
+        let mark = stillEmpty(planner).and(conditions).then(.put(key, try RepairRecords.encode(retirement)))
         _ = try await client.change(mark, mayRepeat: true)
     }
 
@@ -86,9 +96,9 @@ extension LaunchStore {
     }
 
     /// Deleting its presence makes a living agent register again, and so find that it is retired.
-    private func forgetRetired(_ planner: RetirementPlanner) async throws {
+    private func forgetRetired(_ planner: RetirementPlanner, _ conditions: [Transaction.Compare]) async throws {
         let node = planner.node
-        let forget = stillEmpty(planner).and([.exists(RepairRecords.retirementKey(of: node))])
+        let forget = stillEmpty(planner).and(conditions + [.exists(RepairRecords.retirementKey(of: node))])
             .then([Keys.alive(node), Keys.node(node), Keys.drain(node)].map { .delete(.key($0)) })
         _ = try await client.change(forget, mayRepeat: true)
     }

@@ -114,7 +114,8 @@ extension Round {
             return
         }
         if draft.pool == nil, records.revisions[CloudKeys.pool(draft.name)] != nil { return }
-        guard let pool = draft.pool, !known.isAbandoned, !machine.isOutdated(in: pool), isStillWanted(machine, known, draft)
+        guard let pool = draft.pool, !known.isAbandoned, !machine.isOutdated(in: pool),
+            isStillWanted(machine, known, draft)
         else { return abandon(&machine, &known, &draft) }
         if let createdBy = known.createdBy {
             // The cloud may have it already, and not every cloud honours tokens.
@@ -204,7 +205,7 @@ extension Round {
         let isOptional = machine.leaving == .idle || machine.leaving == .surplus
         var reason = hold(on: machine, isGone: survey.isGone && !node.isAlive)
         var returns = reason != nil && reason?.kind != .unverified
-        if reason == nil, isNeededVoter(machine), machine.leaving != .ordered || isSuccessorComing {
+        if reason == nil, isNeededVoter(machine), !isOrderedAway(machine) || isSuccessorComing {
             reason = PoolReason(.neededVoter, machine: machine.name)
             returns = isOptional && seats?.isRepairing == false && leavingMember == machine.name
         }

@@ -1,0 +1,185 @@
+import CloudModel
+import Engine
+import EtcdClient
+import LaunchModel
+import Logging
+import MachineBoot
+import Planning
+import PoolPlanning
+import Retry
+import Synchronization
+import Voters
+
+/// Follows the records of clouds and pools, plans a round after each change or answer and once a second, and acts.
+actor PoolLoop {
+    private let leading: Leading
+    private let manager: PoolManager
+    private let caller: PoolCaller
+    private let start = ContinuousClock.now
+    private let signals: AsyncStream<Void>
+    private let wake: AsyncStream<Void>.Continuation
+
+    private var records = CloudView()
+    /// The records have all changes up to this revision.
+    private var followed: Int64 = 0
+    /// The last of the loop's own writes. The next round waits until the records have it.
+    private var written: Int64 = 0
+    /// Nil until the records are read.
+    private var planner: PoolPlanner?
+    private var timer: Task<Void, Never>?
+    private var facts: (revision: Int64, value: ClusterFacts)?
+    private var forecast: (revisions: [Int64], value: MachineForecast)?
+    private var nextForecastAt: Int64 = 0
+    private var seats: (readAt: Int64, value: ClusterFacts.Seats?)?
+    private var hasOfferedPackages = false
+    private var failedWrites = 0
+
+    init(_ leading: Leading, _ manager: PoolManager) {
+        self.leading = leading
+        self.manager = manager
+        caller = PoolCaller(leading, manager)
+        (signals, wake) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    }
+
+    private var uptime: Int64 { (ContinuousClock.now - start).milliseconds }
+
+    func run() async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.follow() }
+            for await _ in signals where !Task.isCancelled {
+                let began = uptime
+                for call in await round() { group.addTask { await self.perform(call) } }
+                // Answers come in bursts, and a large cluster must leave the CPU to the engine's planner.
+                if !records.isEmpty { try? await Task.sleep(for: .milliseconds(min(1_000, 20 + uptime - began))) }
+            }
+            timer?.cancel()
+        }
+    }
+
+    // MARK: Following the store
+
+    private func follow() async {
+        var backOff = BackOff(first: .milliseconds(100), longest: .seconds(30))
+        while !Task.isCancelled {
+            do {
+                try await read()
+                backOff.reset()
+                updates: for try await update in leading.client.watch(.prefix(CloudKeys.root), from: followed + 1) {
+                    switch update {
+                    case .events(let events):
+                        for event in events { apply(event.kv, isDeleted: event.kind == .delete, to: &records) }
+                        followed = events.last?.kv.modRevision ?? followed
+                        wake.yield()
+                    case .compacted: break updates
+                    case .started, .progress: continue
+                    }
+                }
+            } catch {
+                guard !Task.isCancelled else { return }
+                // The engine's own loop reports a store that cannot be read.
+                manager.logger.debug("reading the pools again", metadata: ["reason": "\(error)"])
+                try? await Task.sleep(for: backOff.next())
+            }
+        }
+    }
+
+    private func read() async throws {
+        var options = GetOptions()
+        options.limit = 500
+        var range = KeyRange.prefix(CloudKeys.root)
+        var fresh = CloudView()
+        while true {
+            let page = try await leading.client.get(range, options: options)
+            for kv in page.kvs { apply(kv, isDeleted: false, to: &fresh) }
+            if options.revision == 0 { options.revision = page.header.revision }
+            if planner == nil {
+                planner = PoolPlanner(store: String(page.header.clusterID, radix: 16), seed: .random(in: 0 ... .max))
+            }
+            guard page.hasMore, let last = page.kvs.last else { break }
+            range.key = last.key + [0]
+        }
+        records = fresh
+        followed = options.revision
+        wake.yield()
+    }
+
+    private nonisolated func apply(_ kv: KeyValue, isDeleted: Bool, to view: inout CloudView) {
+        guard let complaint = view.apply(kv.keyText, isDeleted ? nil : kv.value, at: kv.modRevision) else { return }
+        manager.logger.warning(
+            "a record cannot be read, so the engine leaves its subject alone",
+            metadata: ["key": "\(kv.keyText)", "reason": "\(complaint)"])
+    }
+
+    // MARK: Planning
+
+    private func round() async -> [PoolCall] {
+        timer?.cancel()
+        manager.figures.withLock { [records] in
+            $0.pools = Array(records.pools.values)
+            $0.statuses = records.statuses
+            $0.machines = records.machines
+        }
+        guard !records.isEmpty else { return [] }
+        timer = Task { [wake] in
+            if (try? await Task.sleep(for: .seconds(1))) != nil { wake.yield() }
+        }
+        if !hasOfferedPackages, !records.pools.isEmpty {
+            hasOfferedPackages = true
+            await manager.boot.servePackages(by: leading.client)
+        }
+        await readSeats()
+        guard let view = await leading.snapshot(), followed >= written else { return [] }
+        if facts?.revision != view.revision { facts = (view.revision, ClusterFacts(view)) }
+        let records = records
+        let forecast = currentForecast(view)
+        let now = Planner.Time(wall: .now, uptime: uptime)
+        guard let facts,
+            let plan = planner?.plan(records, facts.value, seats: seats?.value, forecast: forecast, at: now)
+        else { return [] }
+        do {
+            let writer = PoolWriter(leading: leading, records: records, logger: manager.logger)
+            try await writer.dropOrders(plan.strayOrders)
+            for write in plan.writes { try await writer.commit(write) { written = max(written, $0) } }
+            failedWrites = 0
+        } catch {
+            failedWrites += 1
+            if !Task.isCancelled, failedWrites & (failedWrites - 1) == 0 {
+                manager.logger.warning("cannot write about a pool; trying again", metadata: ["reason": "\(error)"])
+            }
+            try? await Task.sleep(for: .seconds(1))
+        }
+        return plan.calls
+    }
+
+    /// A forecast for many waiting instances is dear, so it gets at most a fifth of the time.
+    private func currentForecast(_ view: ClusterView) -> MachineForecast? {
+        let revisions = [view.revision, followed]
+        if forecast?.revisions != revisions {
+            let began = uptime
+            guard began >= nextForecastAt else { return nil }
+            forecast = (revisions, MachineForecast(view, records, at: .now))
+            nextForecastAt = uptime + 4 * (uptime - began)
+        }
+        return forecast?.value
+    }
+
+    private func readSeats() async {
+        let lifetime: Int64 = records.machines.values.contains { $0.state == .draining } ? 500 : 10_000
+        if let seats, uptime - seats.readAt < lifetime { return }
+        guard !records.machines.isEmpty else { return }
+        let value = (try? await VoterStatus(reading: leading.client)).map {
+            ClusterFacts.Seats(
+                members: Set($0.voters + $0.learners), idleProxies: Set($0.idleProxies), wanted: $0.wanted,
+                isRepairing: $0.repair != nil)
+        }
+        seats = (uptime, value)
+    }
+
+    private func perform(_ call: PoolCall) async {
+        let answer = await caller.perform(call, in: records.clouds[call.cloud])
+        // A retirement may have changed the voters.
+        if case .retire = call.action { seats?.readAt = .min / 2 }
+        planner?.hear(answer, to: call, at: uptime)
+        wake.yield()
+    }
+}

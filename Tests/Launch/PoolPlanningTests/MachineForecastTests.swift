@@ -1,0 +1,180 @@
+import CloudModel
+import LaunchModel
+import Planning
+import Testing
+
+@testable import PoolPlanning
+
+/// A store with pools and launches, which the engine has not placed yet.
+private struct Site {
+    static let now = Timestamp(milliseconds: 0)
+
+    var view = ClusterView()
+    var clouds = CloudView()
+
+    mutating func put(_ key: String, _ value: some Record) {
+        view.apply(key, .put(value.json, createRevision: view.revision + 1), at: view.revision + 1)
+        view.advance(to: view.revision + 1)
+    }
+
+    mutating func pool(_ name: String, cores: Int64, maximum: Int = 10, edit: (inout Pool) -> Void = { _ in }) {
+        var pool = Pool(
+            name: name, cloud: "c", minimum: 0, maximum: maximum,
+            template: MachineTemplate(size: name, image: "debian"),
+            capacity: Resources(millicores: cores * 1_000, memoryBytes: cores << 30))
+        edit(&pool)
+        clouds.clouds["c"] = Cloud(name: "c", kind: .command)
+        clouds.pools[name] = pool
+    }
+
+    mutating func node(_ name: String, cores: Int64) {
+        var node = NodeRecord(
+            name: name, address: name, agentAddress: "", capacity: Resources(millicores: cores * 1_000), version: "0.3")
+        node.features = [Feature.revisions.rawValue]
+        put(Keys.node(name), node)
+        put(Keys.alive(name), NodePresence(since: Self.now, pid: 1))
+    }
+
+    mutating func launch(_ name: String = "app", _ components: ComponentSpecification..., policy: Policy? = nil) {
+        var specification = AssemblySpecification(name: name, components: components)
+        specification.policies = policy.map { [$0] }
+        put(Keys.specification(name), specification)
+        put(Keys.wanted(name), Wanted(.running))
+    }
+
+    var forecast: MachineForecast { MachineForecast(view, clouds, at: Self.now) }
+    var need: MachineForecast.Need? { forecast.assemblies["app"] }
+    var pools: [String]? { need?.machines.map(\.pool) }
+}
+
+private func component(
+    _ name: String = "web", count: Int = 1, cores: Int64 = 1, edit: (inout Requirements) -> Void = { _ in }
+) -> ComponentSpecification {
+    var requirements = Requirements(resources: Resources(millicores: cores * 1_000))
+    edit(&requirements)
+    return ComponentSpecification(name: name, command: "/bin/true", count: count, requirements: requirements)
+}
+
+@Suite struct MachineForecastTests {
+    private var site = Site()
+
+    init() {
+        site.pool("small", cores: 2) { $0.zones = ["a", "b"] }
+    }
+
+    @Test mutating func aLaunchGetsOnlyTheMachinesThatThePresentNodesLack() {
+        site.node("n", cores: 2)
+        site.launch("fits", component(count: 2))
+        #expect(site.forecast.assemblies.isEmpty)
+        site.launch("fits", component(count: 5))
+        #expect(site.forecast.assemblies["fits"]?.machines.map(\.zone) == ["a", "b"])
+    }
+
+    @Test mutating func theFewestMachinesWinAndThenTheSmallest() {
+        site.pool("large", cores: 8)
+        site.launch("app", component(count: 2))
+        #expect(site.pools == ["small"])
+        site.launch("app", component(count: 7))
+        #expect(site.pools == ["large"])
+    }
+
+    @Test mutating func machinesUnderWayAreCounted() throws {
+        let template = try #require(site.clouds.pools["small"]?.template)
+        site.clouds.machines["m"] = PoolMachine(
+            name: "m", pool: "small", cloud: "c", zone: "a", template: template, purpose: .init(.minimum), at: Site.now)
+        site.launch("app", component(count: 3))
+        #expect(site.need?.awaited == ["m"])
+        #expect(site.need?.machines.map(\.zone) == ["b"])
+    }
+
+    @Test mutating func twoLaunchesShareAMachine() {
+        site.launch("app", component())
+        site.launch("other", component())
+        #expect(site.forecast.assemblies.values.map(\.machines.count).sorted() == [0, 1])
+    }
+
+    /// Filled in turn, two machines would do. The planner puts one small instance on each, and the large one fits neither.
+    @Test mutating func theMachinesSufficeForTheRealPlanner() {
+        site.launch("app", component(count: 2), component("db", cores: 2))
+        #expect(site.pools?.count == 3)
+    }
+
+    @Test mutating func aLaunchThatCannotFitWholeBringsNoMachine() {
+        site.launch("app", component(count: 21))
+        #expect(site.pools == [])
+        #expect(site.need?.obstacles.map(\.kind) == [.atMaximum])
+        site.launch("app", component(), component("db", cores: 3))
+        #expect(site.pools == [])
+        #expect(site.need?.refused?.component == "db")
+        #expect(site.need?.obstacles.map(\.cause?.kind) == [.notEnoughCpu])
+    }
+
+    @Test mutating func zonesLabelsAndPoliciesChooseTheMachine() {
+        site.pool("fast", cores: 4) { $0.template.labels = ["disk": "ssd"] }
+        site.launch("app", component { $0.labels = ["disk": "ssd"] })
+        #expect(site.pools == ["fast"])
+        site.launch("app", component { $0.zone = "b" })
+        #expect(site.need?.machines.map(\.zone) == ["b"])
+        site.launch(
+            "app", component(count: 2), policy: Policy(name: "apart", components: ["web"], place: PlaceRule(.apart)))
+        #expect(site.pools == ["small", "small"])
+    }
+
+    @Test mutating func aFullZoneAndTheBrakeAreNamed() {
+        site.launch("app", component { $0.zone = "b" })
+        site.clouds.statuses["small"] = PoolStatus()
+        site.clouds.statuses["small"]?.fullZones = ["b"]
+        #expect(site.need?.obstacles == [PoolReason(.zonesFull, pool: "small", names: ["b"])])
+        site.clouds.statuses["small"]?.brakedAt = 1
+        #expect(site.need?.obstacles.map(\.kind) == [.braked])
+    }
+
+    @Test mutating func theReportedMemoryDecidesOnceANodeHasJoined() throws {
+        site.launch("app", component { $0.resources.memoryBytes = 1_900 << 20 })
+        #expect(site.pools == ["small"])
+        let capacity = Resources(millicores: 2_000, memoryBytes: 1_850 << 20)
+        let node = NodeRecord(name: "gone", address: "", agentAddress: "", capacity: capacity, version: "")
+        var status = PoolStatus()
+        status.node = NodeShape(of: node, madeFrom: try #require(site.clouds.pools["small"]?.template))
+        site.clouds.statuses["small"] = status
+        #expect(site.pools == [])
+        #expect(site.need?.obstacles.first?.cause?.kind == .notEnoughMemory)
+    }
+
+    @Test mutating func aQuotaHoldsForAllWaitingLaunchesTogether() {
+        site.put(Keys.rules(of: Ownership.standard), OrganisationRules(quota: Quota(instances: 3)))
+        site.launch("app", component(count: 4))
+        #expect(site.need == nil)
+        site.launch("app", component(count: 2))
+        site.launch("other", component(count: 2))
+        #expect(site.forecast.assemblies.count == 1)
+    }
+
+    @Test mutating func anInstanceThatWaitsForItsVolumeBringsNoMachine() throws {
+        var db = component("db")
+        db.volumes = [VolumeSpecification(name: "data")]
+        site.launch("app", db)
+        #expect(site.pools == ["small"])
+        site.put(
+            Keys.volume("lost", try #require(VolumeRecord.ID("app.db.0:data"))), VolumeRecord(since: Site.now, token: 1)
+        )
+        #expect(site.need == nil)
+    }
+
+    @Test mutating func aReservationGetsTheSmallestPoolThatFitsAndNeverAVoter() {
+        site.pool("voters", cores: 3) { $0.template.mayVote = true }
+        site.pool("medium", cores: 4)
+        site.pool("large", cores: 8)
+        site.node("n", cores: 64)
+        site.launch("app", component(count: 2) { $0.machine = "m" }, component("db", cores: 2) { $0.machine = "m" })
+        #expect(site.pools == ["medium", "small"])
+        #expect(site.need?.machines.map(\.reservation?.description) == ["app.m.0", "app.m.1"])
+    }
+
+    @Test mutating func aPlanNeedsNothingInTheStore() {
+        let file = AssemblySpecification(name: "app", components: [component(count: 3)])
+        #expect(
+            MachineForecast(site.view, site.clouds, at: Site.now, launching: file).assemblies["app"]?.machines.count
+                == 2)
+    }
+}
