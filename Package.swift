@@ -353,13 +353,21 @@ addWing(
         .target(
             name: "PoolPlanning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Planning", "SeededRandom"]),
         .target(name: "CommandProvisioner", dependencies: ["ChildProcess", "CloudModel", "LaunchModel"]),
+        .testTarget(
+            name: "CommandProvisionerTests",
+            dependencies: ["ChildProcess", "CloudModel", "CommandProvisioner", "LaunchModel"]),
+        .target(name: "Libvirt", dependencies: ["CArchive", "ChildProcess", "CloudModel", "LaunchModel"]),
+        .testTarget(
+            name: "LibvirtTests",
+            dependencies: ["ChildProcess", "CloudModel", "LaunchModel", "Libvirt", "SeededRandom"]),
         .target(
             name: "CloudCalls",
             dependencies: ["CloudModel", "Digests", "HostPort", "Retry", "TLS", "TextFile", "WebClient"] + nio),
         .target(name: "EC2", dependencies: ["COpenSSL", "CloudCalls", "CloudModel", "Digests", "LaunchModel"]),
         .target(name: "OpenStack", dependencies: ["CloudCalls", "CloudModel", "LaunchModel", "TextFile", yams]),
         .target(
-            name: "Provisioners", dependencies: ["CloudModel", "EC2", "OpenStack", "CommandProvisioner", "NearestName"]),
+            name: "Provisioners",
+            dependencies: ["CloudModel", "EC2", "OpenStack", "CommandProvisioner", "Libvirt", "NearestName"]),
         .target(
             name: "CloudOperations",
             dependencies: [

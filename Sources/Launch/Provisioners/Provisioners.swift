@@ -1,6 +1,7 @@
 import CloudModel
 import CommandProvisioner
 import EC2
+import Libvirt
 import NearestName
 import OpenStack
 
@@ -9,7 +10,10 @@ import OpenStack
 /// Programs reach the drivers only through this module. A new driver needs a line in `drivers`.
 package enum Provisioners {
     private static var drivers: [Cloud.Kind: any ProvisionerKind.Type] {
-        [.command: CommandCloud.self, .local: LocalCloud.self, .ec2: EC2.self, .openstack: OpenStack.self]
+        [
+            .command: CommandCloud.self, .local: LocalCloud.self, .ec2: EC2.self, .openstack: OpenStack.self,
+            .libvirt: Libvirt.self,
+        ]
     }
 
     /// Returns the driver's type, which also lists its settings.

@@ -17,9 +17,15 @@ package struct ChildProcess: Sendable {
 
     package struct Outcome: Sendable {
         package var ending: Ending
-        package var output: [UInt8] = []
+        package var output: [UInt8]
         /// The last bytes of standard error.
-        package var errors: [UInt8] = []
+        package var errors: [UInt8]
+
+        package init(ending: Ending, output: [UInt8] = [], errors: [UInt8] = []) {
+            self.ending = ending
+            self.output = output
+            self.errors = errors
+        }
     }
 
     private static let keptErrorBytes = 16 << 10
