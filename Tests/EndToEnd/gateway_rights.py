@@ -51,6 +51,13 @@ REFUSED = {
             /v2/nodes/{{node}}/drain {ORGANISATION} {ORGANISATION}/members/{{email}} /v2/people/{{email}} /v2/queues/{{name}}/{{queue}}
             /v2/secrets/{{name}}/{{secret}} /v2/ssh-keys/{{id}}""",
     ),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        GET="/v2/cloud-kinds /v2/clouds /v2/machines /v2/machines/{machine} /v2/pools /v2/pools/{pool}",
+        POST="""/v2/clouds/{cloud}/check /v2/machines/{machine}/adopt /v2/machines/{machine}/delete /v2/pools/{pool}/plan
+            /v2/pools/{pool}/set""",
+        PUT="/v2/clouds/{cloud}", DELETE="/v2/clouds/{cloud} /v2/pools/{pool}",
+    ),
 }  # fmt: skip
 
 #: Without an organisation in the body, these would act in the caller's own.

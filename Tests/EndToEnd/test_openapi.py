@@ -16,9 +16,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from cloud_scene import delete, fake_cloud, put_machine, without_engines
 from gateway_rights import REFUSED, Probes
 from harness import Processes, Server, clean_environment
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, Site, running_site, wait_for
 from platform_harness import Events, Platform
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
@@ -118,6 +119,21 @@ class Tour:
         return answer
 
 
+def tour_clouds(tour: Tour, site: Site) -> None:
+    cloud, pool, machine = "/v2/clouds/{cloud}", "/v2/pools/{pool}", "/v2/machines/{machine}"
+    with without_engines(site):
+        tour.call(f"PUT {cloud}", {"kind": "command", "settings": fake_cloud(site).settings})
+        for line in (f"POST {cloud}/check", f"POST {pool}/plan", f"POST {pool}/set"):
+            tour.call(line)
+        put_machine(site, "workers-k3x9q2", state="unclaimed", reservation="shop.server.0")
+        for path in ("/v2/clouds", "/v2/pools", pool, "/v2/machines", machine):
+            tour.call(f"GET {path}")
+        for line in (f"POST {machine}/adopt", f"POST {machine}/delete", f"DELETE {pool}"):
+            tour.call(line)
+        delete(site, "/megam/cloud/machines/")
+        tour.call(f"DELETE {cloud}")
+
+
 @pytest.fixture(scope="module")
 def tour(platform: Platform) -> Tour:
     tour, text = Tour(platform), with_real_names(platform, SHOP)
@@ -129,6 +145,8 @@ def tour(platform: Platform) -> Tour:
     call("PUT /v2/uploads/{id}")
     call("PUT /v2/secrets/{name}/{secret}")
     call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})
+
+    tour_clouds(tour, platform.site)
 
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
     wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")
@@ -207,8 +225,14 @@ def test_a_generated_client_has_every_operation_and_reads_every_answer(platform:
         assert done.returncode == 0, done.stdout + done.stderr
 
 
-def aim(document: dict) -> None:
+def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     """Makes random requests reach things that exist, and end soon."""
+    # A random kind or setting could name a real cloud, a socket or a program of this host.
+    definition = document["components"]["schemas"]["CloudDefinition"]
+    definition["properties"] |= {"kind": {"const": "command"}, "settings": {"const": cloud_settings}}
+    definition["required"] = ["kind", "settings"]
+    del definition["examples"]
+    document["components"]["schemas"]["PoolChange"]["properties"]["minimum"] = {"const": 0}
     for line, operation in operations(document).items():
         method, path = line.split()
         if stream_of(operation) or line == "DELETE /v2/session":
@@ -233,7 +257,7 @@ def test_generated_requests_cause_no_server_error(platform: Platform, options: s
     client, document = platform.client(), strict_document(platform)
     assert client.post("/v2/assemblies", json={"text": with_real_names(platform, SHOP)}).status_code in (201, 409)
     client.post("/v2/people", json={"email": "ada@example.org"})
-    aim(document)
+    aim(document, fake_cloud(platform.site).settings)
     (platform.directory / "openapi.json").write_text(json.dumps(document))
     argv = [
         sys.executable, "-m", "schemathesis.cli", "run", "openapi.json", "--url", platform.url, "--checks", CHECKS,

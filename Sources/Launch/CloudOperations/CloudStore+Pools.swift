@@ -21,6 +21,7 @@ extension CloudStore {
 
     package func setPool(_ name: String, _ change: PoolChange, isDryRun: Bool = false) async throws -> ChangedPool {
         try requireName(name, of: "pool")
+        try await store.requireEngine(with: .pools, for: "a pool")
         let key = CloudKeys.pool(name)
         while true {
             let (inventory, keys) = try await store.inventoryAndKeys(CloudRecords.ranges + Inventory.engineRanges)

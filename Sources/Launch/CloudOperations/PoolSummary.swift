@@ -39,9 +39,25 @@ package struct PoolSummary: Codable, Sendable {
 package struct PoolDetail: Codable, Sendable {
     package var summary: PoolSummary
     package var machines: [MachineSummary]
+    /// The fate of each machine if the pool is removed.
+    package var effects: [String]
 
     package init(_ name: String, in inventory: Inventory) throws {
         summary = PoolSummary(try inventory.cloud.requirePool(name), in: inventory.cloud)
         machines = MachineSummary.all(in: inventory).filter { $0.machine.pool == name }
+        effects = machines.map(\.fateWithoutPool)
+    }
+}
+
+extension MachineSummary {
+    fileprivate var fateWithoutPool: String {
+        let name = machine.name
+        if !volumes.isEmpty { return "\(name) stays, because it has the volumes \(some(volumes))" }
+        if machine.purpose.kind == .founder || machine.state == .unclaimed {
+            return "\(name) stays until megam machines rm deletes it"
+        }
+        let load = instances.isEmpty ? "" : "; \(some(instances.map(\.description))) must move"
+        let unless = machine.template.mayVote ? ", unless the store needs its vote" : ""
+        return "\(name) will be drained and deleted\(unless)\(load)"
     }
 }

@@ -81,6 +81,18 @@ static const page_file files[] = {
     {"look.css", (const unsigned char[]){
 #embed "../Page/Files/look.css"
     , 0}},
+    {"machines/clouds.js", (const unsigned char[]){
+#embed "../Page/Files/machines/clouds.js"
+    , 0}},
+    {"machines/frame.js", (const unsigned char[]){
+#embed "../Page/Files/machines/frame.js"
+    , 0}},
+    {"machines/machines.js", (const unsigned char[]){
+#embed "../Page/Files/machines/machines.js"
+    , 0}},
+    {"machines/pools.js", (const unsigned char[]){
+#embed "../Page/Files/machines/pools.js"
+    , 0}},
     {"parts/dialog.js", (const unsigned char[]){
 #embed "../Page/Files/parts/dialog.js"
     , 0}},

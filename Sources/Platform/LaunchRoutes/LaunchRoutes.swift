@@ -48,7 +48,8 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
-            nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
+            nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes, cloudRoutes,
+            poolRoutes, machineRoutes,
         ].flatMap(\.self)
     }
 }

@@ -120,6 +120,11 @@ public struct ClusterSnapshot: Sendable {
     /// Returns nil for a key that the inventory does not keep.
     private func assemblies(concernedByNewer key: String) -> [String]? {
         if OrganisationRules.organisation(ofKey: key) != nil { return Array(entries.keys) }
+        // The reasons of an assembly that lacks a place depend on the pools.
+        if CloudRecords.keeps(key) {
+            return records.states.filter { $0.value.value.state != .running || $0.value.value.hindrances != nil }.map(
+                \.key)
+        }
         return (Ownership.assembly(ofKey: key) ?? FormerAssignment.ID(key: key)?.instance.assembly).map { [$0] }
     }
 

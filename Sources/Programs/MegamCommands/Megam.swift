@@ -21,7 +21,7 @@ struct Megam: ParsableCommand {
         subcommands: [
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, SearchCommand.self, NodesCommand.self,
-            VolumesCommand.self, SecretsCommand.self,
+            VolumesCommand.self, SecretsCommand.self, CloudsCommand.self, PoolsCommand.self, MachinesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
             TopCommand.self, PolicyCommand.self, QueuesCommand.self,
@@ -80,8 +80,13 @@ struct GlobalOptions: ParsableArguments {
 
     @Option(
         name: [.customShort("o"), .customLong("output")],
-        help: "table for people; json and yaml are documents for programs.")
-    var output: OutputFormat = .table
+        help: ArgumentHelp("table for people; json and yaml are documents for programs.", valueName: "output"))
+    private var format: OutputFormat = .table
+
+    @Flag(help: "The same as -o json.")
+    private var json = false
+
+    var output: OutputFormat { json ? .json : format }
 
     @Option(help: "How long to wait for the store or the gateway (default: 10s).", transform: duration)
     var timeout: Duration = .seconds(10)

@@ -21,6 +21,7 @@ struct Session: Sendable {
     let format: OutputFormat
     let timeout: Duration
     let destination: Destination
+    let environment: [String: String]
     let losses = Losses()
     let cluster: any Cluster
     /// Whether the store was named by a loopback address.
@@ -48,6 +49,7 @@ struct Session: Sendable {
             isStoreLocal = store.endpoints.contains(where: \.isLoopback)
         }
         self.console = console
+        self.environment = environment
         format = options.output
         timeout = options.timeout
     }

@@ -2,22 +2,22 @@
 //
 //   base/      drawing, calls, streams, the session
 //   parts/     pieces that several views use
-//   views/, assembly/, accounts/   the views, which routes.js lists
+//   views/, assembly/, accounts/, machines/   the views, which routes.js lists
 
 import { drawLogin, drawPasswordOffer, useLink } from "./accounts/login.js";
 import { address } from "./base/address.js";
 import { h, mount, redraw } from "./base/draw.js";
 import { followCluster, live } from "./base/live.js";
-import { session } from "./base/session.js";
+import { isAdmin, session } from "./base/session.js";
 import { closeDialog, drawDialog, drawNotice } from "./parts/dialog.js";
 import { button } from "./parts/forms.js";
 import { loaded, tabs } from "./parts/layout.js";
 import { drawOutages } from "./parts/outages.js";
 import { closeView, openView } from "./routes.js";
 
-const menu = [
-  ["#/", "Assemblies"], ["#/nodes", "Nodes"], ["#/logs", "Logs"], ["#/data", "Data"], ["#/catalogue", "Catalogue"],
-  ["#/history", "History"], ["#/people", "People"],
+const menu = () => [
+  ["#/", "Assemblies"], ["#/nodes", "Nodes"], ...isAdmin() ? [["#/machines", "Machines"]] : [], ["#/logs", "Logs"], ["#/data", "Data"],
+  ["#/catalogue", "Catalogue"], ["#/history", "History"], ["#/people", "People"],
 ];
 
 /** @type {ReturnType<typeof openView> | undefined} */
@@ -69,7 +69,7 @@ function drawPage() {
       button("Skip to the content", () => document.querySelector("main")?.focus(), { class: "skip" }),
       h("div.bar", {},
         h("a.brand", { href: "#/" }, h("img", { src: "icon.svg", alt: "" }), "megam"),
-        view && [tabs("Main", menu, view.menu), h("a.quiet.small.reader", { href: "#/account", title: "Your account" }, reader)]),
+        view && [tabs("Main", menu(), view.menu), h("a.quiet.small.reader", { href: "#/account", title: "Your account" }, reader)]),
       person && drawPasswordOffer(person)),
     drawOutages(),
     h("main", { key: view?.key ?? String(person), class: isStale && "stale", tabindex: -1, created: enter },

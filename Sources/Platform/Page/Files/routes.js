@@ -4,6 +4,9 @@ import { organisationView } from "./accounts/organisations.js";
 import { peopleView, personView } from "./accounts/people.js";
 import { assemblyFrame } from "./assembly/assembly.js";
 import { address } from "./base/address.js";
+import { cloudsView } from "./machines/clouds.js";
+import { machineView, machinesView } from "./machines/machines.js";
+import { poolView, poolsView } from "./machines/pools.js";
 import { empty, head, link } from "./parts/layout.js";
 import { catalogueView } from "./views/catalogue.js";
 import { dataView } from "./views/data.js";
@@ -23,6 +26,11 @@ const routes = [
   ["launch", "#/", launchView],
   ["nodes", "#/nodes", nodesView],
   ["nodes/*", "#/nodes", nodeView],
+  ["machines", "#/machines", machinesView],
+  ["machines/*", "#/machines", machineView],
+  ["pools", "#/machines", poolsView],
+  ["pools/*", "#/machines", poolView],
+  ["clouds", "#/machines", cloudsView],
   ["logs", "#/logs", searchView],
   ["data", "#/data", dataView],
   ["catalogue", "#/catalogue", catalogueView],

@@ -26,6 +26,15 @@ extension Console {
         }
         return line
     }
+
+    /// Names what will be lost, and throws unless the person types `yes` or has given `--yes`.
+    func confirm(_ consequences: [String], isGiven: Bool) throws {
+        if isGiven { return }
+        for line in consequences { writeError(printable(line) + "\n") }
+        guard (try? ask("Type yes to go on", isSecret: false)) == "yes" else {
+            throw CommandFailure(.failed, "nothing was changed; type yes, or give --yes")
+        }
+    }
 }
 
 private func setEcho(_ isOn: Bool) {

@@ -1,0 +1,187 @@
+"""megam clouds, pools and machines in an open cluster, directly and through a gateway. The tests write the engine's records."""
+
+import json
+import shlex
+from collections.abc import Iterator
+
+import pytest
+from cloud_scene import TIME, delete, fake_cloud, put, put_machine
+from etcd3.etcdrpc import rpc_pb2
+from fake_cloud import FakeCloud
+from harness import Processes, Server
+from launch_harness import Programs, Site, running_site
+from platform_harness import Platform
+from test_remote_commands import Laptop
+
+pytestmark = pytest.mark.gulpd_only("clouds do not depend on the kind of store")
+
+
+@pytest.fixture(scope="module")
+def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
+    with running_site(server, programs, module_processes, agents=0, engines=1) as site, Platform(site) as made:
+        site.engines[0].stop(60)
+        yield made
+
+
+@pytest.fixture
+def site(platform: Platform) -> Iterator[Site]:
+    yield platform.site
+    for prefix in ("cloud/", "volumes/", "engine/"):
+        delete(platform.site, f"/megam/{prefix}")
+
+
+@pytest.fixture
+def cloud(site: Site) -> FakeCloud:
+    cloud = fake_cloud(site)
+    cloud.file.write_text("{}")
+    return cloud
+
+
+@pytest.fixture
+def direct(site: Site, processes: Processes) -> Laptop:
+    return Laptop(processes.directory, MEGAM_ENDPOINTS=site.store.endpoints)
+
+
+@pytest.fixture
+def remote(platform: Platform, processes: Processes) -> Laptop:
+    return Laptop(processes.directory, MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
+
+
+@pytest.fixture(params=["direct", "remote"])
+def megam(request: pytest.FixtureRequest) -> Laptop:
+    return request.getfixturevalue(request.param)
+
+
+@pytest.fixture
+def workers(platform: Platform, cloud: FakeCloud) -> None:
+    platform.admin.ok("PUT", "/v2/clouds/lab", json={"kind": "command", "settings": cloud.settings})
+    platform.admin.ok("POST", "/v2/pools/workers/set", json={"size": "small", "maximum": 3})
+
+
+def add(cloud: FakeCloud, name: str = "lab") -> str:
+    return f"clouds add {name} {shlex.join(cloud.arguments)}"
+
+
+def test_a_cloud_and_a_pool_come_change_and_go(megam: Laptop, cloud: FakeCloud, site: Site) -> None:
+    assert megam(add(cloud)).out == "added lab\naccount: fake\nzones: a, b\ndefault size: medium\n"
+    made = megam("pools set workers --size small --minimum 1 --maximum 10 --zones a,b --labels disk=ssd --disk 20GiB --idle-timeout 90s")
+    assert made.out == "made workers: 1 to 10 machines of small (1 CPU, 1GiB) in lab\n" and "no megamd leads" in made.err
+    (before,) = (row["pool"] for row in megam("pools --json").json)
+    assert (before["template"]["image"], before["template"]["diskBytes"], before["idleSeconds"]) == ("debian-12", 20 << 30, 90)
+
+    # A change of the bounds needs no cloud.
+    with cloud.edit() as state:
+        state["calls"] = []
+    assert megam("pools set workers --maximum 4 --json").json["pool"] == before | {"maximum": 4, "generation": 2}
+    with cloud.edit() as state:
+        assert state["calls"] == []
+
+    put_machine(site, "workers-a")
+    assert "would replace workers-a" in megam("pools set workers --size large --dry-run").out
+    assert "small" in megam("pools show workers").out
+    assert "will replace workers-a" in megam("pools set workers --image other").out
+
+    assert "is used by the pools workers" in megam("clouds rm lab", 1).err
+    assert "workers-a will be drained and deleted" in megam("pools rm workers", 1, typed="no\n").err
+    megam("pools rm workers", typed="yes\n")
+    assert "still has the machines workers-a" in megam("clouds rm lab", 1).err
+    delete(site, "/megam/cloud/machines/")
+    megam("clouds rm lab")
+    with cloud.edit() as state:
+        assert state["calls"][-1] == "clean-up"
+    assert list(site.keys("/megam/cloud/")) == ["/megam/cloud/owner"]
+
+
+def test_a_mistake_gets_one_message_and_stores_nothing(remote: Laptop, workers: None, site: Site, platform: Platform) -> None:
+    before = site.keys("/megam/cloud/")
+    for flags, code, words in [
+        ("workers --size tiny", 2, "lab: the cloud has no size tiny"),
+        ("workers --image ubuntu", 2, "has no image ubuntu"),
+        ("workers --zones a,bb", 2, 'lab has no zone "bb"; did you mean b?'),
+        ("workers --cloud lap", 1, "did you mean lab?"),
+        ("worker --minimum 1", 2, "did you mean workers?"),
+        ("workers --minimum 4", 2, "minimum: 4 is more than the maximum of 3"),
+        ("workers --services gateway", 2, "add --voters"),
+    ]:
+        answer = remote(f"pools set {flags}", code)
+        assert words in answer.err and answer.err.count("\n") == 1, answer.err
+    refusal = platform.admin.post("/v2/pools/workers/set", json={"size": "tiny"}).json()["cause"]
+    assert refusal == {"code": "cloud-failed", "subject": "cloud", "name": "lab", "cloudError": "unknown-size"}
+    for field, values in {
+        "maximum": [-1, 1001, 2**63 - 1], "disk": ["1MiB", "big"], "size": ["", "a\nb"], "zones": [["a", "a"]],
+        "labels": [{"zone": "a"}, {"megam.pool": "x"}, {"a": "b,c"}, {"a": ""}], "idleTimeout": ["0", "31d", "soon"],
+    }.items():  # fmt: skip
+        for value in values:
+            answer = platform.admin.post("/v2/pools/workers/set", json={field: value})
+            assert (answer.status_code, answer.json()["cause"]["name"]) == (422, field.replace("Timeout", "-timeout")), value
+    assert site.keys("/megam/cloud/") == before
+
+
+def test_an_open_cluster_tries_credentials_and_stores_none(direct: Laptop, cloud: FakeCloud, site: Site) -> None:
+    with cloud.edit() as state:
+        state["token"] = "right-token"
+    line = f"{add(cloud)} --set secrets=FAKE_TOKEN"
+    assert "shell's history" in direct(f"{line} --set FAKE_TOKEN=right-token", 2).err
+    direct.environment["FAKE_TOKEN"] = "wrong-token"
+    assert "does not accept the credentials" in direct(line, 1).err
+    assert site.keys("/megam/cloud/") == {}
+    direct.environment["FAKE_TOKEN"] = "right-token"
+    if not site.is_secure:
+        assert "an open cluster stores no credentials" in direct(line).err
+        assert "right-token" not in str(site.keys("/megam/"))
+        direct("clouds check lab")
+
+
+def test_a_cloud_with_machines_stays_in_its_place(direct: Laptop, workers: None, cloud: FakeCloud, site: Site) -> None:
+    put_machine(site, "workers-a", id="fake-1")
+    owner = site.keys("/megam/cloud/")["/megam/cloud/owner"].value["id"]
+    with cloud.edit() as state:
+        state["machines"] = [{"id": "fake-1", "name": "workers-a", "owner": owner, "state": "running"}]
+    elsewhere = FakeCloud(cloud.file.with_name("elsewhere.json"))
+    assert "none of them is found after this change of file" in direct(add(elsewhere), 1).err
+    assert "this has changed burst" in direct(f"{add(cloud)} --set burst=2").err
+
+    # A machine without a record must not be forgotten with its cloud.
+    for prefix in ("pools/", "machines/"):
+        delete(site, f"/megam/cloud/{prefix}")
+    assert "still runs workers-a" in direct("clouds rm lab", 1).err
+    direct("clouds rm lab --force")
+    assert len(cloud.machines()) == 1
+
+
+def test_machines_say_why_and_lose_volumes_only_by_a_persons_word(megam: Laptop, workers: None, site: Site) -> None:
+    failure = {"machine": "workers-b", "kind": "never-joined", "time": TIME, "console": ["no route \x1b[2Jto host"]}
+    put_machine(site, "workers-a", address="10.0.0.7", purpose={"kind": "demand", "subject": "shop.db.0"})
+    put_machine(site, "workers-b", state="deleting", failure=failure)
+    put_machine(site, "workers-c", state="unclaimed", purpose={"kind": "found"})
+    put(site, "/megam/volumes/workers-a/shop.db.0:data", {"since": TIME, "token": 1})
+    listed = megam("machines").out
+    assert all(words in listed for words in ("10.0.0.7", "shop.db.0", "| no route  [2Jto host", "megam machines adopt workers-c")), listed
+    assert "did you mean workers-" in megam("machines show worker-a", 1).err
+
+    assert "has the volumes shop.db.0:data" in megam("machines rm workers-a --yes", 1).err
+    assert "will be lost: shop.db.0:data" in megam("machines rm workers-a --volumes", 1).err
+    assert "only an unclaimed machine" in megam("machines adopt workers-a", 1).err
+    assert site.keys("/megam/cloud/orders/") == {}
+    megam("machines rm workers-a --volumes", typed="yes\n")
+    megam("machines adopt workers-c")
+    orders = [(order.value["kind"], order.value["lostVolumes"]) for order in site.keys("/megam/cloud/orders/").values()]
+    assert orders == [("delete", ["shop.db.0:data"]), ("adopt", [])]
+
+
+def test_an_engine_without_pools_refuses_them(direct: Laptop, workers: None, site: Site) -> None:
+    site.store.members[0].kv.Put(rpc_pb2.PutRequest(key=b"/megam/engine/leader/1", value=b"old"), timeout=60)
+    put(site, "/megam/engine/status", {"leader": "old", "since": TIME, "features": ["revisions"]})
+    assert "a pool needs a newer megamd than old" in direct("pools set workers --maximum 2", 1).err
+
+
+def test_a_laptop_keeps_a_cloud_for_itself(direct: Laptop, cloud: FakeCloud, site: Site) -> None:
+    with cloud.edit() as state:
+        state["token"] = "right-token"
+    given = {"kind": "command", "settings": cloud.settings, "credentials": {"FAKE_TOKEN": "right-token"}}
+    assert "right-token" not in direct("clouds add lab --here --from -", 2, typed=json.dumps(given)[:-1]).text
+    assert "on this machine" in direct("clouds add lab --here --from -", typed=json.dumps(given)).out
+    assert "right-token" not in direct("clouds list --here --json").out
+    direct("clouds check lab --here")
+    direct("clouds rm lab --here")
+    assert direct("clouds list --here --json").json == [] and site.keys("/megam/cloud/") == {}
