@@ -344,6 +344,23 @@ addWing(
         .target(name: "AdmissionReader", dependencies: ["Certificates", "EtcdClient", "Planning", "Trust"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "CloudModel", dependencies: ["LaunchModel"]),
+        .target(name: "ClusterPlanning", dependencies: ["CloudModel", "LaunchModel"]),
+        .target(
+            name: "ClusterBuilding",
+            dependencies: [
+                "AtomicFiles", "ChildProcess", "CloudModel", "ClusterPlanning", "Digests", "EtcdClient",
+                "GatewayClient",
+                "LaunchModel", "MachineBoot", "Provisioners", "WebClient", logging,
+            ] + nio),
+        .target(
+            name: "ClusterOperations",
+            dependencies: [
+                "CloudModel", "ClusterPlanning", "EtcdClient", "LaunchModel", "Operations", "Provisioners", "Refusals",
+                "Sealing", "Trust",
+            ]),
+        .testTarget(
+            name: "ClusterPlanningTests",
+            dependencies: ["CloudModel", "ClusterPlanning", "LaunchModel", "SeededRandom"]),
         .target(
             name: "MachineBoot",
             dependencies: [
@@ -372,7 +389,7 @@ addWing(
             name: "CloudOperations",
             dependencies: [
                 "AssemblyFile", "CloudModel", "EtcdClient", "LaunchModel", "Operations", "Provisioners", "Refusals",
-                "Trust",
+                "ClusterPlanning", "Trust",
             ]),
         .testTarget(
             name: "MachineBootTests",
@@ -527,6 +544,7 @@ addWing(
             dependencies: [
                 "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
                 "EventStream", "Feedback", "LaunchModel", "LaunchRequests", "LiveView", "MessageQueues", "Operations",
+                "ClusterOperations", "ClusterPlanning",
                 "CloudModel", "CloudOperations", "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
             ]),
 
@@ -622,7 +640,7 @@ addWing(
             name: "megamd",
             dependencies: [
                 "Engine", "LocalCredentials", "MachineBoot", "MegamdFlags", "PolicyManager", "PoolManager",
-                "StandardLog", "StatusPages",
+                "ClusterBuilding", "StandardLog", "StatusPages",
                 "Securing", "COpenSSLStart", argumentParser,
             ],
             linkerSettings: staticSwift),
@@ -648,7 +666,8 @@ addWing(
                 "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
-                "GRPC", "CloudModel", "CloudOperations",
+                "GRPC", "CloudModel", "CloudOperations", "ClusterBuilding", "ClusterOperations", "ClusterPlanning",
+                "Provisioners",
                 "GatewayClient", "LaunchModel", "MessageQueues", "Operations", "Policy", "REST", "Release", "Retry",
                 "LocalCredentials", "StoreFlags", "StoredSecrets", "TextFile", "TimeText", argumentParser, yams,
             ] + nio),

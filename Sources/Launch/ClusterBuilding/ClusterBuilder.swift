@@ -1,5 +1,6 @@
 import CloudModel
 import ClusterPlanning
+import MachineBoot
 import Provisioners
 
 /// Takes one cluster from its record to the end of its creation or destruction.
@@ -7,6 +8,8 @@ package struct ClusterBuilder: Sendable {
     private let cloud: any Provisioner
     private let credentials: CloudCredentials
     private let shell: SecureShell
+    /// The place of the packages for an order that names none.
+    package var standardPackages = MachineBoot.standardFolder
     /// The login that this builder has tried.
     package private(set) var visit: Founder.Visit?
 
@@ -73,7 +76,7 @@ package struct ClusterBuilder: Sendable {
         case .rekeying: try await founder(record).switchHostKey()
         case .installing:
             let founder = try founder(record)
-            for file in try await PackageSource(record.order.packages, shell: shell).files {
+            for file in try await PackageSource(record.order.packages ?? standardPackages, shell: shell).files {
                 try await founder.upload(file)
             }
             try await founder.found(record, require(Handover(record, credentials: credentials)))
@@ -115,7 +118,7 @@ package struct ClusterBuilder: Sendable {
         }
         let capacity = try await cloud.capacity(ofSize: size)
         let template = MachineTemplate(size: size, image: try await cloud.image(named: order.image, forSize: size))
-        _ = try await PackageSource(order.packages, shell: shell)
+        _ = try await PackageSource(order.packages ?? standardPackages, shell: shell)
         let keys = ShellKeys(client: try await shell.makePair(), firstHost: try await shell.makePair())
         let zones = order.zones ?? facts.zones
         var plan = ClusterRecord.Plan(account: facts.account, template: template, capacity: capacity, zones: zones)

@@ -15,11 +15,14 @@ package struct ClusterManager: Sendable {
     private static let blockedPause = Duration.seconds(60)
 
     private let client: EtcdClient
+    private let packages: String
     private let logger: Logger
 
     /// Works for one leadership, until its task is cancelled.
-    package static func run(_ client: EtcdClient, logger: Logger) async {
-        let manager = ClusterManager(client: client, logger: logger)
+    ///
+    /// - Parameter packages: the folder from which this engine serves its own machines.
+    package static func run(_ client: EtcdClient, packages: String, logger: Logger) async {
+        let manager = ClusterManager(client: client, packages: packages, logger: logger)
         var workers: [String: (errand: String, task: Task<Void, Never>)] = [:]
         repeat {
             do {
@@ -84,6 +87,7 @@ package struct ClusterManager: Sendable {
         let credentials = try secrets.map { try CloudCredentials(json: $0.value) } ?? CloudCredentials()
         do {
             var builder = try ClusterBuilder(record, credentials: credentials, shell: shell)
+            builder.standardPackages = packages
             return try await builder.run(record, save: save) { _ in }.blocker == nil
         } catch let problem as BuildProblem {
             try Task.checkCancellation()

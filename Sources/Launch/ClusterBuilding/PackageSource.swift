@@ -21,9 +21,9 @@ struct PackageSource {
 
     let files: [File]
 
-    /// - Parameter place: a folder or a URL; nil for the folder from which an engine on this machine serves.
-    init(_ place: String?, shell: SecureShell) async throws(BuildProblem) {
-        var folder = place ?? MachineBoot.standardFolder
+    /// - Parameter place: a folder or a URL.
+    init(_ place: String, shell: SecureShell) async throws(BuildProblem) {
+        var folder = place
         if folder.contains("://") {
             try shell.write(await Self.fetchDigests(at: folder, shell.environment), as: Self.digestsFile)
             try shell.write(folder + "\n", as: Self.urlFile)
@@ -31,7 +31,7 @@ struct PackageSource {
         }
         let packages: [PackageFile]
         do { packages = try PackageFolder(folder).packages() } catch {
-            throw BuildProblem(.packages, detail: error.detail.replacing(shell.folder, with: place ?? folder))
+            throw BuildProblem(.packages, detail: error.detail.replacing(shell.folder, with: place))
         }
         guard access("\(folder)/\(Self.urlFile)", F_OK) == 0 else {
             files = packages.map { File(folder: folder, name: $0.name, sha256: $0.sha256) }
