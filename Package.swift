@@ -410,7 +410,7 @@ addWing(
         .target(
             name: "Operations",
             dependencies: [
-                "CloudModel",
+                "CloudModel", "PoolPlanning",
                 "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
                 "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry",
                 "StoredSecrets",
