@@ -18,6 +18,7 @@ from typing import Any
 
 import pytest
 import requests
+from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Processes, Server, clean_environment
 from launch_harness import Programs, Site, freeze, running_site, thaw, wait_for
 from platform_harness import Client, Gateway, Platform, program
@@ -340,6 +341,26 @@ def test_ssh_keys_are_read_as_ssh_keygen_reads_them(platform: Platform, tmp_path
         platform.admin.ok("PUT", f"/v2/organisations/{name}/members/{email}", json={"role": role})
         platform.admin.ok("PATCH", f"/v2/people/{email}", json={"disabled": disabled})
         assert platform.admin.get(download).text == ""
+
+
+def test_the_store_has_the_ssh_keys_once_there_is_a_cloud(site: Site, platform: Platform, tmp_path: Path) -> None:
+    name = organisation(platform)
+    email, client = invite(platform, organisation=name)
+    run("ssh-keygen", "-t", "ed25519", "-N", "", "-C", email, "-f", tmp_path / "key")
+    line = (tmp_path / "key.pub").read_text().strip()
+    key = client.ok("POST", "/v2/ssh-keys", json={"publicKey": line})
+
+    def wait_for_copies(*expected: dict) -> None:
+        copies = f"/megam/cloud/ssh-keys/{name}"
+        wait_for(lambda: tuple(entry.value for entry in site.keys(copies).values()) != expected, 60, f"the copies {expected}")
+
+    wait_for_copies()
+    store, cloud = site.store.members[0].kv, b"/megam/cloud/clouds/a"
+    store.Put(rpc_pb2.PutRequest(key=cloud, value=b'{"name": "a", "kind": "local", "settings": {}}'), timeout=60)
+    wait_for_copies({"lines": [line]})
+    client.ok("DELETE", f"/v2/ssh-keys/{key['id']}")
+    wait_for_copies()
+    store.DeleteRange(rpc_pb2.DeleteRangeRequest(key=cloud), timeout=60)
 
 
 def test_the_catalogue_gives_back_what_it_took(platform: Platform, tmp_path: Path) -> None:

@@ -33,7 +33,7 @@ extension Accounts {
             email: call.caller.email, type: pasted.type, bits: pasted.bits, fingerprint: pasted.fingerprint,
             publicKey: pasted.line, createdAt: .now)
         call.audit(subject: key.id, detail: key.fingerprint)
-        try await database.write { sql in
+        try await changeGrants { sql in
             let person = try sql.personID(key.email)
             let present = try sql.sshKeys(where: "person = \(person)")
             if let twin = present.first(where: { $0.fingerprint == key.fingerprint }) {
@@ -56,7 +56,7 @@ extension Accounts {
 
     private func removeSSHKey(_ call: Call) async throws -> NoContent {
         let id = call[keyInPath]
-        try await database.write { sql in
+        try await changeGrants { sql in
             guard let key = try sql.sshKeys(where: "ssh_keys.id = \(id) AND \(sql: call.caller.ownRows)").first else {
                 throw Problem.missing(.sshKey, nil, "you have no SSH key with this id; megam ssh-keys lists the ids")
             }
@@ -68,23 +68,28 @@ extension Accounts {
 
     private func authorizedKeys(_ call: Call) async throws -> Reply {
         let organisation = try call.organisation(requiring: .viewer)
-        let keys = try await database.read { sql in
+        let lines = try await database.read { sql in
             try sql.requireOrganisation(organisation)
-            // A viewer may change nothing, and so gets no shell.
-            return try sql.sshKeys(
-                where: """
-                    disabled = 0
-                    AND person IN (SELECT person FROM members WHERE organisation = \(organisation) AND role <> 'viewer')
-                    """)
+            return try sql.authorizedKeys(of: organisation)
         }
         return Reply(
             contentType: "text/plain; charset=utf-8",
             headers: ["Content-Disposition": #"attachment; filename="authorized_keys""#],
-            bytes: Array(keys.map { "\($0.publicKey) \($0.email)\n" }.sorted().joined().utf8))
+            bytes: Array(lines.map { $0 + "\n" }.joined().utf8))
     }
 }
 
 extension Transaction {
+    /// Returns the lines of an organisation's `authorized_keys`. A viewer may change nothing, and so gets no shell.
+    func authorizedKeys(of organisation: String) throws -> [String] {
+        try sshKeys(
+            where: """
+                disabled = 0
+                AND person IN (SELECT person FROM members WHERE organisation = \(organisation) AND role <> 'viewer')
+                """
+        ).map { "\($0.publicKey) \($0.email)" }.sorted()
+    }
+
     fileprivate func sshKeys(where condition: Statement) throws -> [SSHKey] {
         try run("SELECT ssh_keys.*, email FROM ssh_keys JOIN people ON people.id = person WHERE \(sql: condition)")
             .map { row in

@@ -45,6 +45,8 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     parts.routes += launches.routes
     parts.probes[.store] = { PartHealth((try? await client.get(.key(Keys.cluster))) == nil ? .away : .ok) }
 
+    parts.tasks.append { await accounts.copySSHKeys(to: client) { await launches.hasClouds } }
+
     // CAMP.
     let camp = CAMP(launches: launches, client: client)
     parts.routes += camp.routes

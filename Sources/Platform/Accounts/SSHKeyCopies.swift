@@ -1,0 +1,57 @@
+import CloudModel
+import LaunchModel
+import Logging
+import SQL
+
+import class EtcdClient.EtcdClient
+
+extension Accounts {
+    /// Keeps a copy of each organisation's SSH keys in the store, where the engine finds them for new machines. It runs
+    /// until the task is cancelled, and asks neither store nor database while the cluster has no cloud.
+    public func copySSHKeys(to store: EtcdClient, while hasClouds: () async -> Bool) async {
+        var copied: Int64?
+        var hasComplained = false
+        for second in 1... {
+            guard (try? await Task.sleep(for: .seconds(1))) != nil else { return }
+            // A restored store may have older copies, so they are compared once a minute anyway.
+            let generation = cache.withLock { $0.generation }
+            guard generation != copied || second.isMultiple(of: 60), await hasClouds() else { continue }
+            do {
+                try await copySSHKeys(to: store)
+                copied = generation
+                hasComplained = false
+            } catch  where !Task.isCancelled && !hasComplained {
+                logger.warning("cannot copy the SSH keys for new machines yet", metadata: ["error": "\(error)"])
+                hasComplained = true
+            } catch {}
+        }
+    }
+
+    private func copySSHKeys(to store: EtcdClient) async throws {
+        // The store is read first, so a gateway with an older view of the database cannot overwrite a newer copy.
+        let stored = try await store.get(.prefix(CloudKeys.sshKeys)).kvs
+        guard let wanted = try await database.read({ try $0.sshKeyCopies() }) else { return }
+        let present = Dictionary(stored.map { ($0.keyText, $0) }) { first, _ in first }
+        for key in Set(present.keys).union(wanted.keys) where present[key]?.value != wanted[key] {
+            let revision = present[key]?.modRevision ?? 0
+            let result = try await store.commit(
+                .if(.modRevision(.key(key), .equal, revision)).then(wanted[key].map { .put(key, $0) } ?? .delete(.key(key))))
+            guard result.succeeded else { return try await copySSHKeys(to: store) }
+        }
+    }
+}
+
+extension Transaction {
+    /// Returns the records by their keys; nil for an unused database, such as a further gateway's own, which must not
+    /// empty the copies.
+    fileprivate func sshKeyCopies() throws -> [String: [UInt8]]? {
+        guard try finds("SELECT 1 FROM people WHERE last_login_at IS NOT NULL LIMIT 1") else { return nil }
+        var copies: [String: [UInt8]] = [:]
+        for row in try run("SELECT DISTINCT organisation FROM members JOIN ssh_keys USING (person)") {
+            let name = try row.text("organisation")
+            let lines = try authorizedKeys(of: name)
+            if !lines.isEmpty { copies[CloudKeys.sshKeys(name)] = AuthorizedKeys(lines: lines).json }
+        }
+        return copies
+    }
+}
