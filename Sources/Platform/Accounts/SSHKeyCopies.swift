@@ -35,7 +35,8 @@ extension Accounts {
         for key in Set(present.keys).union(wanted.keys) where present[key]?.value != wanted[key] {
             let revision = present[key]?.modRevision ?? 0
             let result = try await store.commit(
-                .if(.modRevision(.key(key), .equal, revision)).then(wanted[key].map { .put(key, $0) } ?? .delete(.key(key))))
+                .if(.modRevision(.key(key), .equal, revision)).then(
+                    wanted[key].map { .put(key, $0) } ?? .delete(.key(key))))
             guard result.succeeded else { return try await copySSHKeys(to: store) }
         }
     }

@@ -93,6 +93,28 @@ import Testing
         #expect(result.lines == ["404 404 404 404 404 404 200 405 "])
     }
 
+    @Test func oneAddressGetsEightConnectionsAndMayBreakThemOff() async throws {
+        let (file, address) = try await (scene.add("gulpd"), serve())
+        let client = """
+            import socket
+            def connect():
+                return socket.create_connection(("127.0.0.1", \(address.port)))
+            def ask(connection):
+                try:
+                    connection.sendall(b"GET /\(file) HTTP/1.1\\r\\n\\r\\n")
+                    return connection.recv(1)
+                except OSError:
+                    return b""
+            idle = [connect() for _ in range(8)]
+            print(ask(connect()))
+            del idle
+            for _ in range(50):
+                while not ask(connect()): pass
+            print("served")
+            """
+        #expect(try await scene.run("timeout 120 python3 -c " + client.quotedForShell).lines == ["b''", "served"])
+    }
+
     @Test func theNewestBuildOfThisReleaseIsChosen() throws {
         let folder = PackageFolder(scene.packages)
         try scene.add("gulpd", "0.2.0")
@@ -112,7 +134,9 @@ import Testing
 
     @Test func usersTextStaysText() async throws {
         var random = SplitMix64(seed: 30)
-        let pieces = ["'", "\"", "\\", "$(echo x)", "`", "\n", "\r", ": ", " #", "{{", "é", "\u{301}", "\u{2028}", "😀", "a"]
+        let pieces = [
+            "'", "\"", "\\", "$(echo x)", "`", "\n", "\r", ": ", " #", "{{", "é", "\u{301}", "\u{2028}", "😀", "a",
+        ]
         let texts = (0..<200).map { _ in (0..<6).compactMap { _ in pieces.randomElement(using: &random) }.joined() }
         for text in texts {
             let read = try CloudConfig.read(UserData(hostName: text, script: text, sshKeys: [text]).text)
