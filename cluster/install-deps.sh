@@ -5,7 +5,7 @@
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
-#   cluster/install-deps.sh long       as `test`, and Django, Celery and gunicorn for `make test-long`
+#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, libvirt and QEMU for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: lintian, systemd-nspawn, and a bare Debian in .build-packages
@@ -32,6 +32,9 @@ test_packages+=(ansible-core)
 # The keys of Debian 13's archive, which has a newer etcd.
 test_packages+=(debian-archive-keyring)
 long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn)
+# libvirtd without its service, an emulator, and the tools that make a disk image.
+long_test_packages+=(libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils)
+long_test_packages+=(syslinux syslinux-common mtools fdisk e2fsprogs)
 deb_packages=(dpkg-dev)
 packaging_test_packages=(lintian debootstrap systemd systemd-container)
 # The libraries of cloud-init, which itself is only unpacked.
@@ -197,5 +200,6 @@ fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then
     install_debian
+    as_root cluster/megam-local/megam-local image .build-packages/local .build-packages/bookworm >/dev/null
     unpack_debian_packages
 fi

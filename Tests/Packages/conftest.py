@@ -142,17 +142,16 @@ def host(network: Network, layers: list[Path]) -> Host:
 
 
 @pytest.fixture(scope="session")
-def local_image() -> Path:
-    """The image of the provisioner `local`. cluster/install-deps.sh has built it, unless its recipe has changed since."""
-    subprocess.run([PROGRAM, "image", PREPARED / "local", DEBIAN], check=True)
-    return PREPARED / "local"
+def local_image() -> list[Path]:
+    """The layers of the image of the provisioner `local`. cluster/install-deps.sh has built it, unless its recipe has changed since."""
+    return [Path(line) for line in subprocess.check_output([PROGRAM, "image", PREPARED / "local", DEBIAN], text=True).splitlines()]
 
 
 @pytest.fixture
-def local_cloud(local_image: Path, tmp_path: Path) -> Iterator[LocalCloud]:
+def local_cloud(local_image: list[Path], tmp_path: Path) -> Iterator[LocalCloud]:
     """The test runs in a network namespace of its own. Ask for fixtures that need the machine's network before this one."""
     with own_network():
-        cloud = LocalCloud(tmp_path / "cloud", local_image)
+        cloud = LocalCloud(tmp_path / "cloud", local_image[0].parent)
         try:
             yield cloud
         finally:

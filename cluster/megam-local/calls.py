@@ -15,6 +15,14 @@ ZONES = ["a", "b", "c"]
 
 
 def answer(cloud: Cloud, request: dict) -> dict:
+    try:
+        return carry_out(cloud, request)
+    except OSError as error:
+        kind = "no-answer" if request["call"] in ("create", "delete", "clean-up") else "refused"
+        raise CloudError(kind, detail=str(error), advice="correct that on the host, and try again") from None
+
+
+def carry_out(cloud: Cloud, request: dict) -> dict:
     owner = request["owner"]
     match request["call"]:
         case "check":
@@ -94,7 +102,7 @@ def create(cloud: Cloud, owner: str, wanted: dict) -> Machine:
         machine = Machine.new(cloud, owner, wanted, wanted.get("zone") or ZONES[0], address)
         try:
             machine.start(wanted, layers)
-        except CloudError:
+        except (CloudError, OSError):
             machine.delete()
             raise
         return machine
