@@ -335,7 +335,9 @@ addWing(
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(
             name: "TOSCAMapping",
-            dependencies: ["AssemblyFile", "Bundles", "Digests", "LaunchModel", "Lifecycle", "TOSCAModel"]),
+            dependencies: [
+                "SecretHiding", "AssemblyFile", "Bundles", "Digests", "LaunchModel", "Lifecycle", "TOSCAModel",
+            ]),
         .testTarget(
             name: "LifecycleTests",
             dependencies: [
@@ -410,7 +412,7 @@ addWing(
         .target(
             name: "Operations",
             dependencies: [
-                "CloudModel", "PoolPlanning",
+                "SecretHiding", "TOSCAModel", "CloudModel", "PoolPlanning",
                 "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
                 "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry",
                 "StoredSecrets",
@@ -473,7 +475,8 @@ addWing(
         .target(
             name: "LifecycleRunner",
             dependencies: [
-                "CGuard", "EtcdClient", "Guard", "LaunchModel", "Lifecycle", "MonotonicWait", "NodeKit", "TLS",
+                "TOSCAModel", "CGuard", "EtcdClient", "Guard", "LaunchModel", "Lifecycle", "MonotonicWait", "NodeKit",
+                "TLS",
                 "WebClient",
             ] + nio),
         .target(name: "Guard", dependencies: ["AtomicFiles", "CGuard", "Retry", "RunModel"]),
@@ -663,7 +666,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "Sealing",
+                "Lifecycle", "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC", "CloudModel", "CloudOperations", "ClusterBuilding", "ClusterOperations", "ClusterPlanning",

@@ -127,7 +127,6 @@ def test_an_assembly_file_is_checked_without_its_required_inputs(check: Check, t
     [
         ("substitution/substitution-mapping.yaml", "admin"),
         ("substitution-client/substitution-mapping-client.yaml", "loadbalancer"),
-        ("opera-order/service.yaml", "playbooks/sleep.yaml"),
     ],
 )
 def test_a_valid_template_that_cannot_be_launched_passes_with_a_warning(check: Check, name: str, culprit: str) -> None:

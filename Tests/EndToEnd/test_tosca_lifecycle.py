@@ -212,12 +212,12 @@ def test_a_refused_template_writes_nothing(site: Site) -> None:
     t = Template(site, "refused")
     (site.processes.directory / "private.sh").touch()
     (t.folder / "link.sh").symlink_to("../private.sh")
-    (t.folder / "play.yml").touch()
-    t.node("app", "a", create={"implementation": "play.yml"}, start={"implementation": "link.sh"})
+    (t.folder / "make.py").touch()
+    t.node("app", "a", create={"implementation": "make.py"}, start={"implementation": "link.sh"})
     said = t.do("launch", expect=2).err
-    assert re.search(r"t.yaml:\d+:.*play.yml is an Ansible playbook.*\n.*t.yaml:\d+:.*leaves the template's folder", said)
+    assert re.search(r"t.yaml:\d+:.*make.py is a Python script.*\n.*t.yaml:\d+:.*leaves the template's folder", said)
     assert not site.keys(f"/megam/assemblies/{t.name}/")
-    assert "a launch is refused: play.yml" in site.megam("check", t.write()).err
+    assert "a launch is refused: make.py" in site.megam("check", t.write()).err
 
 
 def test_a_service_that_dies_at_once_never_counts_as_running(site: Site) -> None:

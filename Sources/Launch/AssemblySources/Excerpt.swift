@@ -98,6 +98,7 @@ extension SourceFile {
         (template.root, template.entry) = (root, entry)
         template.folders = template.folders.filter { path, names in
             if !names.isEmpty || received?.template?.folders[path] != nil { return true }
+            if let place = importMap?.place(of: path) { return Disk.isFolder(place) }
             return tree == nil && Disk.isFolder("\(folder.isEmpty ? "." : folder)/\(path)")
         }
         excerpt.template = template

@@ -23,6 +23,8 @@ public struct SourceFile: Sendable {
     /// The files around it; nil if they are on disk.
     let tree: FileTree?
     var isUpload = true
+    /// The folders for a template's imports by URL.
+    public var importMap: ImportMap?
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.
     var storedBundle: @Sendable (_ digest: String) -> FileBundle? = { _ in nil }
     /// Set while an excerpt is made.
@@ -75,7 +77,8 @@ public struct SourceFile: Sendable {
         let found =
             received?.template?.templateFiles ?? tree?.templateFiles(in: folder)
             ?? Disk.files(in: folder.isEmpty ? "." : folder)
-        let around = recorder?.recording(found) ?? found
+        let mapped = importMap?.overlay(found) ?? found
+        let around = recorder?.recording(mapped) ?? mapped
         let files = TemplateFiles(
             read: { path in
                 if let reason = unreadable[path] { throw BundleError(reason) }
@@ -83,7 +86,7 @@ public struct SourceFile: Sendable {
             }, exists: around.exists, list: around.list)
         return TemplateSource(
             root: root, entry: entry, files: files, isOnDisk: tree == nil, allowance: Allowance(isUpload: isUpload),
-            knownFolders: Set((received?.template?.folders ?? [:]).keys))
+            knownFolders: Set((received?.template?.folders ?? [:]).keys), importMap: importMap)
     }
 
     private func componentFiles() -> ComponentFiles {

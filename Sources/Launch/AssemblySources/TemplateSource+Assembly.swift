@@ -69,6 +69,7 @@ extension TemplateSource {
 
     /// Whether the path is a folder on disk. A stranger's template must not send the user's own files to the cluster.
     private func isOwnFolder(_ path: String) throws -> Bool {
+        if let place = importMap?.place(of: path) { return Disk.isFolder(place) }
         guard isOnDisk else { return knownFolders.contains(path) }
         let base = URL(fileURLWithPath: root.isEmpty ? "." : root).resolvingSymlinksInPath()
         let real = base.appendingPathComponent(path).resolvingSymlinksInPath()

@@ -13,6 +13,7 @@ struct TemplateSource {
     let allowance: Allowance
     /// The folders of an excerpt, with the empty ones that `files` cannot tell from missing files.
     var knownFolders: Set<String> = []
+    var importMap: ImportMap?
 
     func read(inputs: [String: String], requiresInputs: Bool) -> Reading {
         TOSCA.read(entry: entry, in: files, inputs: inputs, requiresInputs: requiresInputs)
@@ -22,8 +23,8 @@ struct TemplateSource {
     func shown(_ finding: Finding) -> Finding {
         func shown(_ position: SourcePosition) -> SourcePosition {
             var position = position
-            position.file =
-                root + (root.isEmpty || root.hasSuffix("/") || position.file.isEmpty ? "" : "/") + position.file
+            let slash = root.isEmpty || root.hasSuffix("/") || position.file.isEmpty ? "" : "/"
+            position.file = importMap?.place(of: position.file) ?? root + slash + position.file
             return position
         }
         return Finding(at: shown(finding.position), finding.text, related: finding.related.map(shown))

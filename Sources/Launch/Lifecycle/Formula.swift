@@ -21,8 +21,9 @@ public struct Formula: Record {
         }
 
         /// Returns the value that was set last.
-        func latest(in values: (_ host: String) -> [String: HostRecord.Value]?) -> String? {
-            hosts.compactMap { values($0)?[key] }.max { $0.version < $1.version }?.text
+        func latest(in values: (_ host: String) -> [String: HostRecord.Value]?) -> HostRecord.Value? {
+            hosts.compactMap(values).compactMap { $0[HostRecord.Key.override(key)] ?? $0[key] }
+                .max { $0.version < $1.version }
         }
     }
 
@@ -33,39 +34,39 @@ public struct Formula: Record {
     public init(_ term: Term) { self.term = term }
 
     /// Evaluates the term; nil while a value is missing.
-    func text(_ find: (Source) -> String?) throws -> String? {
+    func value(_ find: (Source) -> HostRecord.Value?) throws -> Term? {
         var budget = 100_000
         func evaluate(_ term: Term, depth: Int, parses: Bool) throws -> Term {
             try term.evaluated { unknown in
                 budget -= 1
                 guard depth < 16, budget > 0 else { throw EvaluationError("\(unknown) needs too many other values") }
                 guard let source = sources[unknown.description] else { return nil }
-                if let text = find(source) {
-                    return (parses ? Term(collection: text) : nil) ?? .string(text)
+                if let found = find(source) {
+                    let isCollection = parses && (found.text.first == "[" || found.text.first == "{")
+                    return (found.isJSON == true || isCollection ? Term(json: found.text) : nil) ?? .string(found.text)
                 }
                 return try source.initial.map { try evaluate($0, depth: depth + 1, parses: parses) }
             }
         }
-        // Scripts export only texts. They are read as JSON if a function needs a list or a map.
+        // Shell scripts export only texts. They are read as JSON if a function needs a list or a map.
         let result = try (try? evaluate(term, depth: 0, parses: false)) ?? evaluate(term, depth: 0, parses: true)
-        return result.unknowns.isEmpty ? result.text : nil
+        return result.unknowns.isEmpty ? result : nil
     }
 
     /// Evaluates an output of a template; nil while a host that it needs is not ready.
     public func text(among records: [HostRecord]) throws -> String? {
         let ready = Peers(records.filter(\.isReady))
         guard sources.values.flatMap(\.hosts).allSatisfy({ ready.first(of: $0) != nil }) else { return nil }
-        return try text { source in source.latest { ready.first(of: $0)?.values } }
+        return try value { source in source.latest { ready.first(of: $0)?.values } }?.text
     }
 }
 
 extension Term {
-    /// Parses a JSON list or map; nil for any other text.
-    fileprivate init?(collection text: String) {
-        guard text.first == "[" || text.first == "{",
-            let parsed = try? JSONDecoder().decode(PlainJSON.self, from: Data(text.utf8))
-        else { return nil }
-        self = parsed.term
+    /// Parses JSON; nil for any other text.
+    init?(json text: String) {
+        guard let parsed = try? JSONDecoder().decode(PlainJSON.self, from: Data(text.utf8)) else { return nil }
+        // The decoder cannot tell 1.0 from 1.
+        if case .integer = parsed.term, text.contains(".") { self = .float(text) } else { self = parsed.term }
     }
 }
 

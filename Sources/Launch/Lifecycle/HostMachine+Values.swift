@@ -2,12 +2,14 @@ import TOSCAModel
 
 /// Finds the values that scripts read, and stores the ones that they export.
 extension HostMachine {
-    private func find(_ source: Formula.Source, link: Journal.Link?) -> String? {
+    private func find(_ source: Formula.Source, link: Journal.Link?) -> HostRecord.Value? {
         if source.key.hasPrefix(HostRecord.Key.filePrefix) {
             let path = source.key.dropFirst(HostRecord.Key.filePrefix.count)
-            return path.hasPrefix("/") ? String(path) : "\(directory)/\(path)"
+            return .init(path.hasPrefix("/") ? String(path) : "\(directory)/\(path)")
         }
-        if source.isOfLink, let own = link?.values[source.key] { return own }
+        if source.isOfLink, let own = link?.values[source.key] {
+            return .init(own, isJSON: link?.typed?.contains(source.key) == true)
+        }
         return source.latest { host in
             if host == identity.instance.component { return record.values }
             return host == link?.end.otherHost ? link?.peer.values : journal.chosen[host]?.values
@@ -24,27 +26,27 @@ extension HostMachine {
     func facts(of script: Script, link: Journal.Link? = nil) -> [String: String] {
         var facts: [String: String] = [:]
         for (name, source) in script.inputs.values.flatMap(\.sources) where source.isFollowed {
-            facts[name] = find(source, link: link)
+            facts[name] = find(source, link: link)?.text
         }
         return facts
     }
 
-    func variables(of script: Script, link: Journal.Link?) throws(EvaluationError) -> [String: String] {
-        var variables: [String: String] = [:]
+    func inputs(of script: Script, link: Journal.Link?) throws(EvaluationError) -> [String: Term] {
+        var inputs: [String: Term] = [:]
         for (name, formula) in script.inputs.sorted(by: { $0.key < $1.key }) {
-            do { variables[name] = try formula.text { find($0, link: link) } } catch {
+            do { inputs[name] = try formula.value { find($0, link: link) } } catch {
                 throw EvaluationError("input \(name): \(error)")
             }
-            guard variables[name] != nil else { throw EvaluationError("input \(name) is not known") }
+            guard inputs[name] != nil else { throw EvaluationError("input \(name) is not known") }
         }
-        return variables
+        return inputs
     }
 
-    mutating func store(_ outputs: [String: String]) {
+    mutating func store(_ outputs: [String: String], typed: Set<String>) {
         for (key, text) in outputs {
             let others = plan.ends.flatMap { peers?.all(of: $0.otherHost) ?? [] }.map(\.values)
             let seen = (others + [journal.values]).compactMap { $0[key]?.version }.max() ?? 0
-            journal.values[key] = HostRecord.Value(text)
+            journal.values[key] = HostRecord.Value(text, isJSON: typed.contains(key))
             journal.values[key]?.version = min(seen, .max - 1) + 1
         }
     }

@@ -1,4 +1,5 @@
 import LaunchModel
+import TOSCAModel
 
 /// Decides what one run of a host's runner does. The caller asks ``next()``, saves ``journal``, publishes ``record``,
 /// and performs the action.
@@ -10,6 +11,8 @@ public struct HostMachine: Sendable {
         public var node: String
         public var script: Script
         public var variables: [String: String] = [:]
+        /// The inputs of a playbook, which keep their types.
+        public var values: [String: Term] = [:]
         /// Whether the processes that it leaves are the node's service.
         public var isStart = false
     }
@@ -27,7 +30,8 @@ public struct HostMachine: Sendable {
     }
 
     public enum Result: Hashable, Sendable {
-        case succeeded(exported: [String: String], leftProcesses: Bool)
+        /// `typed` names the exported texts that are JSON.
+        case succeeded(exported: [String: String], typed: Set<String> = [], leftProcesses: Bool)
         /// The text continues the call's title: `ended with exit code 3`.
         case failed(String)
     }
@@ -48,6 +52,7 @@ public struct HostMachine: Sendable {
         case link(index: Int, isNew: Bool)
         /// `stop`, `delete` or the removal of a link. Their failure holds nothing up.
         case undo
+        case task(id: String)
     }
 
     public internal(set) var journal: Journal
@@ -71,10 +76,11 @@ public struct HostMachine: Sendable {
     var started: [String] = []
     var withdrawn: Set<String> = []
     var ending: Ending?
+    var workflow = WorkflowState()
     private let hostsRead: Set<String>
     private var impatient: Set<String> = []
     /// The nodes whose processes are to end next.
-    private var stopped: [String] = []
+    var stopped: [String] = []
 
     static let cutOff = "was cut off, and may have done a part of its work"
 
@@ -86,6 +92,8 @@ public struct HostMachine: Sendable {
         hostsRead = plan.hostsRead.subtracting([identity.instance.component])
         let names = Set(plan.steps.filter { $0.script != nil }.map(\.name))
         self.journal.entries = journal.entries.filter { names.contains($0.key) }
+        self.journal.format = max(journal.format, plan.format)
+        self.journal.workflow?.cutOff()
         if attempt != journal.attempt {
             (self.journal.attempt, self.journal.wasReady) = (attempt, false)
             self.journal.entries = self.journal.entries.filter { $0.value.failure == nil }
@@ -103,6 +111,7 @@ public struct HostMachine: Sendable {
             record.values[HostRecord.Key.id(step.node)] = .init("\(step.node)_\(identity.instance.index)")
         }
         (record.passed, record.withdrawn, record.isReady) = (passed, withdrawn, isReady && ending == nil)
+        record.attempt = plan.activities == nil ? nil : journal.attempt
         for end in plan.ends where end.keepsLinks { record.links[end.name] = [] }
         for (index, link) in journal.links.enumerated() {
             if case .link(index, isNew: true)? = running?.purpose { continue }
@@ -134,6 +143,20 @@ public struct HostMachine: Sendable {
         }
     }
 
+    /// Takes all that the store holds for the assembly's runners.
+    public mutating func see(shared records: [SharedRecord]) {
+        var hosts: [HostRecord] = []
+        (workflow.order, workflow.progress) = (nil, [])
+        for record in records {
+            switch record {
+            case .host(let host): hosts.append(host)
+            case .order(let order): workflow.order = order
+            case .progress(let progress): workflow.progress.append(progress)
+            }
+        }
+        see(hosts)
+    }
+
     /// Stops all nodes, the last one first.
     public mutating func stop() {
         guard ending == nil else { return }
@@ -146,7 +169,9 @@ public struct HostMachine: Sendable {
 
     /// Ends the run, because the processes of a started node have ended by themselves.
     public mutating func serviceDied(of node: String, _ how: String) {
-        guard ending == nil, started.contains(node), !withdrawn.contains(node) else { return }
+        guard ending == nil, started.contains(node), !withdrawn.contains(node), !paused.contains(node) else {
+            return
+        }
         ending = .serviceDied("the service of \(node) \(how)")
         // Its `stop` does not run: it would signal a pid that may be another process's by now.
         markStopped(node)
@@ -161,11 +186,14 @@ public struct HostMachine: Sendable {
         (running, unlinking) = (nil, nil)
         var failure: String?
         var outputs: [String: String] = [:]
+        var typed: Set<String> = []
         switch result {
         case .failed(let text): failure = "\(call.title) \(text)"
-        case .succeeded(let exported, let leftProcesses):
+        case .succeeded(let exported, let typedNames, let leftProcesses):
             outputs = call.script.outputs.compactMapValues { exported[$0] }
-            store(outputs)
+            typed = Set(call.script.outputs.filter { typedNames.contains($0.value) }.keys)
+            store(outputs, typed: typed)
+            if call.isStart, leftProcesses { workflow.serving.insert(call.node) }
             if !leftProcesses, journal.entries[call.title]?.hasService == true {
                 failure = "\(call.title) left no service running"
             }
@@ -174,7 +202,10 @@ public struct HostMachine: Sendable {
         defer { if !wasEnding, ending != nil { failedScript = call.title } }
         switch purpose {
         case .undo: problem = failure ?? problem
+        case .task(let id): finishTask(id, failure: failure)
         case .link(let index, _):
+            let kept = (journal.links[index].typed ?? []).subtracting(outputs.keys).union(typed)
+            journal.links[index].typed = kept.isEmpty ? nil : kept
             journal.links[index].failure = failure
             journal.links[index].values.merge(outputs) { _, new in new }
             if let failure { linkFailed(failure) }
@@ -200,6 +231,7 @@ public struct HostMachine: Sendable {
     /// Makes one transition; nil if it needs no action.
     private mutating func advance() -> Action? {
         if let node = stopped.popLast() { return .endProcesses(node: node) }
+        followWorkflow()
         if let node = started.last(where: { ending != nil || withdrawn.contains($0) }) { return stop(node) }
         if let ending { return .exit(ending) }
         if let index = journal.links.lastIndex(where: isObsolete) { return unlink(index) }
@@ -223,6 +255,7 @@ public struct HostMachine: Sendable {
         if let step = plan.steps.first(where: { !passed.contains($0.name) }) { return perform(step) }
         if !journal.wasReady, let awaited = awaitedLink { return .wait(awaited) }
         (isReady, journal.wasReady) = (true, true)
+        if let task = dueTask { return perform(task) }
         return .wait(nil)
     }
 
@@ -261,6 +294,7 @@ public struct HostMachine: Sendable {
         passed.insert(step.name)
         guard step.kind == .start else { return }
         started.append(step.node)
+        setState(nil, of: step.node)
         impatient.remove(step.node)
         if ending == .stopped { withdrawn.insert(step.node) } else { withdrawn.remove(step.node) }
     }
@@ -286,13 +320,17 @@ public struct HostMachine: Sendable {
             if !impatient.contains(node), isStillUsed(node) { return .waitForSources(node: node) }
             if let index = journal.links.lastIndex(where: { $0.end.node == node }) { return unlink(index) }
         }
+        let script = paused.contains(node) ? nil : plan.stops[node]
         markStopped(node)
-        return begin("stop of \(node)", plan.stops[node], on: node, for: .undo)
+        return begin("stop of \(node)", script, on: node, for: .undo)
     }
 
     private mutating func markStopped(_ node: String) {
         started.removeAll { $0 == node }
         stopped.append(node)
+        workflow.paused.remove(node)
+        workflow.serving.remove(node)
+        setState(nil, of: node)
         passed.subtract(plan.steps.filter { $0.node == node && $0.kind == .start }.map(\.name))
     }
 
@@ -305,8 +343,12 @@ public struct HostMachine: Sendable {
         guard let script else { return nil }
         var call = Call(title: title, node: node, script: script)
         if case .step(let step) = purpose { call.isStart = step.kind == .start }
+        if case .task(let id) = purpose { call.isStart = plan.activities?[id]?.kind == .start }
         running = (call, purpose)
-        do { call.variables = try variables(of: script, link: link) } catch {
+        do {
+            let inputs = try inputs(of: script, link: link)
+            if script.playbook == nil { call.variables = inputs.mapValues(\.text) } else { call.values = inputs }
+        } catch {
             finish(.failed("did not run: \(error)"))
             return nil
         }

@@ -38,7 +38,28 @@ public struct HostPlan: Record {
         }
     }
 
-    public var format = LifecycleLayout.format
+    /// This host's part in a task of a workflow.
+    public struct Activity: Record {
+        public enum Kind: Record {
+            case call
+            /// `Standard.start` and `Standard.stop`, which also begin and end the supervision of the node's service.
+            case start, stop
+            case setState(String)
+            case filter(Check)
+            case precondition(Check)
+        }
+
+        public var node: String
+        public var kind: Kind
+        /// The script of a check has only inputs.
+        public var script: Script?
+
+        public init(_ kind: Kind, on node: String, script: Script? = nil) {
+            (self.kind, self.node, self.script) = (kind, node, script)
+        }
+    }
+
+    public var format = LifecycleLayout.plainFormat
     /// A part of one order of all hosts' steps, so hosts never wait for each other in a circle.
     public var steps: [Step] = []
     public var ends: [End] = []
@@ -51,19 +72,44 @@ public struct HostPlan: Record {
     public var mounts: [String: String] = [:]
     /// The containers that this host deals with. They have no runner, so their bindings stand in for their records.
     public var containers: [String] = []
+    /// By ``Workflow/Task/id``; nil if no workflow uses the host.
+    public var activities: [String: Activity]?
 
     public init() {}
 
     /// The hosts whose values or progress it reads.
     public var hostsRead: Set<String> {
+        Set(scripts.flatMap(\.sources).flatMap(\.hosts) + steps.flatMap(\.awaits.keys))
+    }
+
+    public var hasPlaybooks: Bool { scripts.contains { $0.playbook != nil } }
+
+    private var scripts: [Script] {
         var scripts = steps.compactMap(\.script) + Array(stops.values) + Array(deletes.values)
         scripts += ends.flatMap { [$0.add, $0.change, $0.remove] }.compactMap { $0 }
-        return Set(scripts.flatMap(\.sources).flatMap(\.hosts) + steps.flatMap(\.awaits.keys))
+        return scripts + (activities ?? [:]).values.compactMap(\.script)
     }
 }
 
-/// An operation that a shell performs.
+/// An operation that a shell or Ansible performs.
 public struct Script: Record {
+    /// The parts that only a playbook has.
+    public struct Playbook: Record {
+        /// The files and folders that are put beside it, each under its last name.
+        public var beside: [String] = []
+        /// The outputs that it must set.
+        public var required: [String] = []
+        /// For a `delete`: the text files of its dependencies by their paths, for the same reason as ``Script/content``.
+        public var contents: [String: String] = [:]
+
+        /// The input with the list of texts that its log must not show.
+        public static let secretsInput = "MEGAM_SECRETS"
+
+        public init() {}
+    }
+
+    /// nil for a shell script.
+    public var playbook: Playbook?
     /// A path among the component's files; nil if there is only something to copy.
     public var file: String?
     /// The shell and its options.
@@ -75,7 +121,7 @@ public struct Script: Record {
     /// The files to copy first, by their destination.
     public var copies: [String: String] = [:]
     public var inputs: [String: Formula] = [:]
-    /// The exported variable that each value is taken from, by the value's key.
+    /// The exported variable or `set_stats` entry that each value is taken from, by the value's key.
     public var outputs: [String: String] = [:]
     public var timeoutSeconds: Int32
 

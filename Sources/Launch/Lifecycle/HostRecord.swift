@@ -7,8 +7,13 @@ public struct HostRecord: Record {
         public var text: String
         /// Higher than every version that the writer had seen, because both ends of a relationship may set a value.
         public var version = 0
+        /// The text is the JSON of something other than a string.
+        var isJSON: Bool?
 
-        public init(_ text: String) { self.text = text }
+        public init(_ text: String, isJSON: Bool = false) {
+            self.text = text
+            self.isJSON = isJSON ? true : nil
+        }
     }
 
     /// The keys of the values that the platform sets.
@@ -19,6 +24,8 @@ public struct HostRecord: Record {
         public static func id(_ node: String) -> String { "id \(node)" }
         public static func file(_ path: String) -> String { filePrefix + path }
         static let filePrefix = "file "
+        /// Hides a value from templates. The runners go on reading the real one.
+        static func override(_ key: String) -> String { "override " + key }
     }
 
     public var instance: InstanceID
@@ -32,12 +39,14 @@ public struct HostRecord: Record {
     var withdrawn: Set<String> = []
     /// The ids of the instances that it is linked to, by ``HostPlan/End/name``.
     var links: [String: [String]] = [:]
-    var isReady = false
+    public internal(set) var isReady = false
+    /// The runner's attempt, if it takes part in workflows.
+    public internal(set) var attempt: String?
 
     public init(instance: InstanceID, place: String, launch: Int64, address: String, ports: [String: Int]) {
         (self.instance, self.place, self.launch) = (instance, place, launch)
         values[Key.address] = Value(address)
-        for (name, number) in ports { values[Key.port(name)] = Value("\(number)") }
+        for (name, number) in ports { values[Key.port(name)] = Value("\(number)", isJSON: true) }
     }
 
     /// The last part of its key.
@@ -61,6 +70,22 @@ public struct HostRecord: Record {
             (record.passed, record.isReady) = (nil, true)
             return record
         }
+    }
+}
+
+/// One record of the store, as a runner reads it.
+public enum SharedRecord: Sendable {
+    case host(HostRecord)
+    case order(WorkflowOrder)
+    case progress(WorkflowProgress)
+
+    /// Reads any value of the prefixes that a runner follows. The agent passes values on without their keys.
+    public static func read(_ json: [UInt8], launch: Int64, containers: [String]) -> [SharedRecord] {
+        let hosts = HostRecord.read(json, launch: launch, containers: containers)
+        if !hosts.isEmpty { return hosts.map(SharedRecord.host) }
+        if let progress = try? WorkflowProgress(json: json) { return [.progress(progress)] }
+        guard let order = try? WorkflowOrder(json: json), order.launch == launch else { return [] }
+        return [.order(order)]
     }
 }
 

@@ -22,6 +22,8 @@ public struct Journal: Record {
         var facts: [String: String] = [:]
         /// The outputs of this link's scripts.
         var values: [String: String] = [:]
+        /// The keys of those that are JSON.
+        var typed: Set<String>?
     }
 
     /// A node whose `create` has begun.
@@ -30,7 +32,7 @@ public struct Journal: Record {
         var delete: Script?
     }
 
-    public var format = LifecycleLayout.format
+    public var format = LifecycleLayout.plainFormat
     /// Changes with `megam start` and with an update. Only then are failed steps tried again.
     var attempt = ""
     /// Whether the host has been ready in this attempt.
@@ -43,6 +45,10 @@ public struct Journal: Record {
     var values: [String: HostRecord.Value] = [:]
     /// The instance that stands for each other host, as it was last seen.
     var chosen: [String: HostRecord] = [:]
+    /// Its part in the last run of a workflow.
+    var workflow: WorkflowProgress?
+    /// The ids of the runs before that. A store that was restored may hold one of them again.
+    var pastRuns: [String]?
 
     public init() {}
 }

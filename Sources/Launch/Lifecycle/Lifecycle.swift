@@ -13,6 +13,9 @@ import LaunchModel
 ///
 /// A step is in the journal before its script starts. So no step but `start` runs twice by itself, whatever is killed.
 /// docs/decisions/025-lifecycle.md has the reasons.
+///
+/// Nobody leads a workflow. Each runner derives a ``WorkflowSurvey`` from the ``WorkflowOrder`` and the progress of all
+/// hosts, and performs the tasks that are due on its own (docs/decisions/073-playbooks-and-workflows.md).
 public enum LifecycleLayout {
     /// The runner's folder within an instance's working directory.
     public static let folder = ".lifecycle"
@@ -20,11 +23,19 @@ public enum LifecycleLayout {
     public static let plan = "\(folder)/plan.json"
     /// ``Journal``.
     public static let journal = "\(folder)/journal.json"
-    /// The version of plan and journal. A runner refuses newer ones.
-    public static let format = 1
+    /// The newest version of plan and journal. A runner refuses newer ones.
+    public static let format = 2
+    /// The version of those that use neither playbooks nor workflows, which runners of release 0.2 can follow.
+    public static let plainFormat = 1
 
     /// Prefix of an assembly's ``HostRecord``s.
     public static func records(_ assembly: String) -> String { "\(Keys.application(assembly))lifecycle/" }
+    /// Prefix of the two kinds of keys below. They describe the last run of a workflow, and have no lease.
+    public static func workflow(_ assembly: String) -> String { records(assembly) + "workflow/" }
+    /// ``WorkflowOrder``.
+    public static func order(_ assembly: String) -> String { workflow(assembly) + "order" }
+    /// Prefix of the ``WorkflowProgress`` of each host, which its ``HostRecord/id`` follows.
+    public static func progress(_ assembly: String) -> String { workflow(assembly) + "progress/" }
 }
 
 /// The times that a stopping runner allows. The component's stop grace covers their sum.

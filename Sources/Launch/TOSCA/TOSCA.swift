@@ -18,7 +18,8 @@ import TextFile
 /// about that part. Chains of imports, types, copies and functions are followed in loops; only the nesting of a value
 /// and of substitutes uses the stack, within the bounds of `Limits`.
 ///
-/// The module does no I/O of its own: files come from ``TemplateFiles``, and nothing is fetched.
+/// The module does no I/O of its own: files come from ``TemplateFiles``, and nothing is fetched. An import by
+/// URL is looked up among them, at ``TemplateFiles/mirror(of:)``.
 public enum TOSCA {
     /// The largest YAML file that is read.
     public static let maximumFileBytes = 4 << 20

@@ -20,6 +20,16 @@ final class Findings {
 
     func warn(_ position: SourcePosition, _ text: String) { warnings.insert(Finding(at: position, text)) }
 
+    /// Returns the errors of a part whose failure does not refuse the launch.
+    func errors(at position: SourcePosition, of part: () -> Void) -> [Finding] {
+        let others = errors
+        errors = []
+        defer { errors = others }
+        part()
+        if bytesLeft < 0, errors.isEmpty { refuse(position, "the scripts of the template take over 32 MiB; split it") }
+        return Self.sorted(errors)
+    }
+
     static func sorted(_ findings: Set<Finding>) -> [Finding] {
         findings.sorted {
             ($0.position.file, $0.position.line, $0.description) < ($1.position.file, $1.position.line, $1.description)
@@ -28,15 +38,12 @@ final class Findings {
 
     /// Judges the parts of a topology that nothing maps.
     func judgeUnused(in topology: Topology) {
-        for workflow in topology.workflows {
-            if ["deploy", "undeploy", "install", "uninstall"].contains(workflow.name) {
-                refuse(
-                    workflow.position,
-                    "the workflow \(workflow.name) cannot replace the standard order; remove it, and order the nodes by requirements"
-                )
-            } else {
-                warn(workflow.position, "the workflow \(workflow.name) never runs: there is no command that starts one")
-            }
+        for workflow in topology.workflows where ["deploy", "undeploy", "install", "uninstall"].contains(workflow.name)
+        {
+            refuse(
+                workflow.position,
+                "the workflow \(workflow.name) cannot replace the standard order; remove it, and order the nodes by requirements"
+            )
         }
         for operation in topology.groups.flatMap(\.operations) {
             refuse(

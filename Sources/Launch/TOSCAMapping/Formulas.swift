@@ -13,15 +13,26 @@ struct Formulas {
     /// `Script.outputs`, by the duty's name.
     private(set) var exports: [String: [String: String]] = [:]
 
-    init(_ topology: Topology, _ hosts: Hosts, _ duties: [Duty], _ findings: Findings) {
+    init(_ topology: Topology, _ hosts: Hosts, _ duties: [Duty], _ luggage: Luggage, _ findings: Findings) {
         (self.topology, self.hosts, self.findings, initialValues) = (topology, hosts, findings, topology.initialValues)
         var readOutputs: [Entity: [Unknown]] = [:]
-        for unknown in topology.unknowns {
+        let unknowns = topology.unknowns.union(duties.flatMap(\.operation.inputs.values).flatMap(\.unknowns))
+        var stats = SetStats(read: unknowns.union(Targets(topology).testedAttributes), luggage)
+        for unknown in unknowns {
             if case .operationOutput(let entity, _, _, _) = unknown { readOutputs[entity, default: []].append(unknown) }
         }
         for duty in duties {
             var outputs: [String: String] = [:]
-            for (variable, attribute) in duty.operation.outputs.sorted(by: { $0.key < $1.key }) {
+            let declared = duty.operation.outputs.sorted { $0.key < $1.key }
+            for (variable, attribute) in stats.outputs(of: duty).sorted(by: { $0.key < $1.key }) + declared {
+                if duty.operation.isPlaybook, attribute.name == "public_address",
+                    hosts.nodes[duty.node]?.isCompute == true
+                {
+                    findings.warn(
+                        duty.operation.implementation.position,
+                        "the operations of nodes on \(duty.node) run on the cluster's machine, not at the public_address that this sets"
+                    )
+                }
                 outputs[Unknown.attribute(attribute).description] = variable
             }
             for unknown in readOutputs[duty.entity] ?? [] {
@@ -82,7 +93,7 @@ struct Formulas {
         let writers = writers[unknown.description] ?? []
         var source = Formula.Source(
             hosts: Set(writers.compactMap { hosts[$0.node]?.name }).sorted(), key: unknown.description, initial: .null)
-        source.isFollowed = writers.count == 1 && writers[0].isStep
+        source.isFollowed = writers.count { !$0.isOfWorkflow } == 1 && writers[0].isStep
         switch unknown {
         case .attribute(let attribute):
             if writers.isEmpty, let fact = platformSource(of: attribute) { return fact }

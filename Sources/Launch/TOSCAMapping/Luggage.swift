@@ -31,17 +31,16 @@ final class Luggage {
         return known[artifact.file]
     }
 
-    /// Packs an operation's implementation, and returns its shell and content; nil if it is no shell script.
+    /// Packs an operation's implementation, and returns its shell and content; nil if it cannot run. A playbook has no shell.
     func packScript(of operation: Topology.Operation, for host: Host) -> (shell: [String], content: [UInt8])? {
         let artifact = operation.implementation
         var kind = artifact.type.name
-        if artifact.file.hasSuffix(".yml") || artifact.file.hasSuffix(".yaml") {
-            kind = "an Ansible playbook"
-        } else if artifact.type.isA("tosca.artifacts.Implementation.Python") {
+        if artifact.type.isA("tosca.artifacts.Implementation.Python") {
             kind = "a Python script"
         } else {
             guard let entries = pack(artifact, for: host)?.entries else { return nil }
             if case .file(let bytes, _)? = entries.first(where: { $0.path == artifact.file })?.content {
+                if operation.isPlaybook { return ([], bytes) }
                 if let shell = Self.shell(of: bytes, isDeclared: artifact.isBash) { return (shell, bytes) }
                 kind =
                     Self.firstLine(of: bytes).map { "a script for \($0.joined(separator: " "))" }
@@ -49,9 +48,20 @@ final class Luggage {
             }
         }
         findings.refuse(
-            artifact.position, "\(artifact.file) is \(kind), and only shell scripts run; write \(operation.name) as one"
+            artifact.position,
+            "\(artifact.file) is \(kind), and only shell scripts and Ansible playbooks run; write \(operation.name) as one"
         )
         return nil
+    }
+
+    /// Returns the files of an artifact that are UTF-8, by their paths. It packs nothing and reports nothing.
+    func texts(of artifact: Topology.Artifact) -> [String: String] {
+        if known[artifact.file] == nil { known[artifact.file] = try? load(artifact) }
+        var texts: [String: String] = [:]
+        for entry in known[artifact.file]?.entries ?? [] {
+            if case .file(let bytes, _) = entry.content { texts[entry.path] = String(validating: bytes, as: UTF8.self) }
+        }
+        return texts
     }
 
     private func load(_ artifact: Topology.Artifact) throws -> (entries: [BundleEntry], digest: String) {

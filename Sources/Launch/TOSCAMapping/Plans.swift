@@ -11,7 +11,7 @@ struct Plans {
     private let containers: Set<String>
     private let luggage: Luggage
 
-    init(_ topology: Topology, _ hosts: Hosts, _ maker: ScriptMaker, _ findings: Findings) {
+    init(_ topology: Topology, _ hosts: Hosts, _ maker: ScriptMaker, _ workflows: Workflows, _ findings: Findings) {
         containers = Set(hosts.all.filter(\.isContainer).map(\.name))
         luggage = maker.luggage
         for step in StepOrder(topology, hosts, maker, findings).sorted {
@@ -32,6 +32,8 @@ struct Plans {
         for host in hosts.all {
             guard var plan = plans[host.name] else { continue }
             (plan.ports, plan.mounts) = (host.component.ports?.map(\.name) ?? [], host.mounts)
+            plan.activities = workflows.activities[host.name]
+            if plan.activities != nil || plan.hasPlaybooks { plan.format = LifecycleLayout.format }
             plan.containers = plan.hostsRead.union(plan.ends.map(\.otherHost)).intersection(containers).sorted()
             plans[host.name] = plan
             if host.isContainer, let other = order.earlier[host.name]?.filter({ order.needs($0, host.name) }).min() {
@@ -87,6 +89,8 @@ struct Plans {
             return component
         }
         component.runsLifecycle = true
+        component.runsPlaybooks = plan.hasPlaybooks ? true : nil
+        component.runsWorkflows = plan.activities == nil ? nil : true
         (component.command, component.arguments) = ("gulpd", [LifecycleContract.subcommand])
         component.readyAfterMilliseconds = 0
         component.restart.backoffMilliseconds = 500

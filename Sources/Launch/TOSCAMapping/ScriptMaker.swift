@@ -1,5 +1,6 @@
 import Digests
 import Lifecycle
+import SecretHiding
 import TOSCAModel
 
 /// Turns operations into scripts, and packs the files that they need.
@@ -10,15 +11,21 @@ struct ScriptMaker {
     /// By the duty's name.
     private(set) var scripts: [String: Script] = [:]
     private let findings: Findings
+    private let nodes: [String: Topology.Node]
+    /// The values of the template's secret inputs.
+    private let secrets: [String]
 
     private static let usualTimeoutSeconds = 600
     /// A stop or a destroy waits for these operations, so their usual timeout is shorter.
     private static let undoing = (names: ["stop", "delete", "remove_target", "remove_source"], timeoutSeconds: 60)
 
     init(_ topology: Topology, _ hosts: Hosts, _ luggage: Luggage, _ findings: Findings) {
-        duties = Duty.all(in: topology, hosts, findings)
-        formulas = Formulas(topology, hosts, duties, findings)
-        (self.luggage, self.findings) = (luggage, findings)
+        let called = Targets(topology).duties
+        duties = Duty.all(in: topology, besides: called, hosts, findings)
+        formulas = Formulas(topology, hosts, duties + called, luggage, findings)
+        (self.luggage, self.findings, nodes) = (luggage, findings, hosts.nodes)
+        let inputs = Dictionary(topology.inputs.map { ($0.name, $0.value?.text ?? "") }) { first, _ in first }
+        secrets = SecretInputs.values(among: inputs, declared: topology.declaredSecrets).sorted()
         for duty in duties {
             if let host = hosts[duty.node] { scripts[duty.name] = script(for: duty, on: host) }
         }
@@ -39,7 +46,7 @@ struct ScriptMaker {
         }
     }
 
-    private func script(for duty: Duty, on host: Host) -> Script {
+    func script(for duty: Duty, on host: Host) -> Script {
         let (operation, position) = (duty.operation, duty.operation.implementation.position)
         let usual = Self.undoing.names.contains(operation.name) ? Self.undoing.timeoutSeconds : Self.usualTimeoutSeconds
         var script = Script(timeoutSeconds: Int32(clamping: operation.timeoutSeconds ?? usual))
@@ -55,20 +62,49 @@ struct ScriptMaker {
         for artifact in [operation.implementation] + operation.dependencies {
             add(artifact, at: artifact.deployPath, to: &script, on: host)
         }
+        if operation.isPlaybook { script.playbook = playbook(for: duty, on: host) }
         var inputs = operation.inputs
         let port = host.firstPort(of: duty.node)
         if inputs["PORT"] == nil, let capability = host.ports[duty.node]?.filter({ $0.value == port }).keys.min() {
             inputs["PORT"] = .unknown(.attribute(.init(entity: .node(duty.node), capability: capability, name: "port")))
         }
         for (name, term) in inputs.sorted(by: { $0.key < $1.key }) {
-            judge(input: name, term, at: position)
+            if !operation.isPlaybook || name.hasPrefix("MEGAM_") { judge(input: name, term, at: position) }
             let formula = formulas.formula(term, at: position) { artifact, location in
                 add(artifact, at: location, to: &script, on: host)
                 return location ?? artifact.file
             }
             script.inputs[name] = formula
         }
+        if operation.isPlaybook { script.inputs[Script.Playbook.secretsInput] = secrets(in: script) }
         return script
+    }
+
+    /// A playbook finds its dependencies and its node's artifacts beside itself.
+    private func playbook(for duty: Duty, on host: Host) -> Script.Playbook {
+        let operation = duty.operation
+        var playbook = Script.Playbook()
+        playbook.beside = operation.dependencies.map(\.file)
+        playbook.required = operation.outputs.keys.sorted()
+        if duty.entity == .node(duty.node), let node = nodes[duty.node] {
+            let implementations = Set(node.operations.map(\.implementation.file))
+            playbook.beside += Set(node.artifacts.values.map(\.file)).subtracting(implementations).sorted()
+        }
+        for dependency in operation.dependencies where operation.name == "delete" {
+            for (path, text) in luggage.texts(of: dependency)
+            where text.utf8.count <= 256 << 10 && findings.spend(bytes: text.utf8.count, at: dependency.position) {
+                playbook.contents[path] = text
+            }
+        }
+        return playbook
+    }
+
+    /// Lists the secrets among a script's inputs; nil if there are none.
+    private func secrets(in script: Script) -> Formula? {
+        guard !secrets.isEmpty else { return nil }
+        let all = Term.list(script.inputs.values.map(\.term) + script.sources.compactMap(\.initial)).json
+        let found = secrets.filter { all.utf8.contains(Term.string($0).json.utf8.dropFirst().dropLast()) }
+        return found.isEmpty ? nil : Formula(.list(found.map(Term.string)))
     }
 
     private func judge(input name: String, _ term: Term, at position: SourcePosition) {

@@ -25,7 +25,9 @@ public struct TOSCAMapping {
         let findings = Findings()
         let hosts = Hosts(topology, findings)
         let scripts = ScriptMaker(topology, hosts, Luggage(read: read, findings), findings)
-        let plans = Plans(topology, hosts, scripts, findings)
+        let outputs = scripts.formulas.outputs()
+        let workflows = Workflows(topology, hosts, scripts, findings)
+        let plans = Plans(topology, hosts, scripts, workflows, findings)
         var specification = AssemblySpecification(name: name, components: [])
         var files: [String: [BundleEntry]] = [:]
         for host in hosts.all {
@@ -34,7 +36,8 @@ public struct TOSCAMapping {
         }
         for input in topology.inputs { specification.inputs[input.name] = input.value?.text }
         specification.declaredSecrets = topology.declaredSecrets
-        specification.outputs = scripts.formulas.outputs()
+        specification.outputs = outputs
+        specification.workflows = workflows.encoded
         Policies(hosts: hosts, findings: findings).apply(topology.policies, to: &specification)
         findings.judgeUnused(in: topology)
         if findings.errors.isEmpty, let complaint = specification.complaint() {

@@ -1,7 +1,7 @@
 /// One clause that a value must meet: `in_range: [1, 4]`.
 public struct Constraint: Hashable, Sendable {
     /// The operators, by the names that templates use.
-    public enum Operator: String, CaseIterable, Sendable {
+    public enum Operator: String, CaseIterable, Codable, Sendable {
         case equal, length, pattern, schema
         case greaterThan = "greater_than"
         case greaterOrEqual = "greater_or_equal"

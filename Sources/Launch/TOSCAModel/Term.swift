@@ -26,7 +26,7 @@ public enum Unknown: Hashable, Sendable, Codable {
     case operationOutput(entity: Entity, interface: String, operation: String, output: String)
     /// `get_artifact`: the path of the artifact's file. `location` is nil for `LOCAL_FILE`.
     case artifact(node: String, name: String, location: String?, remove: Bool)
-    /// A required input that was not given. It occurs only in workflows, and in a template that is read to be checked.
+    /// An input of a workflow, or a required input that is missing in a template that is read to be checked.
     case input(String)
 }
 

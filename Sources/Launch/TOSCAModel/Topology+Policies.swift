@@ -57,12 +57,29 @@ extension Topology {
     public struct Workflow: Sendable {
         public var name: String
         public var position: SourcePosition
-        public var preconditions: [(target: String, condition: Condition)] = []
+        public var description: String?
+        /// The steps read them as ``Unknown/input(_:)``, also if they have a default.
+        public var inputs: [WorkflowInput] = []
+        public var preconditions: [(target: String, relationship: String?, condition: Condition)] = []
+        public var hasOutputs = false
         public var steps: [Step] = []
         /// A file in a foreign workflow language, in place of steps.
         public var implementation: Artifact?
 
         public init(name: String, at position: SourcePosition) { (self.name, self.position) = (name, position) }
+    }
+
+    /// An input of a workflow.
+    public struct WorkflowInput: Sendable {
+        /// Its `value` is the default.
+        public var declared: Input
+        /// A data type with properties counts as a map; nil if there is no type.
+        public var primitive: Primitive?
+        public var constraints: [Constraint]
+
+        public init(_ declared: Input, primitive: Primitive?, constraints: [Constraint]) {
+            (self.declared, self.primitive, self.constraints) = (declared, primitive, constraints)
+        }
     }
 
     /// A step of a workflow. Steps never follow each other in a circle.

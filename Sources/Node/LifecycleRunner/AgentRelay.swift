@@ -24,6 +24,10 @@ struct AgentRelay: Sendable {
     /// Writes the record, or renews its lease.
     func keep(_ record: HostRecord) async throws { _ = try await send(.PUT, "/\(record.id)", record.json) }
 
+    func keep(_ progress: WorkflowProgress) async throws {
+        _ = try await send(.PUT, "/progress/\(progress.host)", progress.json)
+    }
+
     func delete(_ record: HostRecord) async throws { _ = try await send(.DELETE, "/\(record.id)") }
 
     /// Returns the records when they have changed after the revision, or after some seconds; at once for 0.

@@ -14,8 +14,10 @@ import Synchronization
 final class PeerExchange: Sendable {
     private struct State {
         var own: HostRecord
+        /// nil if the store has it.
+        var progress: WorkflowProgress?
         /// The records by key, for each prefix that has been read.
-        var seen: [String: [String: [HostRecord]]] = [:]
+        var seen: [String: [String: [SharedRecord]]] = [:]
         var keepsRecord = true
         /// nil once the records go through the agent.
         var client: EtcdClient?
@@ -38,19 +40,19 @@ final class PeerExchange: Sendable {
         let assembly = own.instance.assembly
         prefixes = [LifecycleLayout.records(assembly)] + (containers.isEmpty ? [] : [Keys.bindings(assembly)])
         Task.detached { await self.keepPublished(at: LifecycleLayout.records(assembly) + own.id) }
-        Task.detached { await self.followAll { HostRecord.read($0, launch: own.launch, containers: containers) } }
+        Task.detached { await self.followAll { SharedRecord.read($0, launch: own.launch, containers: containers) } }
         changes.continuation.yield()
     }
 
-    func publish(_ record: HostRecord) {
+    func publish(_ record: HostRecord, _ progress: WorkflowProgress?) {
         state.withLock {
-            if $0.own != record { changes.continuation.yield() }
-            $0.own = record
+            if $0.own != record || (progress != nil && $0.progress != progress) { changes.continuation.yield() }
+            ($0.own, $0.progress) = (record, progress)
         }
     }
 
     /// Returns all records, if they have changed since the last call.
-    func takeRecords() -> [HostRecord]? {
+    func takeRecords() -> [SharedRecord]? {
         var count: UInt64 = 0
         guard read(news, &count, 8) > 0 else { return nil }
         return state.withLock { $0.seen.count == prefixes.count ? $0.seen.values.flatMap { $0.values.joined() } : nil }
@@ -77,13 +79,15 @@ final class PeerExchange: Sendable {
         var hasComplained = false
         for await _ in changes.stream {
             do {
-                let own = state.withLock { $0.own }
+                let (own, progress) = state.withLock { ($0.own, $0.progress) }
                 if let client {
                     if keeper == nil || keeper?.loss != nil { keeper = try await keepLease(client) }
                     _ = try await client.put(key, own.json, lease: keeper?.lease)
                 } else {
                     try await relay?.keep(own)
                 }
+                // It follows the record, so a step on another host finds the outputs of the one before it.
+                if let progress { try await keep(progress, of: own.instance.assembly) }
                 hasComplained = false
             } catch {
                 if await !leaveStore(after: error) {
@@ -101,6 +105,17 @@ final class PeerExchange: Sendable {
         closed.signal()
     }
 
+    /// A destroy deletes the order, and no progress may outlast it.
+    private func keep(_ progress: WorkflowProgress, of assembly: String) async throws {
+        guard let client else {
+            try await relay?.keep(progress)
+            return
+        }
+        _ = try await client.commit(
+            Transaction.if(.exists(LifecycleLayout.order(assembly)))
+                .then(.put(LifecycleLayout.progress(assembly) + progress.host, progress.json)))
+    }
+
     private func keepLease(_ client: EtcdClient) async throws -> LeaseKeeper {
         let keeper = try await client.keepLease(timeToLive: RelayedRecords.leaseTime)
         Task.detached {
@@ -111,7 +126,7 @@ final class PeerExchange: Sendable {
     }
 
     /// Follows the records in the store for as long as it lets the runner in, and then through the agent.
-    private func followAll(_ decode: @escaping @Sendable ([UInt8]) -> [HostRecord]) async {
+    private func followAll(_ decode: @escaping @Sendable ([UInt8]) -> [SharedRecord]) async {
         await withDiscardingTaskGroup { group in
             for prefix in prefixes {
                 group.addTask {
@@ -139,7 +154,7 @@ final class PeerExchange: Sendable {
             }
             revision = read.revision
             // The answer has the records of all prefixes.
-            var seen = Dictionary(uniqueKeysWithValues: prefixes.map { ($0, [String: [HostRecord]]()) })
+            var seen = Dictionary(uniqueKeysWithValues: prefixes.map { ($0, [String: [SharedRecord]]()) })
             seen[prefixes[0]] = ["": read.values.flatMap { decode(Array($0.utf8)) }]
             state.withLock { $0.seen = seen }
             announce()
@@ -147,7 +162,7 @@ final class PeerExchange: Sendable {
     }
 
     /// Reads a prefix and watches it until the watch ends.
-    private func follow(_ prefix: String, _ client: EtcdClient, _ decode: ([UInt8]) -> [HostRecord]) async throws {
+    private func follow(_ prefix: String, _ client: EtcdClient, _ decode: ([UInt8]) -> [SharedRecord]) async throws {
         let answer = try await client.get(.prefix(prefix))
         var records = Dictionary(answer.kvs.map { ($0.keyText, decode($0.value)) }) { first, _ in first }
         deliver(records, of: prefix)
@@ -159,7 +174,7 @@ final class PeerExchange: Sendable {
         }
     }
 
-    private func deliver(_ records: [String: [HostRecord]], of prefix: String) {
+    private func deliver(_ records: [String: [SharedRecord]], of prefix: String) {
         state.withLock { $0.seen[prefix] = records }
         announce()
     }

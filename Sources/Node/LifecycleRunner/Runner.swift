@@ -29,6 +29,7 @@ final class Runner {
         guard let plan = try surroundings.read(LifecycleLayout.plan, format: \HostPlan.format) else {
             throw AgentError("\(surroundings.path(LifecycleLayout.plan)) is missing; scripts must not delete it")
         }
+        if plan.hasPlaybooks, !deletes { _ = try PlaybookCall.program(in: surroundings) }
         saved = try surroundings.read(LifecycleLayout.journal, format: \Journal.format) ?? Journal()
         let identity = surroundings.identity(ports: plan.ports)
         machine = HostMachine(
@@ -43,14 +44,14 @@ final class Runner {
     /// Returns the exit code.
     func run() throws -> Int32 {
         while true {
-            if let records = exchange?.takeRecords() { machine.see(records) }
+            if let records = exchange?.takeRecords() { machine.see(shared: records) }
             for (node, how) in services.collectDeaths() { machine.serviceDied(of: node, how) }
             let action = machine.next()
             if machine.journal != saved {
                 try replaceFile(surroundings.path(LifecycleLayout.journal), machine.journal.json, isDurable: true)
                 saved = machine.journal
             }
-            exchange?.publish(machine.record)
+            exchange?.publish(machine.record, machine.unpublishedProgress)
             switch action {
             case .run(let call):
                 show(call.title)
@@ -99,6 +100,7 @@ final class Runner {
     private func show(_ activity: String?) {
         var new = [LifecycleContract.stateOutput: isReady ? LifecycleContract.readyState : activity ?? "starting"]
         new["problem"] = machine.problem
+        if !machine.paused.isEmpty { new["stopped-by-workflow"] = machine.paused.sorted().joined(separator: ", ") }
         if let problem = machine.problem, problem != outputs["problem"] { say(problem) }
         if let activity, activity != lastActivity { say(activity) }
         lastActivity = activity
@@ -111,7 +113,7 @@ final class Runner {
         var polled = [signals, exchange?.news ?? -1].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
         let milliseconds = deadline.map { Int32(min(max(0, ($0 - .now) / .milliseconds(1)), 60_000)) + 1 }
         poll(&polled, 2, milliseconds ?? -1)
-        if let records = exchange?.takeRecords() { machine.see(records) }
+        if let records = exchange?.takeRecords() { machine.see(shared: records) }
         while case let signal = cguard_next_signal(signals), signal > 0 {
             guard signal == SIGTERM, stoppedAt == nil else { continue }
             stoppedAt = .now
@@ -121,6 +123,7 @@ final class Runner {
 
     private func perform(_ call: HostMachine.Call) -> HostMachine.Result {
         let shell = ShellCall(call, in: surroundings)
+        defer { shell.cleanUp() }
         let wasStopping = stoppedAt != nil
         do {
             try shell.copyArtifacts()
@@ -134,7 +137,8 @@ final class Runner {
                     guard end.isSuccess else {
                         return .failed("(\(call.script.file ?? "")) \(killedBecause ?? end.words)")
                     }
-                    return .succeeded(exported: try shell.takeExported(), leftProcesses: left)
+                    let outputs = try shell.takeOutputs()
+                    return .succeeded(exported: outputs.texts, typed: outputs.typed, leftProcesses: left)
                 }
                 let cut = wasStopping ? nil : stoppedAt.map { $0 + .seconds(StopPatience.scriptSeconds) }
                 let deadline = min(timeout, cut ?? timeout)

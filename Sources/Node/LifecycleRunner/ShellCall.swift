@@ -3,7 +3,7 @@ import Foundation
 import Lifecycle
 import NodeKit
 
-/// Starts one script and reads the variables that it exports. Inputs reach it only through its environment.
+/// Starts one script and reads its outputs. Inputs reach a shell only through its environment.
 struct ShellCall {
     private let call: HostMachine.Call
     private let surroundings: Surroundings
@@ -25,6 +25,8 @@ struct ShellCall {
     init(_ call: HostMachine.Call, in surroundings: Surroundings) {
         (self.call, self.surroundings) = (call, surroundings)
     }
+
+    private var playbook: PlaybookCall? { PlaybookCall(call, in: surroundings) }
 
     private var exports: String { surroundings.path("\(LifecycleLayout.folder)/exports") }
 
@@ -54,17 +56,31 @@ struct ShellCall {
         (variables["MEGAM_OUTPUTS"], variables["PORT"]) = (nil, nil)
         variables.merge(call.variables) { _, input in input }
         variables["MEGAM_OPERATION"] = call.title
+        if let playbook {
+            return try spawn(playbook.prepare(), variables.merging(playbook.variables) { $1 }, in: playbook.directory)
+        }
         var words = call.script.shell
         if !call.script.outputs.isEmpty {
             try replaceFile(exports, [])
             variables["MEGAM_EXPORTS"] = exports
             words += ["-c", Self.wrapper]
         }
-        return try spawn(words + [file], variables)
+        return try spawn(words + [file], variables, in: surroundings.directory)
     }
 
     /// Reads the outputs of a script that has succeeded.
-    func takeExported() throws(AgentError) -> [String: String] {
+    func takeOutputs() throws -> (texts: [String: String], typed: Set<String>) {
+        let outputs = try playbook?.readOutputs() ?? (texts: takeExported(), typed: [])
+        guard outputs.texts.values.reduce(0, { $0 + $1.utf8.count }) <= Self.mostOutputBytes else {
+            throw AgentError("its outputs hold more than 64 KiB; keep large data in a file")
+        }
+        return outputs
+    }
+
+    /// Removes the files that held the inputs.
+    func cleanUp() { try? playbook?.clear() }
+
+    private func takeExported() throws(AgentError) -> [String: String] {
         let wanted = Set(call.script.outputs.values)
         guard !wanted.isEmpty else { return [:] }
         defer { unlink(exports) }
@@ -74,17 +90,15 @@ struct ShellCall {
                 .map { String(decoding: $0, as: UTF8.self) }
             if parts.count == 2, wanted.contains(parts[0]) { exported[parts[0]] = parts[1] }
         }
-        guard exported.values.reduce(0, { $0 + $1.utf8.count }) <= Self.mostOutputBytes else {
-            throw AgentError("its outputs hold more than 64 KiB; keep large data in a file")
-        }
         for name in wanted.subtracting(exported.keys).sorted() { say("\(call.title) did not export \(name)") }
         return exported
     }
 
-    private func spawn(_ words: [String], _ variables: [String: String]) throws(AgentError) -> pid_t {
+    private func spawn(_ words: [String], _ variables: [String: String], in folder: String) throws(AgentError) -> pid_t
+    {
         let arguments = words.map { strdup($0) } + [nil]
         let environment = variables.map { strdup("\($0.key)=\($0.value)") } + [nil]
-        let directory = strdup(surroundings.directory)
+        let directory = strdup(folder)
         defer { for text in arguments + environment + [directory] { free(text) } }
         var ends: [CInt] = [-1, -1]
         guard cguard_pipe(&ends) == 0 else { throw AgentError(cannot: "start", words[0]) }

@@ -20,6 +20,10 @@ extension ProcessRuntime: Preflighting {
         if let directory, let detail = StartCheck.complaint(aboutDirectory: directory) {
             return Preflight.Failure(.directory, directory, detail: detail)
         }
+        let ansible = LifecycleContract.playbookProgram
+        if component.runsPlaybooks == true, StartCheck.complaint(aboutProgram: ansible, searchPath: searchPath) != nil {
+            return Preflight.Failure(.program, ansible, detail: LifecycleContract.missingAnsible)
+        }
         guard component.runsLifecycle != true else { return nil }
         var command = component.command
         if command.contains("/"), !command.hasPrefix("/") {

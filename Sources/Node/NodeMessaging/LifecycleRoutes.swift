@@ -6,6 +6,7 @@ import Lifecycle
 /// so a store with TLS or logins does not let it in.
 ///
 /// `PUT /ID` writes or renews a record, `DELETE /ID` removes it, and `GET ?after=REVISION&wait=DURATION` reads all.
+/// `PUT /progress/ID` writes a host's progress in a workflow.
 struct LifecycleRoutes {
     let client: EtcdClient
     let assembly: String
@@ -26,6 +27,14 @@ struct LifecycleRoutes {
             guard request.body.count <= Self.largestRecordBytes, (try? HostRecord(json: request.body))?.id == path[0]
             else { throw WebReply(400, error: "the body must be the record of this host, of at most 1 MiB") }
             try await keep(request.body, at: key)
+            return .noContent
+        case ("PUT", 2) where path[0] == "progress":
+            guard request.body.count <= Self.largestRecordBytes,
+                (try? WorkflowProgress(json: request.body))?.host == path[1]
+            else { throw WebReply(400, error: "the body must be the progress of this host, of at most 1 MiB") }
+            _ = try await client.commit(
+                Transaction.if(.exists(LifecycleLayout.order(assembly)))
+                    .then(.put(LifecycleLayout.progress(assembly) + path[1], request.body)))
             return .noContent
         case ("DELETE", 1):
             _ = try await client.delete(.key(key))

@@ -146,7 +146,8 @@ struct MappingTests {
     @Test func allRefusalsComeAtOnceWithTheirLines() {
         func create(_ text: String) -> String { "{type: Compute, interfaces: {Standard: {create: \(text)}}}" }
         let cases = [
-            (create("a.yml"), "a.yml is an Ansible playbook"), (create("a.py"), "Python"),
+            (create("{implementation: a.yml, inputs: {MEGAM_SECRETS: 1}}"), "MEGAM_SECRETS"),
+            (create("a.py"), "Python"),
             (create("a.pp"), "only shell"),
             (create("../a.sh"), "outside"), (create("'http://example.invalid/a.sh'"), "nothing is downloaded"),
             (create("{implementation: {primary: a.sh, operation_host: ORCHESTRATOR}}"), "ORCHESTRATOR"),

@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import Lifecycle
 
 /// The result of stop, start and destroy.
 public struct WantedChange: Codable, Sendable {
@@ -62,6 +63,8 @@ extension LaunchStore {
             }
             for index in volumes.indices where change.wanted.deletesVolumes == true { volumes[index].state = .deleting }
             change.volumes = volumes
+            // The record of a workflow's run may hold secret inputs. The destroy is made, so a failure here is no error.
+            _ = try? await client.delete(.prefix(LifecycleLayout.workflow(name)))
             return change
         } catch let error as OperationError where error.kind == .notFound && !volumes.isEmpty {
             let names = Set(volumes.map(\.directory)).sorted().joined(separator: " ")

@@ -59,19 +59,34 @@ final class DocumentLoader {
             report.warn(file, "the normative types are built in, so this import is ignored")
             return true
         }
-        guard fields["repository"] == nil, !TemplateFiles.isRemote(written) else {
-            report.error(
-                file,
-                "\(written.abridged) is remote, and nothing is fetched; save it beside the template and import it by its path"
-            )
-            return false
-        }
-        guard let path = files.find(written, from: file.place.file) else {
-            report.error(file, files.absence(of: written, from: file.place.file, report: report))
-            return false
-        }
+        guard let path = locate(written, at: file, repository: fields["repository"], from: index) else { return false }
         documents[index].imports.append((path, report.text(fields["namespace_prefix"])))
         return open(path, for: file)
+    }
+
+    /// Returns the path of an import, or reports why it has none.
+    private func locate(_ written: String, at file: Element, repository: Element?, from index: Int) -> String? {
+        if repository == nil, !TemplateFiles.isRemote(written) {
+            if let path = files.find(written, from: file.place.file) { return path }
+            report.error(file, files.absence(of: written, from: file.place.file, report: report))
+            return nil
+        }
+        var url = written
+        if let repository, !TemplateFiles.isRemote(written) {
+            let known = documents[index].repositories.merging(documents[0].repositories) { own, _ in own }
+            guard let base = known[repository.name] else {
+                report.error(repository, report.unknown("repository", repository.name, among: known.keys))
+                return nil
+            }
+            url = (base.contains("://") ? "" : "https://") + base + (base.hasSuffix("/") ? "" : "/") + written
+        }
+        if let path = TemplateFiles.mirror(of: url), files.exists(path) { return path }
+        let folder = String(url[..<(url.lastIndex(of: "/") ?? url.endIndex)]).abridged
+        report.error(
+            file,
+            "\(url.abridged) is remote, and nothing is fetched; save it in a folder and give megam --import-map \(folder)=FOLDER"
+        )
+        return nil
     }
 
     private func open(_ path: String, for element: Element) -> Bool {

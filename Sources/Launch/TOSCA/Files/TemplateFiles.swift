@@ -43,6 +43,13 @@ public struct TemplateFiles {
         !written.hasPrefix("file://") && written.drop { $0.isLetter || $0.isNumber || $0 == "+" }.hasPrefix("://")
     }
 
+    /// The path at which a package holds its copy of a URL: `.imports/HOST/PATH`; nil if the text is no such URL.
+    public static func mirror(of url: String) -> String? {
+        guard isRemote(url) else { return nil }
+        let rest = path(String(url.drop { $0 != ":" }.dropFirst(3)), from: "")
+        return rest.isEmpty || rest.split(separator: "/").first == ".." ? nil : ".imports/\(rest)"
+    }
+
     /// Looks beside the file that names it, and then from the root, as the authors of many CSARs expect.
     func find(_ written: String, from origin: String) -> String? {
         [Self.path(written, from: origin), Self.path(written, from: "")].first { !$0.isEmpty && exists($0) }

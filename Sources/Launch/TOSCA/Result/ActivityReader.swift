@@ -180,13 +180,21 @@ extension ActivityReader {
         let fields = report.fields(
             element, ["description", "metadata", "inputs", "preconditions", "steps", "implementation", "outputs"])
         var workflow = Topology.Workflow(name: graph.prefix + key.name, at: element.position)
+        workflow.description = fields["description"]?.text
+        workflow.hasOutputs = fields["outputs"] != nil
         var scope = Scope(graph: graph)
         var parameters: [String: PropertyDefinition] = [:]
         catalog.refine(parameters: &parameters, by: fields["inputs"])
         for (name, parameter) in parameters.byName {
             writer.evaluator.check(parameter)
+            let schema = parameter.schema.flattened
+            workflow.inputs.append(
+                Topology.WorkflowInput(
+                    writer.input(name, Slot(parameter, in: Scope(graph: graph))),
+                    primitive: schema.primitive ?? (schema.dataType == nil ? nil : .map),
+                    constraints: writer.evaluator.constraints(schema.clauses, on: schema, in: Scope(graph: graph))))
             let slot = Slot(parameter, in: Scope(graph: graph))
-            if slot.isEmpty { slot.source = .given(.unknown(.input(name))) }
+            slot.source = .given(.unknown(.input(name)))
             scope.workflowInputs[name] = slot
         }
         for item in report.list(fields["preconditions"]) {
@@ -194,7 +202,8 @@ extension ActivityReader {
                 item, ["target", "target_relationship", "condition"], required: ["target"])
             let condition = precondition["condition"].map { self.condition($0, in: scope) }
             if let target = target(of: precondition) {
-                workflow.preconditions.append((target.name, condition ?? .all([])))
+                workflow.preconditions.append(
+                    (target.name, precondition["target_relationship"]?.text, condition ?? .all([])))
             }
         }
         let steps = report.named(fields["steps"], as: .map)

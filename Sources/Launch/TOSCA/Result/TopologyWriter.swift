@@ -81,7 +81,7 @@ final class TopologyWriter {
         return values
     }
 
-    private func input(_ name: String, _ slot: Slot) -> Topology.Input {
+    func input(_ name: String, _ slot: Slot) -> Topology.Input {
         let definition = slot.definition
         var input = Topology.Input(name: name, at: definition.element.position)
         input.type = definition.schema.element?.text

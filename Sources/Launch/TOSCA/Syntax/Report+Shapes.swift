@@ -1,3 +1,5 @@
+import TOSCAModel
+
 /// The values of a map whose keys the grammar fixes. A key with a null value counts as absent.
 struct Fields {
     fileprivate var values: [String: Element] = [:]

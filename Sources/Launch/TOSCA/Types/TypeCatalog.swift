@@ -1,3 +1,5 @@
+import TOSCAModel
+
 /// All types of a template, and the names by which each file knows them.
 ///
 /// Files that are imported without a prefix share one namespace. A template's own copy of a normative type takes the

@@ -125,9 +125,3 @@ extension Evaluator {
         return .map(result)
     }
 }
-
-extension Term {
-    static let unbounded = Term.string("UNBOUNDED")
-
-    var isUnbounded: Bool { scalarText?.uppercased() == "UNBOUNDED" }
-}

@@ -11,15 +11,35 @@ struct AssemblySource: ParsableArguments {
     var name: String?
 
     @OptionGroup var inputs: InputOptions
+    @OptionGroup var imports: ImportOptions
 
     func validate() throws { try inputs.validate(besides: file) }
 
     func open() throws -> GivenFile {
-        let source = try SourceFile(path: file)
+        let source = try imports.open(file)
         return try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: [])
     }
 
     var shownName: String { Words.file(file) }
+}
+
+/// `--import-map`.
+struct ImportOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Read a TOSCA template's imports below a URL from a folder; may be given several times.",
+            valueName: "url-prefix=folder"))
+    var importMap: [String] = []
+
+    func validate() throws {
+        do { _ = try ImportMap(importMap) } catch { throw ValidationError("--import-map \(error)") }
+    }
+
+    func open(_ path: String) throws -> SourceFile {
+        var source = try SourceFile(path: path)
+        source.importMap = try ImportMap(importMap)
+        return source
+    }
 }
 
 /// `--input` and `--inputs`.

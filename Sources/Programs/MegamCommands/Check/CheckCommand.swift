@@ -21,7 +21,7 @@ struct CheckCommand: ParsableCommand {
     func run(on console: any Console) throws {
         let result: CheckResult
         do {
-            let file = try SourceFile(path: source.file)
+            let file = try source.imports.open(source.file)
             result = try file.check(name: source.name, inputs: source.inputs.values(for: file))
         } catch let error as SourceError {
             result = CheckResult(file: source.shownName, errors: error.errors)

@@ -21,6 +21,7 @@ struct UpdateSource: ParsableArguments {
     var name: String?
 
     @OptionGroup var inputs: InputOptions
+    @OptionGroup var imports: ImportOptions
 
     @Option(
         help: ArgumentHelp(
@@ -39,10 +40,14 @@ struct UpdateSource: ParsableArguments {
 
     func open(in session: Session) async throws -> Next {
         if let subject, name != nil || Names.complaint(about: subject) != nil || SourceFile.exists(at: subject) {
-            let source = try SourceFile(path: subject)
+            let source = try imports.open(subject)
             return .file(try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: resetInput))
         }
         let name = subject ?? name ?? ""
+        guard imports.importMap.isEmpty else {
+            throw CommandFailure(
+                .usage, "--import-map needs a file; the file that \(name) keeps has its imports with it")
+        }
         let known: [String]
         do {
             known = Array(try await session.cluster.specification(of: name).inputs.keys)

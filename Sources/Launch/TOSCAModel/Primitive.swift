@@ -1,18 +1,16 @@
-import TOSCAModel
-
 /// The types that no definition describes.
-enum Primitive: String, CaseIterable {
+public enum Primitive: String, CaseIterable, Codable, Sendable {
     case string, integer, float, boolean, timestamp, version, range, list, map, null
     case size = "scalar-unit.size"
     case time = "scalar-unit.time"
     case frequency = "scalar-unit.frequency"
     case bitrate = "scalar-unit.bitrate"
 
-    var isScalar: Bool { self != .range && self != .list && self != .map }
-    var unit: ScalarUnit? { ScalarUnit(rawValue: rawValue) }
+    package var isScalar: Bool { self != .range && self != .list && self != .map }
+    package var unit: ScalarUnit? { ScalarUnit(rawValue: rawValue) }
 
     /// For messages: "must be …".
-    var expectation: String {
+    package var expectation: String {
         switch self {
         case .string: "a text"
         case .integer: "a whole number"
@@ -29,7 +27,7 @@ enum Primitive: String, CaseIterable {
     }
 
     /// The value that a scalar's text has in this type, if any.
-    func value(of text: String) -> Term? {
+    package func value(of text: String) -> Term? {
         switch self {
         case .string: .string(text)
         case .integer: Self.integer(text).map(Term.integer)
@@ -42,7 +40,7 @@ enum Primitive: String, CaseIterable {
     }
 
     /// Below, at or above zero as `a` is less than, equal to or greater than `b`; nil if they have no order.
-    func compare(_ a: Term, _ b: Term) -> Int? {
+    package func compare(_ a: Term, _ b: Term) -> Int? {
         func order<Value: Comparable>(_ a: Value, _ b: Value) -> Int { a < b ? -1 : a == b ? 0 : 1 }
         if case (.integer(let a), .integer(let b)) = (a, b) { return order(a, b) }
         guard let a = a.scalarText, let b = b.scalarText else { return nil }
@@ -58,7 +56,7 @@ enum Primitive: String, CaseIterable {
         return self == .timestamp ? Self.seconds(text) : Self.float(text)
     }
 
-    static func boolean(_ text: String) -> Bool? {
+    package static func boolean(_ text: String) -> Bool? {
         switch text.lowercased() {
         case "true", "yes", "on": true
         case "false", "no", "off": false
@@ -66,12 +64,12 @@ enum Primitive: String, CaseIterable {
         }
     }
 
-    static func integer(_ text: String) -> Int? {
+    package static func integer(_ text: String) -> Int? {
         if text.hasPrefix("0x") { return Int(text.dropFirst(2), radix: 16) }
         return text.hasPrefix("0o") ? Int(text.dropFirst(2), radix: 8) : Int(text)
     }
 
-    static func float(_ text: String) -> Double? {
+    package static func float(_ text: String) -> Double? {
         if text.utf8.allSatisfy("0123456789+-.eE".utf8.contains) { return Double(text) }
         return text.utf8.count > 5
             ? nil : [".inf": .infinity, "+.inf": .infinity, "-.inf": -.infinity, ".nan": .nan][text.lowercased()]
@@ -114,14 +112,14 @@ enum Primitive: String, CaseIterable {
 }
 
 /// `major.minor[.fix[.qualifier[-build]]]`. A bare major, and a qualifier after a dash, are read too.
-struct Version: Comparable {
+package struct Version: Comparable {
     private var numbers: [Int] = []
     private var qualifier = ""
     private var build = 0
     /// Whether it is written as the specification says.
-    private(set) var isRegular = true
+    package private(set) var isRegular = true
 
-    init?(_ text: String) {
+    package init?(_ text: String) {
         var rest = ("." + text)[...]
         while numbers.count < 3, rest.first == ".", let number = Int(rest.dropFirst().prefix(while: \.isNumber)) {
             numbers.append(number)
@@ -139,10 +137,10 @@ struct Version: Comparable {
         qualifier = String(rest)
     }
 
-    static func == (a: Version, b: Version) -> Bool { !(a < b) && !(b < a) }
+    package static func == (a: Version, b: Version) -> Bool { !(a < b) && !(b < a) }
 
     /// A version with a qualifier is older than the same one without.
-    static func < (a: Version, b: Version) -> Bool {
+    package static func < (a: Version, b: Version) -> Bool {
         if a.numbers != b.numbers { return a.numbers.lexicographicallyPrecedes(b.numbers) }
         if a.qualifier.isEmpty != b.qualifier.isEmpty { return b.qualifier.isEmpty }
         return (a.qualifier, a.build) < (b.qualifier, b.build)
