@@ -58,6 +58,11 @@ REFUSED = {
             /v2/pools/{pool}/set""",
         PUT="/v2/clouds/{cloud}", DELETE="/v2/clouds/{cloud} /v2/pools/{pool}",
     ),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        GET="/v2/clusters /v2/clusters/{cluster} /v2/clusters/{cluster}/machines",
+        POST="/v2/clusters /v2/clusters/{cluster}/entry", DELETE="/v2/clusters/{cluster}",
+    ),
 }  # fmt: skip
 
 #: Without an organisation in the body, these would act in the caller's own.

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from cloud_scene import delete, fake_cloud, put_machine, without_engines
+from cloud_scene import TIME, delete, fake_cloud, put, put_machine, without_engines
 from gateway_rights import REFUSED, Probes
 from harness import Processes, Server, clean_environment
 from launch_harness import Programs, Site, running_site, wait_for
@@ -119,6 +119,26 @@ class Tour:
         return answer
 
 
+def tour_clusters(tour: Tour, site: Site) -> None:
+    """An open platform takes no order, so the test writes the record."""
+    cloud, one = tour.call("GET /v2/clouds")["items"][0]["cloud"], "/v2/clusters/{cluster}"
+    order = {"name": "staging", "cloud": cloud["name"]}
+    if site.is_secure:
+        tour.call("POST /v2/clusters", order)
+    else:
+        tour.probes.attempt("POST /v2/clusters", "/v2/clusters", {}, order)
+        assert "open platform" in tour.client.post("/v2/clusters", json=order).json()["detail"]
+        tour.left.remove("POST /v2/clusters")
+    put(site, "/megam/cloud/clusters/staging", {
+        "order": order, "cloud": cloud, "owner": {"id": "child"}, "created": TIME, "step": "ready", "fullZones": 0, "readyMachines": 3,
+        "isDestroyOrdered": False, "keys": {"client": {"secret": "dummy", "line": "dummy"}},
+        "founder": {"id": "1", "name": "staging-1", "state": "running", "address": "127.0.0.1"},
+    })  # fmt: skip
+    for line in ("GET /v2/clusters", f"GET {one}", f"GET {one}/machines", f"POST {one}/entry"):
+        tour.call(line)
+    tour.call(f"DELETE {one}", forget="true")
+
+
 def tour_clouds(tour: Tour, site: Site) -> None:
     cloud, pool, machine = "/v2/clouds/{cloud}", "/v2/pools/{pool}", "/v2/machines/{machine}"
     with without_engines(site):
@@ -131,6 +151,7 @@ def tour_clouds(tour: Tour, site: Site) -> None:
         for line in (f"POST {machine}/adopt", f"POST {machine}/delete", f"DELETE {pool}"):
             tour.call(line)
         delete(site, "/megam/cloud/machines/")
+        tour_clusters(tour, site)
         tour.call(f"DELETE {cloud}")
 
 
@@ -232,6 +253,9 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     definition["properties"] |= {"kind": {"const": "command"}, "settings": {"const": cloud_settings}}
     definition["required"] = ["kind", "settings"]
     del definition["examples"]
+    # The engine would fetch a random URL. Without packages, an order fails before it makes a machine.
+    order = document["components"]["schemas"]["ClusterOrder"]
+    order["properties"]["packages"] = {"const": "/nonexistent"}
     document["components"]["schemas"]["PoolChange"]["properties"]["minimum"] = {"const": 0}
     for line, operation in operations(document).items():
         method, path = line.split()

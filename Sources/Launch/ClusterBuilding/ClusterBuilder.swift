@@ -128,7 +128,8 @@ package struct ClusterBuilder: Sendable {
 
     private func createFounder(_ record: ClusterRecord) async throws -> CloudMachine {
         let keys = try require(record.keys)
-        let userData = Founder.userData(name: record.founderName, client: keys.client, host: try require(keys.firstHost))
+        let userData = Founder.userData(
+            name: record.founderName, client: keys.client, host: try require(keys.firstHost))
         var request = MachineRequest(
             name: record.founderName, pool: Handover.voters, template: try require(record.plan).template,
             zone: record.founderZone, userData: userData)

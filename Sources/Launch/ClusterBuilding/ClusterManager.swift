@@ -81,7 +81,8 @@ package struct ClusterManager: Sendable {
             revision = answer.header.revision
             record = next
             let summary = ClusterSummary(next)
-            logger.info("cluster \(next.name): \(summary.doing)", metadata: summary.message.map { ["problem": "\($0)"] })
+            logger.info(
+                "cluster \(next.name): \(summary.doing)", metadata: summary.message.map { ["problem": "\($0)"] })
         }
         let secrets = try await client.get(.key(CloudKeys.credentials(record.cloud.name))).first
         let credentials = try secrets.map { try CloudCredentials(json: $0.value) } ?? CloudCredentials()

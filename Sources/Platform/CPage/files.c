@@ -84,6 +84,9 @@ static const page_file files[] = {
     {"machines/clouds.js", (const unsigned char[]){
 #embed "../Page/Files/machines/clouds.js"
     , 0}},
+    {"machines/clusters.js", (const unsigned char[]){
+#embed "../Page/Files/machines/clusters.js"
+    , 0}},
     {"machines/frame.js", (const unsigned char[]){
 #embed "../Page/Files/machines/frame.js"
     , 0}},

@@ -50,6 +50,7 @@ public final class Launches: Sendable {
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
             nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes, cloudRoutes,
             poolRoutes, machineRoutes,
+            ClusterRoutes(client: client).routes,
         ].flatMap(\.self)
     }
 }

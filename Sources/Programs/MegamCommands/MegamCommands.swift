@@ -41,6 +41,10 @@ public enum MegamCommands {
                 try await change.run(environment, console)
                 return .done
             }
+            if let clusters = command as? any ClustersSubcommand {
+                try await clusters.run(environment, console)
+                return .done
+            }
             if let cloud = command as? any CloudCommand, try await cloud.isForThisMachine(environment) {
                 try await cloud.run(on: CloudDesk(keptIn: environment, cloud.global, console))
                 return .done

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ClusterBuilding
 import Dispatch
 import Engine
 import EtcdClient
@@ -25,12 +26,13 @@ struct ListenFailure: Error, CustomStringConvertible {
 /// Runs the engine until the task is cancelled.
 func runEngine(
     _ configuration: EngineConfiguration, _ pools: PoolManager, _ logger: Logger, metricsAddress: EtcdEndpoint?,
-    isSecure: Bool
+    isSecure: Bool, packages: String
 ) async throws {
     let engine = Engine(configuration: configuration, logger: logger) { leading in
         async let policies: Void = PolicyManager.run(leading, logger: logger)
+        async let clusters: Void = ClusterManager.run(leading.client, packages: packages, logger: logger)
         await pools.run(leading)
-        await policies
+        _ = await (policies, clusters)
     }
     if let address = metricsAddress {
         let pages = StatusPages(
@@ -85,7 +87,9 @@ func run(
                 if store.isLocal, store.stage == .encrypted { await reportCredentials(configuration) }
             }
             defer { report.cancel() }
-            try await runEngine(configuration, pools, logger, metricsAddress: metricsAddress, isSecure: store.isLocal)
+            try await runEngine(
+                configuration, pools, logger, metricsAddress: metricsAddress, isSecure: store.isLocal,
+                packages: packages)
         }
     }
     let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in

@@ -5,6 +5,7 @@ import { peopleView, personView } from "./accounts/people.js";
 import { assemblyFrame } from "./assembly/assembly.js";
 import { address } from "./base/address.js";
 import { cloudsView } from "./machines/clouds.js";
+import { clustersView } from "./machines/clusters.js";
 import { machineView, machinesView } from "./machines/machines.js";
 import { poolView, poolsView } from "./machines/pools.js";
 import { empty, head, link } from "./parts/layout.js";
@@ -31,6 +32,7 @@ const routes = [
   ["pools", "#/machines", poolsView],
   ["pools/*", "#/machines", poolView],
   ["clouds", "#/machines", cloudsView],
+  ["clusters", "#/machines", clustersView],
   ["logs", "#/logs", searchView],
   ["data", "#/data", dataView],
   ["catalogue", "#/catalogue", catalogueView],

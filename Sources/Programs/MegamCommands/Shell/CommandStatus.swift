@@ -1,6 +1,7 @@
 import AssemblyFile
 import AssemblySources
 import Bundles
+import ClusterPlanning
 import EtcdClient
 import GatewayClient
 import LaunchModel
@@ -51,6 +52,7 @@ struct CommandFailure: Error {
         case let error as OperationError: self.init(error)
         case let error as GatewayError: self.init(error)
         case let error as EtcdError: self.init(error)
+        case let problem as BuildProblem: self.init(problem)
         case is AssemblyFileError: self.init(.usage, "\(error)")
         case is BundleError, is RecordError: self.init(.failed, "\(error)")
         default: return nil

@@ -3,7 +3,7 @@
 import { h } from "../base/draw.js";
 import { head, tabs } from "../parts/layout.js";
 
-const links = [["#/machines", "Machines"], ["#/pools", "Pools"], ["#/clouds", "Clouds"]];
+const links = [["#/machines", "Machines"], ["#/pools", "Pools"], ["#/clouds", "Clouds"], ["#/clusters", "Clusters"]];
 
 /** Machines come and go within seconds, and the stream of the overview does not report them. */
 export const refreshSeconds = 3;

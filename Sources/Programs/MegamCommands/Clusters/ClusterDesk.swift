@@ -1,0 +1,100 @@
+import CloudModel
+import ClusterBuilding
+import ClusterPlanning
+import Foundation
+
+/// The one who creates clusters and keeps their records: this computer, or a platform.
+protocol ClusterCreator {
+    func list() async throws -> [ClusterSummary]
+    /// Shows the progress, and ends with the login link.
+    func create(_ order: ClusterOrder) async throws
+    func entry(of name: String) async throws -> ClusterEntry
+    func machines(of name: String) async throws -> [CloudMachine]
+    func destroy(_ name: String, forgetting: Bool) async throws
+}
+
+/// The console and this computer's files, as the commands about clusters use them.
+struct ClusterDesk: Printing {
+    private struct Welcome: Encodable {
+        let name: String
+        let url: String
+        let link: String?
+        let authorityFile: String
+        let isLoggedIn: Bool
+    }
+
+    let console: any Console
+    let format: OutputFormat
+    let environment: [String: String]
+    let files: KeptFiles<ClusterRecord>
+    private let isForPlatform: Bool
+
+    init(_ options: ClustersCommand.Options, _ environment: [String: String], _ console: any Console) throws {
+        self.console = console
+        self.environment = environment
+        format = options.global.output
+        isForPlatform = options.platform
+        files = try KeptFiles(options.platform ? "platform-clusters" : "clusters", environment)
+    }
+
+    /// Writes a line of progress.
+    func tell(_ line: String) { console.writeError(printable(line) + "\n") }
+
+    func shell(of name: String) throws -> SecureShell {
+        SecureShell(folder: try files.path(name, "ssh"), environment: environment)
+    }
+
+    func visit(_ entry: ClusterEntry) async throws -> Founder.Visit {
+        try await Founder(entry, shell: shell(of: entry.name)).visit()
+    }
+
+    /// Saves the authority and perhaps the login, and says how to get in.
+    ///
+    /// - Parameter visit: nil if a platform has tried the login.
+    func welcome(to entry: ClusterEntry, _ visit: Founder.Visit?, replacingLogin: Bool) async throws {
+        let authority = try files.path(entry.name, "crt")
+        try files.write(Array((visit?.authority ?? entry.authority ?? "").utf8), to: authority)
+        var isLoggedIn = false
+        if let visit, let file = LoginFile(environment), replacingLogin || !file.exists || isLogin(by: authority) {
+            try await file.replace {
+                SavedLogin(gateway: entry.url, token: visit.session, isKey: false, cacert: authority)
+            }
+            isLoggedIn = true
+        }
+        let link = visit?.link ?? entry.link
+        let login = "megam clusters login \(entry.name)" + (isForPlatform ? " --platform" : "")
+        let welcome = Welcome(
+            name: entry.name, url: entry.url, link: link, authorityFile: authority, isLoggedIn: isLoggedIn)
+        try print(welcome) {
+            """
+            \(entry.name) is ready. \(isLoggedIn ? "megam is logged in to it." : "megam keeps its login; `\(login)` switches to it.")
+            For the page, let your browser trust \(authority), and open this link. It logs in once:
+            \(printable(link ?? entry.url))
+
+            """
+        }
+        for name in ["MEGAM_ENDPOINTS", "MEGAM_GATEWAY"] where isLoggedIn && environment.setting(name) != nil {
+            console.complain("warning: \(name) is set, and wins over this login; unset it")
+        }
+    }
+
+    /// Deletes the keys of a cluster, and the saved login if it is that cluster's.
+    func removeFiles(of name: String) throws {
+        if isLogin(by: try files.path(name, "crt")) { try LoginFile(environment)?.remove() }
+        try shell(of: name).removeFiles()
+        for ending in ["crt", "json"] { try files.remove(name, ending) }
+    }
+
+    private func isLogin(by authority: String) -> Bool { (try? LoginFile(environment)?.read())?.cacert == authority }
+}
+
+extension CommandFailure {
+    /// - Parameter outcome: says what is left.
+    init(_ problem: BuildProblem, outcome: String? = nil) {
+        self.init(.failed, printable(problem.description) + (outcome.map { ". \($0)" } ?? ""))
+        details = problem.output.map { "\(problem.machine ?? "")| " + printable($0) }
+    }
+
+    /// Says why a cluster has failed.
+    init(failure: BuildProblem) { self.init(failure, outcome: "Nothing is left in the cloud.") }
+}

@@ -1,0 +1,178 @@
+import ArgumentParser
+import CloudModel
+import ClusterBuilding
+import ClusterOperations
+import ClusterPlanning
+import Foundation
+import LaunchModel
+
+/// A command about whole clusters. It needs no store, and a gateway only with `--platform`.
+protocol ClustersSubcommand: ParsableCommand {
+    var options: ClustersCommand.Options { get }
+    func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws
+}
+
+extension ClustersSubcommand {
+    func run(_ environment: [String: String], _ console: any Console) async throws {
+        let desk = try ClusterDesk(options, environment, console)
+        try await run(options.platform ? PlatformCreator(options.global, desk) : LaptopCreator(desk: desk), desk)
+    }
+}
+
+struct ClustersCommand: ParsableCommand {
+    static let configuration = command(
+        "clusters", "Create and destroy whole clusters in a cloud.",
+        [List.self, Create.self, Login.self, SSH.self, Destroy.self, Inside.self])
+
+    struct Options: ParsableArguments {
+        @Flag(help: "The clusters of the platform that you are logged in to, and not those of this computer.")
+        var platform = false
+
+        @OptionGroup var global: GlobalOptions
+    }
+
+    struct List: ClustersSubcommand {
+        static let configuration = command("list", "List the clusters.")
+
+        @OptionGroup var options: Options
+
+        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            let clusters = try await creator.list()
+            var table = Table("NAME", "CLOUD", "STATE", "MACHINES", "AGE", "URL")
+            for cluster in clusters {
+                let isBusy = [.creating, .destroying].contains(cluster.state)
+                table.add(
+                    cluster.name, cluster.cloud, cluster.state.rawValue, "\(cluster.machines)",
+                    Words.age(since: cluster.created), cluster.url ?? "-",
+                    notes: [isBusy ? cluster.doing : nil, cluster.message].compactMap(\.self))
+            }
+            try desk.print(clusters) { table.text(within: desk.console.width) }
+        }
+    }
+
+    struct Create: ClustersSubcommand {
+        static let configuration = command(
+            "create", "Create a secure cluster, and print a link that logs in. Repeat it after an interruption.")
+
+        @Argument(help: "The cluster.") var name: String
+        @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String
+        @Option(help: "The machines that hold the store and run engines (default: 3).") var machines: Int?
+        @Option(help: "The cloud's type of machine (default: the driver's).") var size: String?
+        @Option(help: "An image of Debian 12 with cloud-init (default: the cloud's newest).") var image: String?
+        @Option(help: "Zones with commas between (default: all).") var zones: String?
+        @Option(help: "The folder or URL of the Debian packages (default: .build/packages, /var/lib/megam/packages).")
+        var packages: String?
+        @Option(help: "The most workers to add for launches that do not fit (default: 10).") var maximum: Int?
+        @Option(help: "How long a machine may take to boot and join (default: 15m).", transform: duration)
+        var joinTimeout: Duration?
+        @OptionGroup var options: Options
+
+        private var order: ClusterOrder {
+            var order = ClusterOrder(name: name, cloud: cloud)
+            order.machines = machines
+            order.size = size
+            order.image = image
+            order.zones = zones?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+            order.packages = packages
+            order.maximum = maximum
+            order.joinSeconds = joinTimeout.map { Int($0.components.seconds) }
+            return order
+        }
+
+        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            if let (field, fix) = order.mistake {
+                let flag = ["name": "the name", "joinSeconds": "--join-timeout"][field] ?? "--\(field)"
+                throw CommandFailure(.usage, "\(flag): \(fix)")
+            }
+            try await creator.create(order)
+        }
+    }
+
+    struct Login: ClustersSubcommand {
+        static let configuration = command(
+            "login", "Let all commands go to a cluster, as its first admin, and print a link for the browser.")
+
+        @Argument(help: "The cluster.") var name: String
+        @OptionGroup var options: Options
+
+        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            let entry = try await creator.entry(of: name)
+            try await desk.welcome(to: entry, desk.visit(entry), replacingLogin: true)
+        }
+    }
+
+    struct SSH: ClustersSubcommand {
+        static let configuration = command("ssh", "Open a shell as root on a cluster's first machine.")
+
+        @Argument(help: "The cluster.") var name: String
+        @Argument(parsing: .postTerminator, help: "A command in place of the shell, after --.") var words: [String] = []
+        @OptionGroup var options: Options
+
+        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            let entry = try await creator.entry(of: name)
+            let arguments = ["ssh"] + (try desk.shell(of: name).arguments(for: entry)) + words
+            // ssh inherits the mask of this thread, in which the runtime has blocked all signals.
+            var none = sigset_t()
+            pthread_sigmask(SIG_SETMASK, &none, nil)
+            signal(SIGPIPE, SIG_DFL)
+            execvp("ssh", arguments.map { strdup($0) } + [nil])
+            throw CommandFailure(
+                .failed, "ssh cannot be started: \(String(cString: strerror(errno))); install OpenSSH's client")
+        }
+    }
+
+    struct Destroy: ClustersSubcommand {
+        static let configuration = command("destroy", "Delete a cluster, with all its machines and their data.")
+
+        @Argument(help: "The cluster.") var name: String
+        @Flag(help: "Do not ask.") var yes = false
+        @Flag(help: "Delete only its record and keys, and leave the machines alone.") var forget = false
+        @OptionGroup var options: Options
+
+        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            let lines =
+                forget ? ["megam will no longer reach or delete the machines of \(name)."] : try await losses(creator)
+            for line in lines { desk.tell(line) }
+            try desk.console.confirm([], isGiven: yes)
+            try await creator.destroy(name, forgetting: forget)
+            try desk.removeFiles(of: name)
+            try desk.print([forget ? "forgotten" : "destroyed": name]) {
+                forget ? "\(name) is forgotten\n" : "\(name) is destroyed; nothing is left in the cloud\n"
+            }
+        }
+
+        private func losses(_ creator: any ClusterCreator) async throws -> [String] {
+            let machines = try await creator.machines(of: name).sorted { $0.name < $1.name }
+            return [
+                "This deletes the cluster \(name), its firewall rules, and \(Words.count(machines.count, "machine")) with all data:"
+            ]
+                + machines.map { "    \($0.name)  \($0.id)  \($0.publicAddress ?? $0.address ?? "")" }
+        }
+    }
+
+    /// A creator runs this on the first machine, by SSH.
+    struct Inside: StoreCommand {
+        enum Errand: String, ExpressibleByArgument {
+            case takeOver = "take-over"
+            case report
+            case standDown = "stand-down"
+        }
+
+        static let configuration = CommandConfiguration(commandName: "inside", shouldDisplay: false)
+
+        @Argument var errand: Errand
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            guard let store = session.directStore else { throw CommandFailure(.usage, "this needs --endpoints") }
+            let cluster = NewCluster(client: store.client)
+            switch errand {
+            case .takeOver:
+                let handover = try Handover(json: Array(FileHandle.standardInput.readToEnd() ?? Data()))
+                try await session.console.write(cluster.takeOver(handover, environment: session.environment).json)
+            case .report: try await session.console.write(cluster.report().json)
+            case .standDown: try await cluster.standDown()
+            }
+        }
+    }
+}

@@ -1,0 +1,175 @@
+import CloudModel
+import ClusterBuilding
+import ClusterPlanning
+import Foundation
+import Provisioners
+
+/// Creates clusters in this process, and keeps their records in files.
+struct LaptopCreator: ClusterCreator {
+    /// `make deb` puts the packages here.
+    private static let builtPackages = ".build/packages"
+
+    let desk: ClusterDesk
+
+    func list() throws -> [ClusterSummary] {
+        try desk.files.list().map { record in
+            var summary = ClusterSummary(record)
+            if !record.step.isFinal, try !isLocked(record.name) {
+                let command =
+                    record.isDestroyOrdered ? "destroy \(record.name)" : "create \(record.name) \(record.order.flags)"
+                summary.doing = "interrupted; go on by megam clusters \(command)"
+            }
+            return summary
+        }
+    }
+
+    func create(_ given: ClusterOrder) async throws {
+        try await locking(given.name) {
+            var former = try desk.files.read(given.name)
+            if let ending = former, ending.step.isEnding {
+                desk.tell("finishing the deletion of the earlier \(given.name)")
+                _ = try await carryOut(ending)
+                former = nil
+            }
+            var order = given
+            order.packages = given.packages.map(Self.absolute) ?? former?.order.packages
+            if order.packages == nil, former == nil, access(Self.builtPackages, F_OK) == 0 {
+                order.packages = Self.absolute(Self.builtPackages)
+            }
+            if let refusal = former?.refusal(of: order) { throw CommandFailure(.failed, refusal) }
+            var start =
+                try former
+                ?? ClusterRecord(
+                    order, in: findCloud(order.cloud).cloud, caller: Session.caller, at: .now,
+                    random: (.random(in: 0 ... .max), .random(in: 0 ... .max)))
+            start.order = order
+            let (record, visit) = try await carryOut(start)
+            if let failure = record.failure { throw CommandFailure(failure: failure) }
+            let entry = try entry(of: order.name)
+            let login = if let visit { visit } else { try await desk.visit(entry) }
+            try await desk.welcome(to: entry, login, replacingLogin: false)
+        }
+    }
+
+    func entry(of name: String) throws -> ClusterEntry {
+        guard let entry = ClusterEntry(try read(name)) else {
+            throw CommandFailure(.failed, "the cluster \(name) has no running machine; see megam clusters list")
+        }
+        return entry
+    }
+
+    func machines(of name: String) async throws -> [CloudMachine] {
+        let record = try read(name)
+        return try await builder(for: record).machines(of: record)
+    }
+
+    func destroy(_ name: String, forgetting: Bool) async throws {
+        try await locking(name) {
+            var record = try read(name)
+            if forgetting { return try desk.removeFiles(of: name) }
+            record.orderDestruction()
+            try save(record)
+            _ = try await carryOut(record)
+        }
+    }
+
+    private static func absolute(_ place: String) -> String {
+        place.contains("://") ? place : URL(fileURLWithPath: place).standardized.path
+    }
+
+    private func read(_ name: String) throws -> ClusterRecord {
+        if let record = try desk.files.read(name) { return record }
+        throw CommandFailure(
+            .failed, "this computer has no cluster \(name); see megam clusters list, also with --platform")
+    }
+
+    private func save(_ record: ClusterRecord) throws {
+        try desk.files.write(record.json, to: desk.files.path(record.name))
+    }
+
+    /// Returns a kept cloud, or else that of a kind, as the cloud's own tools would find it.
+    private func findCloud(_ name: String, settings: [String: String] = [:]) throws
+        -> (cloud: Cloud, credentials: CloudCredentials)
+    {
+        if let kept = try KeptClouds(desk.environment).read(name) { return kept }
+        guard let kind = Cloud.Kind(rawValue: name) else {
+            let kinds = Cloud.Kind.allCases.filter { $0 != .command }.map(\.rawValue).joined(separator: ", ")
+            throw CommandFailure(
+                .usage,
+                "this computer keeps no cloud \(name); add it by megam clouds add --here, or name a kind: \(kinds). "
+                    + "The clouds of a platform need --platform")
+        }
+        do { return try Provisioners.discover(name, kind: kind, given: settings, environment: desk.environment) } catch
+        {
+            let advice = error.kind == .setting ? ". Settings go to megam clouds add NAME --kind \(name) --here" : ""
+            throw CommandFailure(.failed, printable(error.description) + advice)
+        }
+    }
+
+    private func builder(for record: ClusterRecord) throws -> ClusterBuilder {
+        let credentials = try findCloud(record.cloud.name, settings: record.cloud.settings).credentials
+        return try ClusterBuilder(record, credentials: credentials, shell: desk.shell(of: record.name))
+    }
+
+    /// Works until the cluster is ready or gone, and then deletes the files of one that is gone.
+    private func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, visit: Founder.Visit?) {
+        let began = ContinuousClock.now
+        var told: Set<String> = []
+        func tell(_ line: String) {
+            guard told.insert(line).inserted else { return }
+            let seconds = "\(began.duration(to: .now).components.seconds)s"
+            desk.tell(String(repeating: " ", count: max(0, 5 - seconds.count)) + "\(seconds)  \(line)")
+        }
+        func show(_ record: ClusterRecord) {
+            if !record.step.isEnding { for warning in record.plan?.warnings ?? [] { tell("warning: \(warning)") } }
+            if record.failure != nil, record.step != .failed { tell("the creation has failed, so it is undone") }
+            if !record.step.isFinal { tell(ClusterSummary(record).doing) }
+        }
+        var builder = try builder(for: start)
+        show(start)
+        let record = try await builder.run(start) { record in
+            try save(record)
+            show(record)
+        } warn: { problem in
+            // A machine that boots refuses connections, which is no news.
+            if let error = problem.error, error.kind != .busy { tell("trying again: \(error)") }
+        }
+        if let blocker = record.blocker {
+            let outcome = "The cluster stays; repeat the command, or run megam clusters destroy \(record.name)."
+            var failure = CommandFailure(blocker, outcome: outcome)
+            if let cause = record.failure.map({ CommandFailure($0) }) {
+                failure.details += cause.details + [cause.text]
+            }
+            throw failure
+        }
+        if record.step.isEnding { try desk.removeFiles(of: record.name) }
+        return (record, builder.visit)
+    }
+
+    /// Keeps a second megam from working on the same cluster. The lock ends with the process.
+    private func locking(_ name: String, _ work: () async throws -> Void) async throws {
+        let path = try desk.files.path(name, "lock")
+        desk.files.makeFolder()
+        let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+        guard file >= 0 else {
+            throw CommandFailure(
+                .failed,
+                "\(path) cannot be written: \(String(cString: strerror(errno))); XDG_CONFIG_HOME names another place")
+        }
+        defer { close(file) }
+        var status = stat()
+        // The last holder may have deleted the file since it was opened.
+        guard lockf(file, F_TLOCK, 0) == 0, fstat(file, &status) == 0, status.st_nlink > 0 else {
+            throw CommandFailure(.failed, "another megam works on the cluster \(name); wait for it, or interrupt it")
+        }
+        defer { unlink(path) }
+        try await work()
+    }
+
+    private func isLocked(_ name: String) throws -> Bool {
+        let file = open(try desk.files.path(name, "lock"), O_RDWR | O_CLOEXEC)
+        guard file >= 0 else { return false }
+        defer { close(file) }
+        return lockf(file, F_TEST, 0) != 0
+    }
+}

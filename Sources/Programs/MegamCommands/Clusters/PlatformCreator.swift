@@ -1,0 +1,62 @@
+import CloudModel
+import ClusterPlanning
+import GatewayClient
+
+/// Orders clusters from a platform, and follows the work of its engine.
+struct PlatformCreator: ClusterCreator {
+    private let gateway: GatewayClient
+    private let desk: ClusterDesk
+
+    init(_ options: GlobalOptions, _ desk: ClusterDesk) throws {
+        guard case .gateway(let gateway) = try Destination(options, desk.environment) else {
+            throw CommandFailure(
+                .usage, "--platform needs a gateway; run megam login URL, and leave out --endpoints and MEGAM_ENDPOINTS"
+            )
+        }
+        try options.requireNoStoreFlags()
+        self.gateway = gateway
+        self.desk = desk
+    }
+
+    func list() async throws -> [ClusterSummary] { try await gateway.list(["clusters"]) }
+
+    func create(_ order: ClusterOrder) async throws {
+        let cluster = try await follow(gateway.send(.post, ["clusters"], body: order, mayRepeat: true))
+        guard cluster?.state == .ready else {
+            if let failure = cluster?.failure { throw CommandFailure(failure: failure) }
+            throw CommandFailure(.failed, "somebody has destroyed \(order.name) meanwhile; see megam audit")
+        }
+        try await desk.welcome(to: entry(of: order.name), nil, replacingLogin: false)
+    }
+
+    func entry(of name: String) async throws -> ClusterEntry {
+        try await gateway.send(.post, ["clusters", name, "entry"], mayRepeat: true)
+    }
+
+    func machines(of name: String) async throws -> [CloudMachine] {
+        try await gateway.list(["clusters", name, "machines"])
+    }
+
+    func destroy(_ name: String, forgetting: Bool) async throws {
+        _ = try await follow(gateway.send(.delete, ["clusters", name], query: ["forget": forgetting ? "true" : nil]))
+    }
+
+    /// Shows the steps until the work ends. Returns nil if the cluster is gone.
+    private func follow(_ first: ClusterSummary) async throws -> ClusterSummary? {
+        var cluster = first
+        var told = ""
+        while [.creating, .destroying].contains(cluster.state) {
+            if let blocker = cluster.blocker {
+                throw CommandFailure(blocker, outcome: "The platform keeps trying; see megam clusters list --platform.")
+            }
+            if cluster.doing != told { desk.tell(cluster.doing) }
+            told = cluster.doing
+            try await Task.sleep(for: .seconds(1))
+            do { cluster = try await gateway.get(["clusters", first.name]) } catch let error as GatewayError {
+                if error.status == 404 { return nil }
+                throw error
+            }
+        }
+        return cluster
+    }
+}

@@ -1,0 +1,196 @@
+"""`megam clusters` against a cloud in a file. Tests/Packages/test_clusters.py makes real clusters.
+
+Nothing boots here, and a stand-in takes the place of ssh. It connects nowhere, and runs none of the scripts.
+"""
+
+import json
+import os
+import re
+import stat
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+from browser import Browser
+from fake_cloud import FakeCloud
+from harness import Processes, Server, built, clean_environment
+from launch_harness import wait_for
+from platform_harness import Gateway
+from secure_mode import SecureStore
+
+# With the file `open` beside it, it passes the handover to the test's store, and else refuses to connect.
+SSH = """#!/bin/sh
+for command; do :; done
+[ -e "${0%/*}/open" ] || { echo "ssh: connect to host 127.0.0.1 port 22: Connection refused" >&2; exit 255; }
+case $command in
+*ssh-keygen*) echo ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA ;;
+*"clusters inside "*) errand=${command##*inside }; exec "$MEGAM" clusters inside "${errand%\\'}" ;;
+*) cat >/dev/null ;;
+esac
+"""
+TOKEN = "dummy-token-of-the-fake-cloud"
+
+
+class Laptop:
+    """A user's folders, with a kept cloud `sky` and empty packages."""
+
+    def __init__(self, processes: Processes) -> None:
+        self.processes, self.folder = processes, processes.directory / "laptop"
+        self.packages, self.config = self.folder / "packages", self.folder / "megam"
+        self.packages.mkdir(parents=True)
+        (self.folder / "ssh").write_text(SSH)
+        (self.folder / "ssh").chmod(0o755)
+        release = self.megam("--version").stdout.split()[1]
+        for name in ("gulpd", "megam", "megam-gateway", "megam-analytics"):
+            (self.packages / f"{name}_{release}_amd64.deb").write_text(name)
+        self.cloud = FakeCloud(self.folder / "cloud.json")
+        self.change_cloud(token=TOKEN, console="Kernel panic: no init\n")
+        self.add_cloud("--here")
+        self.create = ["clusters", "create", "shop", "--cloud", "sky", "--packages", str(self.packages)]
+
+    def environment(self) -> dict[str, str]:
+        path = f"{self.folder}:{os.environ['PATH']}"
+        return clean_environment(XDG_CONFIG_HOME=str(self.folder), PATH=path, MEGAM=built("megam"), FAKE_TOKEN=TOKEN)
+
+    def megam(self, *words: str, code: int = 0, typed: str = "") -> subprocess.CompletedProcess[str]:
+        done = subprocess.run([built("megam"), *words], env=self.environment(), input=typed, capture_output=True, text=True, timeout=240)
+        assert done.returncode == code, done.stdout + done.stderr
+        assert TOKEN not in done.stdout + done.stderr and "PRIVATE KEY" not in done.stdout + done.stderr
+        return done
+
+    def add_cloud(self, *flags: str) -> None:
+        self.megam("clouds", "add", "sky", *self.cloud.arguments, "--set", "secrets=FAKE_TOKEN", *flags)
+
+    def change_cloud(self, **fields: object) -> None:
+        with self.cloud.edit() as state:
+            state |= fields
+
+    def clusters(self, *flags: str) -> list[dict]:
+        return json.loads(self.megam("clusters", "list", "-o", "json", *flags).stdout)
+
+    def fail_to_create(self, *flags: str) -> str:
+        """Returns the complaints of a creation that fails and leaves nothing."""
+        said = self.megam(*self.create, *flags, code=1).stderr
+        assert self.cloud.machines() == [] and list((self.config / "clusters").iterdir()) == []
+        *output, message = re.findall("(?m)^megam: (.*)", said)
+        assert message.endswith("Nothing is left in the cloud.") and all("| " in line for line in output), said
+        return "\n".join([*output, message])
+
+    def start_engine(self, name: str) -> subprocess.Popen:
+        argv = [built("megamd"), "--name", name, "--packages", self.packages]
+        return self.processes.start(argv, name, env=self.environment() | {"TMPDIR": str(self.folder)})
+
+
+@pytest.fixture
+def laptop(processes: Processes) -> Laptop:
+    return Laptop(processes)
+
+
+@pytest.fixture
+def store(server: Server, processes: Processes) -> Iterator[SecureStore]:
+    store = SecureStore(server, processes, 1)
+    try:
+        yield store.start()
+    finally:
+        store.close()
+
+
+def test_mistakes_are_found_before_a_machine_is_made(laptop: Laptop) -> None:
+    assert "no image ubuntu" in laptop.fail_to_create("--image", "ubuntu")
+    assert "no size huge" in laptop.fail_to_create("--size", "huge")
+    assert "no zone z; it has a, b" in laptop.fail_to_create("--zones", "a,z")
+    assert "has no package gulpd" in laptop.fail_to_create("--packages", str(laptop.folder))
+    assert "--machines" in laptop.megam(*laptop.create, "--machines", "0", code=2).stderr
+    assert "lower-case" in laptop.megam("clusters", "create", "../x", "--cloud", "sky", code=2).stderr
+    assert "megam clouds add --here" in laptop.megam("clusters", "create", "shop", "--cloud", "fog", code=2).stderr
+    laptop.change_cloud(quota=0)
+    assert "quota is used up" in laptop.fail_to_create()
+    laptop.change_cloud(token="another")
+    assert "does not accept the credentials" in laptop.fail_to_create()
+    with laptop.cloud.edit() as state:
+        assert state["made"] == 0 and state["calls"].count("create") == 1 and "clean-up" in state["calls"]
+
+
+def test_an_unreachable_machine_is_deleted_and_its_console_is_shown(laptop: Laptop) -> None:
+    said = laptop.fail_to_create("--join-timeout", "1s")
+    assert "| Kernel panic: no init" in said and "Connection refused" in said and "port 22" in said
+
+
+@pytest.mark.long
+def test_a_killed_command_goes_on_and_destroy_asks(laptop: Laptop, processes: Processes) -> None:
+    laptop.change_cloud(faults=[{"call": "create", "do": "lose-answer", "times": 1}])
+    first = processes.start([built("megam"), *laptop.create], "create", env=laptop.environment())
+    wait_for(lambda: not any("SSH" in each["doing"] for each in laptop.clusters()), 60, "the machine")
+    assert "another megam" in laptop.megam(*laptop.create, code=1).stderr
+    first.kill()
+    first.wait()
+    assert "interrupted; go on by megam clusters create shop --cloud sky" in laptop.clusters()[0]["doing"]
+    assert "exists with" in laptop.megam(*laptop.create, "--machines", "5", code=1).stderr
+    assert "is in the cloud sky" in laptop.megam("clouds", "rm", "sky", "--here", code=1).stderr
+    [machine] = laptop.cloud.machines()
+    assert TOKEN not in machine["userData"] and machine["publicPorts"] == [22, 443]
+    assert all(stat.S_IMODE(path.stat().st_mode) & 0o077 == 0 for path in laptop.config.rglob("*"))
+
+    assert machine["name"] in laptop.megam("clusters", "destroy", "shop", typed="no\n", code=1).stderr
+    laptop.change_cloud(token="another")
+    assert "credentials" in laptop.megam("clusters", "destroy", "shop", "--yes", code=1).stderr
+    laptop.change_cloud(token=TOKEN)
+    laptop.megam("clusters", "destroy", "shop", typed="yes\n")
+    assert laptop.cloud.machines() == [] == laptop.clusters()
+
+
+@pytest.mark.parametrize(
+    "cloud, flags, message",
+    [
+        ({"quota": 1}, [], "cannot make its other machines: the account's quota is used up"),
+        pytest.param({}, ["--join-timeout", "2s"], r"\| Kernel panic: no init\n.* has not joined the cluster", marks=pytest.mark.long),
+    ],
+)
+def test_the_new_engine_fails_to_make_the_second_machine(laptop: Laptop, store: SecureStore, cloud: dict, flags: list[str], message: str) -> None:
+    (laptop.folder / "open").touch()
+    laptop.change_cloud(**cloud)
+    laptop.start_engine("e1")
+    assert re.search(message, laptop.fail_to_create(*flags))
+
+
+@pytest.mark.long
+def test_a_platform_goes_on_after_a_change_of_leader(laptop: Laptop, store: SecureStore, processes: Processes) -> None:
+    gateway = Gateway(processes, store.endpoints, str(laptop.folder / "gateway.db")).start()
+    admin = gateway.client()
+    laptop.megam("login", gateway.login_link())
+    laptop.add_cloud()
+    first = laptop.start_engine("e1")
+    order = {"name": "shop", "cloud": "sky", "packages": str(laptop.packages)}
+    for wrong, status in (({"cloud": "fog"}, 404), ({"machines": 0}, 422), ({"name": "Shop"}, 422)):
+        assert admin.post("/v2/clusters", json=order | wrong).status_code == status
+    assert admin.ok("POST", "/v2/clusters", json=order)["state"] == "creating"
+    wait_for(lambda: "SSH" not in admin.ok("GET", "/v2/clusters/shop")["doing"], 60, "the machine")
+    assert admin.post("/v2/clusters", json=order | {"machines": 5}).json()["cause"]["code"] == "name-taken"
+    assert admin.delete("/v2/clouds/sky").json()["cause"] == {"code": "in-use", "subject": "cluster", "name": "shop"}
+    assert "PRIVATE KEY" in admin.ok("POST", "/v2/clusters/shop/entry")["keys"]["client"]["secret"]
+    stored = subprocess.run([built("gulpctl"), "get", "/megam/cloud/clusters/shop"], capture_output=True, check=True).stdout
+    assert len(stored) > 1000 and b"PRIVATE KEY" not in stored
+
+    first.terminate()
+    laptop.start_engine("e2")
+    [machine] = laptop.cloud.machines()
+    assert machine["name"] in laptop.megam("clusters", "destroy", "shop", "--platform", "--yes").stderr
+    assert laptop.cloud.machines() == [] == laptop.clusters("--platform")
+
+    said = laptop.megam(*laptop.create, "--platform", "--join-timeout", "1s", code=1).stderr
+    assert "| Kernel panic: no init" in said and laptop.cloud.machines() == []
+    assert [each["state"] for each in laptop.clusters("--platform")] == ["failed"] and laptop.clusters() == []
+
+    with Browser(processes) as browser:
+        browser.log_in(gateway.login_link())
+        browser.go("#/clusters")
+        browser.see("Kernel panic: no init")
+        browser.press("Create a cluster…")
+        browser.fill("Name", "shop")
+        browser.confirm("Create")
+        browser.see("waiting for SSH")
+        browser.press("Destroy… shop")
+        browser.see(laptop.cloud.machines()[0]["name"], "dialog")
+        browser.confirm("Destroy")
+        browser.see("No clusters")
+        assert browser.errors() == [] == laptop.cloud.machines()
