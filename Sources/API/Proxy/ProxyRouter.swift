@@ -23,7 +23,9 @@ final class ProxyRouter: JSONGateway {
     private var loopCalls: RPCLoopCalls?
     private var timer: Scheduled<Void>?
     private var isStopping = false
+    private var viewWaiters: [(known: ProxyView, change: AsyncStream<Never>.Continuation)] = []
 
+    private static let tickInterval = TimeAmount.milliseconds(500)
     /// Bytes of a stream that may wait for its client before the member is made to wait.
     private static let largestBacklog = 1 << 20
     /// In a secure cluster, strangers must not use up the room that ``Upstream`` has for the node's own calls.
@@ -69,7 +71,24 @@ final class ProxyRouter: JSONGateway {
                 withHeader: "hasleader", "true", code: GRPCStatus.noLeader.code, message: GRPCStatus.noLeader.message)
             for call in watches.calls + keepAlives.calls where call.requiresLeader { end(call, .noLeader) }
         }
-        timer = monitor.loop.assumeIsolated().scheduleTask(in: .milliseconds(500)) { self.tick() }
+        let view = monitor.view
+        for waiter in viewWaiters where waiter.known != view { waiter.change.finish() }
+        viewWaiters.removeAll { $0.known != view }
+        guard monitor.isQuiet, upstream.isQuiet, watches.isQuiet else { return setTimer(now + Self.tickInterval) }
+        // Most proxies are idle most of the time.
+        setTimer(max(monitor.pace.nextRegularCheck, now + Self.tickInterval))
+        monitor.resumeTicks = { [self] in setTimer(.now() + Self.tickInterval) }
+    }
+
+    private func setTimer(_ deadline: NIODeadline) {
+        monitor.resumeTicks = nil
+        timer?.cancel()
+        timer = monitor.loop.assumeIsolated().scheduleTask(deadline: deadline) { self.tick() }
+    }
+
+    /// Finishes the stream when the view differs from the known one.
+    func finish(_ change: AsyncStream<Never>.Continuation, whenViewIsNot known: ProxyView) {
+        if monitor.view == known { viewWaiters.append((known, change)) } else { change.finish() }
     }
 
     /// Ends the calls that would not end soon by themselves.
@@ -81,6 +100,7 @@ final class ProxyRouter: JSONGateway {
     }
 
     func finishStop() {
+        monitor.resumeTicks = nil
         timer.take()?.cancel()
         watches.stop()
         monitor.stop()

@@ -90,6 +90,14 @@ public final class ProxyServer: Sendable {
         try await router.eventLoop.submit { [router] in router.value.monitor.view }.get()
     }
 
+    /// Returns when the view differs from this one.
+    public func waitForChange(from known: ProxyView) async throws {
+        let (change, continuation) = AsyncStream.makeStream(of: Never.self)
+        router.eventLoop.execute { [router] in router.value.finish(continuation, whenViewIsNot: known) }
+        for await _ in change {}
+        try Task.checkCancellation()
+    }
+
     /// Adds client URLs at which a voter may be found.
     public func suggest(_ endpoints: [String]) {
         router.eventLoop.execute { [router] in router.value.monitor.suggest(endpoints) }

@@ -1,9 +1,9 @@
 import EtcdClient
 
 /// A running proxy's view of its cluster.
-public struct ProxyView: Sendable {
+public struct ProxyView: Equatable, Sendable {
     /// A restored cluster that has taken the place of the proxy's own.
-    public struct Successor: Sendable {
+    public struct Successor: Equatable, Sendable {
         public var cluster: KnownCluster
         /// The client URLs of its voters.
         public var endpoints: [String]

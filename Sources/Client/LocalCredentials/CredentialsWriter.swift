@@ -15,8 +15,9 @@ package actor CredentialsWriter {
         let reader: uid_t?
     }
 
-    private static let checkInterval = Duration.seconds(2)
-    private static let membersInterval = Duration.seconds(15)
+    /// No event reports a jump of the clock, or that a package has added its program's user.
+    private static let checkInterval = Duration.seconds(10)
+    private static let membersInterval = Duration.seconds(30)
 
     private let trust: MachineTrust
     private let directory: CredentialsDirectory

@@ -7,7 +7,10 @@ import Trust
 /// New connections read renewed certificates by themselves. A new stage or endpoint changes how clients and ports are
 /// made, so the program then starts again, in the same process.
 extension StoreSearch {
-    private static let checkInterval = Duration.seconds(2)
+    /// Only `gulpctl secure` waits for a program to notice a change, so the checks are frequent only while it runs.
+    private static func checkInterval(at stage: Stage?) -> Duration {
+        stage.map { $0 < .closed ? .seconds(2) : .seconds(10) } ?? .seconds(5)
+    }
 
     /// Waits for the credentials, and runs the service until it ends or the task is cancelled.
     package func serve(logger: Logger, _ service: @escaping @Sendable (StoreChoice) async throws -> Void) async throws {
@@ -45,7 +48,8 @@ extension StoreSearch {
 
     /// Returns false if the task is cancelled.
     private func waitForChange(from held: StoreChoice) async -> Bool {
-        while (try? await Task.sleep(for: Self.checkInterval)) != nil {
+        let pause = Self.checkInterval(at: held.stage)
+        while (try? await Task.sleep(for: pause)) != nil {
             do {
                 // A running program never goes back to plain connections, whatever happens to the files.
                 let found = try await choose()

@@ -15,6 +15,7 @@ struct ShelfUpkeep {
     private let shelf: BundleShelf
     private let fetcher: BundleFetcher
     private var lastSurvey: ContinuousClock.Instant?
+    private var isEmpty = false
     private var lastScrub = ContinuousClock.now
     private var peers: [Peer] = []
     /// The bundles that have all their copies among ``peers``.
@@ -29,7 +30,7 @@ struct ShelfUpkeep {
     /// Works until the task is cancelled.
     mutating func run() async {
         var isFailing = false
-        while (try? await Task.sleep(for: context.configuration.leaseTTL / 2)) != nil {
+        while (try? await Task.sleep(for: pause)) != nil {
             do {
                 try await makeRound()
                 isFailing = false
@@ -42,10 +43,14 @@ struct ShelfUpkeep {
         }
     }
 
+    /// The first bundle on an empty shelf can wait, because its sender has just made the other copies.
+    private var pause: Duration { context.configuration.leaseTTL * (isEmpty ? 2 : 0.5) }
+
     private mutating func makeRound() async throws {
         let shelf = shelf
         let held = Set(try await blocking { try shelf.takeStock() }.keys)
-        guard !held.isEmpty, let cluster = try context.data.readCluster()?.id else { return }
+        isEmpty = held.isEmpty
+        guard !isEmpty, let cluster = try context.data.readCluster()?.id else { return }
         let survey = UseSurvey(client: context.client, cluster: cluster)
         guard try await survey.ownRevision() != nil else { return }
 

@@ -29,6 +29,9 @@ package struct IdentityRule: Sendable, Hashable {
         self.revoked = revoked
     }
 
+    /// Applies all rules of this process to its open connections now. Call it after a change of revocations or authorities.
+    package static func reviewOpenConnections() { OpenConnections.reviewSoon() }
+
     func isRevoked(_ holder: Identity?) -> Bool {
         guard let holder, let revoked else { return false }
         return revoked.contains(holder)
@@ -65,7 +68,7 @@ package struct IdentityRule: Sendable, Hashable {
 package final class RevokedKeys: Sendable, Hashable {
     package let contains: @Sendable (Identity) -> Bool
 
-    /// - Parameter contains: is called on any thread, for each handshake and every second for each open connection.
+    /// - Parameter contains: is called on any thread, for each handshake and every few seconds for each open connection.
     package init(contains: @escaping @Sendable (Identity) -> Bool) { self.contains = contains }
 
     package static func == (a: RevokedKeys, b: RevokedKeys) -> Bool { a === b }

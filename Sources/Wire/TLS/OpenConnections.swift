@@ -1,5 +1,8 @@
 import Certificates
+import Dispatch
+import Glibc
 import Logging
+import MonotonicWait
 import NIOConcurrencyHelpers
 import NIOCore
 
@@ -19,9 +22,11 @@ final class OpenConnections: Sendable {
         var hasMetCluster = false
     }
 
-    private static let interval = Duration.seconds(1)
+    /// A program learns of changes only from files. gulpd makes them itself, and asks for a review at once.
+    private static let interval = Duration.seconds(3)
+    private static let requests = MonotonicSemaphore()
     private static let timeToFinish = TimeAmount.seconds(3)
-    /// One task reviews them all, for as long as this is not empty. The analytics has a client for each of a thousand nodes.
+    /// One thread reviews them all, for as long as this is not empty. The analytics has a client for each of a thousand nodes.
     private static let reviewed = NIOLockedValueBox<[ObjectIdentifier: OpenConnections]>([:])
 
     private let rule: IdentityRule
@@ -51,10 +56,30 @@ final class OpenConnections: Sendable {
             defer { all[ObjectIdentifier(self)] = self }
             return all.isEmpty
         }
-        guard startsReviews else { return }
-        Task.detached {
-            repeat { try? await Task.sleep(for: Self.interval) } while Self.reviewAll()
+        if startsReviews { Self.startThread() }
+    }
+
+    static func reviewSoon() { requests.signal() }
+
+    /// A sleeping task would wake three threads for each review.
+    private static func startThread() {
+        var thread = pthread_t()
+        let body: @convention(c) (UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? = { _ in
+            OpenConnections.keepReviewing()
+            return nil
         }
+        if pthread_create(&thread, nil, body, nil) == 0 {
+            pthread_detach(thread)
+        } else {
+            DispatchQueue.global().async { keepReviewing() }
+        }
+    }
+
+    private static func keepReviewing() {
+        repeat {
+            // One review answers all requests so far.
+            if requests.wait(atMost: interval) { while requests.wait(atMost: .zero) {} }
+        } while reviewAll()
     }
 
     /// Returns false if the process has no connection left to watch.

@@ -58,12 +58,17 @@ final class WatchRelay: MetricsSource {
         guard ByteBuffer(encoding: request).readableBytes <= 500 << 10 else { throw .requestTooLarge }
         let login = loginsByCall[call] ?? login(of: metadata.credentials)
         loginsByCall[call] = login
+        upstream.monitor.expectTicks()
         if let link = upstream.monitor.link { login.coalescer.header = link.header }
         login.coalescer.handle(request, from: call)
         call.weigh(bytes: login.coalescer.bytes(of: call))
     }
 
-    func forget(_ call: RPCCall) { loginsByCall.removeValue(forKey: call)?.coalescer.remove(call) }
+    func forget(_ call: RPCCall) {
+        guard let login = loginsByCall.removeValue(forKey: call) else { return }
+        login.coalescer.remove(call)
+        upstream.monitor.expectTicks()
+    }
 
     func linkChanged() {
         for login in logins.values {
@@ -71,6 +76,9 @@ final class WatchRelay: MetricsSource {
             connect(login)
         }
     }
+
+    /// Whether a tick has nothing to do but to ask for progress.
+    var isQuiet: Bool { logins.values.allSatisfy { $0.stream != nil && $0.coalescer.awaitedFeed == nil } }
 
     func tick(_ now: NIODeadline) {
         let isProgressDue = now - progressAskedAt >= Self.progressInterval
@@ -155,11 +163,13 @@ final class WatchRelay: MetricsSource {
         login.coalescer.receive(answer)
         eventsCoalesced += max(0, eventsSent - sentBefore - answer.events.count)
         if !answer.events.isEmpty { login.hadEventsSinceLastTick = true }
+        if login.hadEventsSinceLastTick || login.coalescer.awaitedFeed != nil { upstream.monitor.expectTicks() }
     }
 
     private func streamEnded(of login: Login, on link: MemberLink, _ error: RPCError?) {
         // The next link or the next tick connects again.
         login.disconnect()
+        upstream.monitor.expectTicks()
         guard let error else { return }
         if error.isLossOfMember { upstream.monitor.lose(link) }
         if error.code != .unavailable, error.code != .cancelled { end(login, GRPCStatus(error.code, error.message)) }

@@ -13,8 +13,11 @@ struct CheckPace {
         lateAfter = min(max((end - start) * 4, .milliseconds(500)), .seconds(2))
     }
 
+    /// When the next check is due if there is no doubt.
+    var nextRegularCheck: NIODeadline { checkedAt + .seconds(5) }
+
     /// - Parameter hasDoubt: whether an answer is late or the last check has failed.
     func isCheckDue(_ now: NIODeadline, hasDoubt: Bool) -> Bool {
-        now >= checkedAt + (hasDoubt ? lateAfter : .seconds(5))
+        now >= (hasDoubt ? checkedAt + lateAfter : nextRegularCheck)
     }
 }

@@ -20,10 +20,13 @@ final class MemberMonitor: MetricsSource {
     var onLinkChanged: () -> Void = {}
     /// Called whenever a quorum has confirmed the list of members.
     var onConfirmed: () -> Void = {}
+    /// Set while the proxy's ticks pause. See ``expectTicks()``.
+    var resumeTicks: (() -> Void)?
     private var seen: ProxyView
     private var confirmedAt = NIODeadline.distantPast
 
     private let logger: Logger
+    private let executor: LoopExecutor
     private let ordersReads: Bool
     private var book: EndpointBook
     private var retired: [MemberLink] = []
@@ -47,6 +50,7 @@ final class MemberMonitor: MetricsSource {
     init(_ options: ProxyOptions, cluster: KnownCluster, loop: any EventLoop, logger: Logger) {
         self.loop = loop
         self.logger = logger
+        executor = LoopExecutor(loop)
         ordersReads = options.ordersReads
         probe = MemberProbe(options, clusterID: cluster.id, loop: loop, logger: logger)
         seen = ProxyView(cluster: cluster)
@@ -70,6 +74,12 @@ final class MemberMonitor: MetricsSource {
     /// Whether the trouble has outlasted an ordinary election, so that calls that require a leader are to end.
     func isLeaderless(_ now: NIODeadline) -> Bool { troubleSince.map { now - $0 > .seconds(3) } ?? false }
 
+    /// Whether the monitor needs no tick before its next regular check.
+    var isQuiet: Bool { link != nil && troubleSince == nil && !isChecking }
+
+    /// Ends a pause of the ticks. Every part calls it when it begins something that its next tick must look at.
+    func expectTicks() { resumeTicks.take()?() }
+
     func tick(_ now: NIODeadline) {
         if pace.isCheckDue(now, hasDoubt: troubleSince != nil) { check() }
     }
@@ -77,6 +87,7 @@ final class MemberMonitor: MetricsSource {
     func stop() {
         isStopped = true
         onLinkChanged = {}
+        resumeTicks = nil
         nextProbe.take()?.cancel()
         link.take()?.close()
         for link in retired { link.close() }
@@ -99,6 +110,7 @@ final class MemberMonitor: MetricsSource {
         let start = NIODeadline.now()
         guard let asked = link, !isChecking, pace.isCheckDue(start, hasDoubt: true) else { return }
         isChecking = true
+        expectTicks()
         let alarm = loop.assumeIsolated().scheduleTask(in: pace.lateAfter) { [self] in
             if asked === link { beginSearch() }
         }
@@ -137,10 +149,11 @@ final class MemberMonitor: MetricsSource {
     private func readMembers(
         by link: MemberLink, isLinearizable: Bool = true, _ completion: @escaping ([ClusterMember]?) -> Void
     ) {
-        loop.makeFutureWithTask { [probe, client = link.client] in
-            try await probe.members(by: client, isLinearizable: isLinearizable)
+        let answer = loop.makePromise(of: [ClusterMember]?.self)
+        Task(executorPreference: executor) { [probe, client = link.client] in
+            answer.succeed(try? await probe.members(by: client, isLinearizable: isLinearizable))
         }
-        .assumeIsolated().whenComplete { completion(try? $0.get()) }
+        answer.futureResult.assumeIsolated().whenSuccess(completion)
     }
 
     private func confirm(_ members: [ClusterMember], from endpoint: EtcdEndpoint, askedAt: NIODeadline) {
@@ -174,6 +187,7 @@ final class MemberMonitor: MetricsSource {
         }
         link = new
         isChecking = false
+        expectTicks()
         onLinkChanged()
     }
 
@@ -195,6 +209,7 @@ final class MemberMonitor: MetricsSource {
 
     private func beginSearch() {
         troubleSince = troubleSince ?? .now()
+        expectTicks()
         guard nextProbe == nil else { return }
         pauses.reset()
         hasTriedAll = false

@@ -85,6 +85,7 @@ final class Upstream {
         call.number = lastNumber
         calls[call.number] = call
         heldBytes += call.weight
+        monitor.expectTicks()
         send(call)
     }
 
@@ -105,6 +106,9 @@ final class Upstream {
         for call in movable { endAttempt(of: call) }
         for call in movable { send(call) }
     }
+
+    /// Whether a tick has nothing to do.
+    var isQuiet: Bool { calls.isEmpty }
 
     func tick(_ now: NIODeadline) {
         for call in calls.values {

@@ -58,12 +58,13 @@ extension StoreRoles {
 
     /// Gives the proxy the addresses that `--join` and the discovery service lead to, while it reaches no quorum.
     private func keepSearching(for proxy: ProxyServer, _ note: ClusterNote) async {
-        await keepDoing("find a voter with a quorum", every: .seconds(2)) {
-            guard try await proxy.view().isLeaderless else { return }
+        await keepDoing("find a voter with a quorum", every: .seconds(1)) {
+            let view = try await proxy.view()
+            guard view.isLeaderless else { return try await proxy.waitForChange(from: view) }
             for found in [try await sightByJoin(), await sightByDiscovery()] {
                 proxy.suggest(found?.voterEndpoints ?? [])
             }
-            try await Task.sleep(for: .seconds(3))
+            try await Task.sleep(for: .seconds(4))
             guard try await proxy.view().isLeaderless else { return }
             try await checkWhetherSecuredMeanwhile(at: note.endpoints + joinClientURLs)
             throw ConfigurationError(
@@ -73,8 +74,8 @@ extension StoreRoles {
 
     private func waitForNextRole(_ proxy: ProxyServer, _ first: ClusterNote) async throws -> Role {
         var note = first
+        try await Task.sleep(for: .seconds(1))
         while true {
-            try await Task.sleep(for: .seconds(1))
             do {
                 let view = try await proxy.view()
                 if let other = try await otherCluster(view, note) {
@@ -82,11 +83,17 @@ extension StoreRoles {
                     return .proxy(other)
                 }
                 if let member = try await follow(view, &note) { return .member(member) }
+                // Without a quorum `--join` may lead to another cluster at any time.
+                if view.isLeaderless {
+                    try await Task.sleep(for: .seconds(1))
+                } else {
+                    try await proxy.waitForChange(from: view)
+                }
             } catch MemberError.removed {
                 throw MemberError.removed
             } catch  where !Task.isCancelled {
                 logger.warning("cannot follow a change of the members; trying again", metadata: ["reason": "\(error)"])
-                try await Task.sleep(for: .seconds(4))
+                try await Task.sleep(for: .seconds(5))
             }
         }
     }
