@@ -151,7 +151,12 @@ def test_an_idle_cluster_writes_nothing_and_follows_a_jump_of_the_clock(server: 
         revision = json.loads(cluster.control("get", "any", "-w=json"))["header"]["revision"]
         return revision, voter.own.certificate.read_text(), worker.own.certificate.read_text()
 
-    time.sleep(10)
+    def has_settled() -> bool:
+        first = state()
+        time.sleep(3)
+        return state() == first
+
+    wait_until(has_settled, 120, "the renewals after the start to end")
     before = state()
     holds_for(lambda: "" if state() == before else "something was written", 45, "the cluster rests")
     for machine in (voter, worker):

@@ -4,10 +4,8 @@ import Trust
 
 /// Decides whose calls a proxy passes on, and under which token. The voter then judges what that caller may do.
 struct CallerRule: Sendable {
-    /// The start of the token by which a proxy names a caller whose certificate it has verified.
-    static let delegation = "gulp-for:"
     /// The token for a caller without an identity. A voter takes a call without any token for the proxy's own.
-    static let nobody = delegation
+    static let nobody = Identity.delegationPrefix
 
     /// Nil in an open cluster, and until a cluster that is being secured dials TLS.
     private let machine: Machine?
@@ -26,7 +24,7 @@ struct CallerRule: Sendable {
     }
 
     /// The token for the reads that the proxy makes for its health pages.
-    var ownToken: String? { machine.map { Self.delegation + Identity.machine($0).uri } }
+    var ownToken: String? { machine.map { Identity.delegationPrefix + Identity.machine($0).uri } }
 
     /// A worker passes on nothing for strangers but their requests for a certificate.
     var servesDiscovery: Bool { !isClosed || machine?.role == .voter }
@@ -40,7 +38,7 @@ struct CallerRule: Sendable {
         throws(GRPCStatus) -> String?
     {
         // Every proxy refuses this, because it may have been given a machine's certificate, which a voter believes.
-        if let given, given.utf8.contains(UInt8(ascii: ":")), given.contains(Self.delegation) {
+        if let given, given.utf8.contains(UInt8(ascii: ":")), given.contains(Identity.delegationPrefix) {
             throw .delegationByClient
         }
         guard let machine else { return given }
@@ -52,7 +50,7 @@ struct CallerRule: Sendable {
             }
             return given
         }
-        if let certified, !isWorker || certified.holder.machine == machine { return Self.delegation + certified.uri }
+        if let certified, !isWorker || certified.holder.machine == machine { return Identity.delegationPrefix + certified.uri }
         guard isClosed else { return Self.nobody }
         if certified != nil || isWorker && method.audience == .peopleLoggingIn { throw .strangerOnWorker }
         guard method.audience == .peopleLoggingIn else { throw .anonymousCaller }

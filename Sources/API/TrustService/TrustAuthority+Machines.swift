@@ -97,6 +97,13 @@ extension TrustAuthority {
             machine.id == application.key.id,
             keyring.trusted.contains(where: { certificate.isSigned(by: $0.publicKey) })
         else { throw TrustRefusal.unknownMachine }
+        if let proof = application.labelsProof, let recorded = proof.claim, recorded.key == application.key,
+            keyring.trusted.contains(where: { proof.isSigned(by: $0.publicKey) })
+        {
+            return newRecord(of: machine, application, labels: recorded.labels)
+        }
+        // A worker that could shed its labels would get the instances, and the secrets, that they keep away from it.
+        guard machine.role == .voter else { throw TrustRefusal.unknownMachine }
         return newRecord(of: machine, application, labels: [:])
     }
 
@@ -120,9 +127,7 @@ extension TrustAuthority {
         guard let application = request.claim, application.key.isOrdinary, request.isSigned(by: application.key) else {
             throw TrustRefusal.badRequest(reason: "the request is not signed by a key on P-256 that it names")
         }
-        // Rights are ranges of keys that contain the name, so it must not have a slash.
-        let isPlain = application.name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
-        guard isPlain, (1...253).contains(application.name.utf8.count) else {
+        guard Machine.isValid(name: application.name) else {
             throw TrustRefusal.badRequest(
                 reason: "--name: use up to 253 letters, digits, dots, underscores and hyphens")
         }

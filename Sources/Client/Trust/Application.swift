@@ -11,8 +11,11 @@ package struct Signed<Value: Codable & Sendable>: Sendable, Codable {
     private let signature: Data
     private let proof: Data?
 
-    /// Keeps a request's proof from passing for an answer's.
-    private static var purpose: String { Value.self == Application.self ? "application" : "admission" }
+    /// Keeps the signature or proof of one kind of value from passing for another kind's.
+    private static var purpose: String {
+        if Value.self == RecordedLabels.self { return "labels" }
+        return Value.self == Application.self ? "application" : "admission"
+    }
 
     package init(_ value: Value, by key: PrivateKey, secret: SecretKey?) throws {
         let bytes = try TrustJSON.bytes(of: value)
@@ -46,6 +49,14 @@ package struct Application: Sendable, Codable {
     package let version: Int?
     /// Keeps an old answer from passing for this request's.
     let nonce: String
+    /// To renew: the labels that came with the last certificate.
+    package var labelsProof: Signed<RecordedLabels>?
+}
+
+/// The labels that the authority has recorded for a key. The machine keeps them signed, because a restore may lose its record.
+package struct RecordedLabels: Sendable, Codable {
+    package let key: PublicKey
+    package let labels: [String: String]
 }
 
 package struct JoinCall: TrustCall {
@@ -69,6 +80,7 @@ package struct Admission: Sendable, Codable {
     package let trusted: [Certificate]
     let successions: [Succession]
     package let labels: [String: String]
+    package let labelsProof: Signed<RecordedLabels>
     package let version: Int
     package let stage: Stage
     /// For a voter: the keyring.
@@ -86,6 +98,8 @@ package struct Admission: Sendable, Codable {
         trusted = keyring.trusted
         successions = keyring.successions
         labels = record.labels
+        labelsProof = try Signed(
+            RecordedLabels(key: record.publicKey, labels: record.labels), by: keyring.authority.key, secret: nil)
         version = keyring.version
         self.stage = stage
         self.keyring = record.machine.role == .voter ? try record.publicKey.seal(TrustJSON.bytes(of: keyring)) : nil

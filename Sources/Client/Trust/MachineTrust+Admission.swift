@@ -55,7 +55,7 @@ extension MachineTrust {
         let held = membership
         let application = Application(
             name: machine.name, key: key.publicKey, hosts: hosts, ticket: nil, certificate: held.certificate,
-            version: held.version, nonce: SecretKey.random().id)
+            version: held.version, nonce: SecretKey.random().id, labelsProof: held.labelsProof)
         let request = try Signed(application, by: key, secret: nil)
         let admission: Admission
         do {
@@ -119,7 +119,8 @@ extension MachineTrust.Membership {
         guard (keyring != nil) == (machine.role == .voter) else { throw TrustRefusal.wrongCluster }
         self.init(
             machine: machine, certificate: admission.certificate, trusted: admission.trusted, labels: admission.labels,
-            version: admission.version, stage: admission.stage, keyring: keyring, founding: nil)
+            labelsProof: admission.labelsProof, version: admission.version, stage: admission.stage, keyring: keyring,
+            founding: nil)
     }
 
     fileprivate mutating func reissue(hosts: [String], at now: Date) throws {

@@ -2,6 +2,7 @@ import Certificates
 import EtcdClient
 import Foundation
 import Synchronization
+import TLS
 
 /// One gulpd's place in a secure cluster. Its member or proxy and its agent share one instance.
 ///
@@ -13,6 +14,8 @@ package final class MachineTrust: Sendable {
         package var certificate: Certificate
         package var trusted: [Certificate]
         package var labels: [String: String]
+        /// Nil on a machine that has made the authority, until it renews.
+        package var labelsProof: Signed<RecordedLabels>?
         /// The keyring's version, which a worker has too.
         package var version: Int
         package var stage: Stage
@@ -134,6 +137,7 @@ package final class MachineTrust: Sendable {
 
     private func notify() {
         changeCount.add(1, ordering: .releasing)
+        IdentityRule.reviewOpenConnections()
         for observer in state.withLock({ Array($0.observers.values) }) { observer.yield() }
     }
 }

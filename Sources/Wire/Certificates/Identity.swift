@@ -20,6 +20,12 @@ package struct Machine: Hashable, Sendable, Codable {
         self.name = name
         self.id = id
     }
+
+    /// Whether a machine may have this name. Rights are ranges of keys that contain the name, so it must not have a slash.
+    package static func isValid(name: String) -> Bool {
+        (1...253).contains(name.utf8.count)
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+    }
 }
 
 /// The holder of a certificate from a cluster's authority. The certificate carries it as its only URI.
@@ -38,6 +44,9 @@ package enum Identity: Hashable, Sendable {
     case component(instance: String, assignment: Int64, on: Machine)
     /// A user of etcd's tables. `id` is the fingerprint of the certificate's key.
     case person(name: String, id: String)
+
+    /// The start of the token by which a proxy names a caller whose certificate it has verified.
+    package static let delegationPrefix = "gulp-for:"
 
     package var machine: Machine? {
         switch self {

@@ -40,9 +40,15 @@ private struct Site {
 
     @discardableResult
     func renew(_ name: String, _ key: PrivateKey, _ last: Admission) async throws -> Admission {
+        try await renew(name, key, last, labels: last.labelsProof)
+    }
+
+    func renew(_ name: String, _ key: PrivateKey, _ last: Admission, labels: Signed<RecordedLabels>?) async throws
+        -> Admission
+    {
         let application = Application(
             name: name, key: key.publicKey, hosts: last.certificate.hosts, ticket: nil, certificate: last.certificate,
-            version: last.version, nonce: "")
+            version: last.version, nonce: "", labelsProof: labels)
         return try #require(
             await ask(RenewCall(application: Signed(application, by: key, secret: nil)), as: Self.stranger).claim)
     }
@@ -152,6 +158,23 @@ private func withSite(_ body: (Site) async throws -> Void) async throws {
             #expect(proof?.revokes(key.publicKey, for: first.trusted) == true)
             await #expect(throws: TrustRefusal.revoked) { try await site.join("w1", key, by: url.secret) }
             try await site.join("w1", PrivateKey(), by: url.secret)
+        }
+    }
+
+    @Test func aWorkerWhoseRecordIsLostGetsItsLabelsBackAndNoOthers() async throws {
+        try await withSite { site in
+            let (key, labels) = (try PrivateKey(), ["zone": "a"])
+            let url = try await site.ticket(TicketTerms(role: .worker, labels: labels))
+            let own = try await site.join("w1", key, by: url.secret)
+            let other = try await site.join("w2", PrivateKey(), by: url.secret)
+            try await site.store.delete(.key(TrustKeys.machines + "w1"))
+            let forged = try Signed(RecordedLabels(key: key.publicKey, labels: ["zone": "b"]), by: key, secret: nil)
+            for proof in [nil, forged, other.labelsProof] {
+                await #expect(throws: TrustRefusal.unknownMachine) {
+                    try await site.renew("w1", key, own, labels: proof)
+                }
+            }
+            #expect(try await site.renew("w1", key, own).labels == labels)
         }
     }
 

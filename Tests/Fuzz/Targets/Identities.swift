@@ -1,7 +1,8 @@
 import Certificates
+import Sealing
 import Trust
 
-/// The parsers of a secure cluster's names and requests, all of which strangers can send.
+/// The parsers of a secure cluster's names, requests and sealed values, all of which strangers can send.
 extension FuzzTarget {
     static let identities = [
         FuzzTarget(name: "identities") { bytes in
@@ -14,6 +15,8 @@ extension FuzzTarget {
             _ = RunToken(text: text)
             _ = try? PublicKey(der: bytes)
             _ = try? TrustJSON.value(JoinCall.self, from: bytes).application.claim
+            _ = try? TrustJSON.value(RenewCall.self, from: bytes).application.claim?.labelsProof?.claim
+            try expect(SealedValue(bytes)?.open(named: [], by: .random()) == nil, "a value opens only with its key")
         }
     ]
 }

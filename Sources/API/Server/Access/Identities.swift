@@ -60,7 +60,7 @@ final class Identities {
     private static let mostCertificates = 16_384
     private static let mostTokenBytes = 4 << 20
     private static let bearer = Array("Bearer ".utf8)
-    private static let delegation = Array("gulp-for:".utf8)
+    private static let delegation = Array(Identity.delegationPrefix.utf8)
     private static let runToken = Array(RunToken.prefix.utf8)
 
     init(_ trust: MachineTrust) {

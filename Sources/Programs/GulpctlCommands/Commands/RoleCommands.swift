@@ -71,9 +71,6 @@ enum RoleCommands {
     }
 
     private static func lines(of status: VoterStatus) -> [String] {
-        func counted(_ names: [String]) -> String {
-            names.isEmpty ? "0" : "\(names.count) (\(names.joined(separator: ", ")))"
-        }
         var lines = [
             "wanted: \(status.wanted)\(status.isWantedSet ? "" : " (auto)")", "voters: \(counted(status.voters))",
         ]
@@ -91,4 +88,9 @@ enum RoleCommands {
         try invocation.report(json: RepairRecords.encode(document), lines: lines)
         if let warning = status.warningText { invocation.remark("WARNING: \(warning)") }
     }
+}
+
+/// Returns a number of names, and the names: `2 (m1, m2)`.
+func counted(_ names: [String]) -> String {
+    names.isEmpty ? "0" : "\(names.count) (\(names.joined(separator: ", ")))"
 }

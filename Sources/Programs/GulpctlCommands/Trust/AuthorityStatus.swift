@@ -33,9 +33,6 @@ struct AuthorityStatus: Encodable {
     private func isTrusted(_ authority: String) -> Bool { state.trusted.contains { $0.publicKey.id == authority } }
 
     var lines: [String] {
-        func counted(_ names: [String]) -> String {
-            names.isEmpty ? "0" : "\(names.count) (\(names.joined(separator: ", ")))"
-        }
         var lines = state.trusted.map { certificate in
             let use = certificate.publicKey.id == state.authority ? "authority" : "also trusted"
             return "\(use): \(certificate.publicKey.id), valid until \(certificate.validity.upperBound.ISO8601Format())"

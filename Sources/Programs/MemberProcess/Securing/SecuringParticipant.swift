@@ -58,9 +58,9 @@ struct SecuringParticipant: Sendable {
         progress.readableFolders = ([configuration.backups?.directory].compactMap { $0 } + data.setAsidePaths)
             .map { URL(fileURLWithPath: $0).path }
         guard startStage == nil else { return progress }
-        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
         // Without a name, the node is called after the host and the member is not.
-        if !isPlain || (!configuration.isNamed && configuration.agent != nil) { progress.objection = .unusableName }
+        let lacksName = !configuration.isNamed && configuration.agent != nil
+        if lacksName || !Machine.isValid(name: name) { progress.objection = .unusableName }
         if (try? configuration.refuseOwnCredentials()) == nil { progress.objection = .ownCredentials }
         return progress
     }

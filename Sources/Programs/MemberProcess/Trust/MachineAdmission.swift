@@ -77,9 +77,7 @@ struct MachineAdmission {
     }
 
     private func checkName() throws {
-        let name = configuration.name
-        let isPlain = name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
-        guard configuration.isNamed, isPlain, (1...253).contains(name.utf8.count) else {
+        guard configuration.isNamed, Machine.isValid(name: configuration.name) else {
             throw ConfigurationError(
                 "a secure cluster knows each machine by its --name; give one of up to 253 letters, digits, '.', '_' and '-'"
             )
