@@ -267,6 +267,15 @@ def test_a_container_runs_as_its_assemblys_user_unless_it_has_the_engines_powers
     assert box("echo $ETCDCTL_ENDPOINTS") == f"https://{PLACES['worker'][0] if network == 'bridge' else '127.0.0.1'}:3379"
     assert box.reaches_metadata(port=53) and not box.reaches_metadata()
 
+    # The packet filter can tell root in a container from the node's own only on a bridge.
+    scene.permit("container-engine")
+    scene.launch(box.name, verb="update", env={"ROUND": "2"}, **fields)
+    assert box("echo $ROUND") == "2" and not box.reaches_metadata()
+    assert (box("id -u") == "0") == (network == "bridge")
+    if network == "host":
+        with pytest.raises(AssertionError, match="megam organisations grant default metadata"):
+            scene.launch(box.name, verb="update", user="app", **fields)
+
     scene.permit("container-engine", "metadata")
     scene.launch(box.name, verb="update", user="app", **fields)
     assert box("id -u; cat /data/table") == "4711\none" and box.reaches_metadata()

@@ -40,7 +40,8 @@ actor Attendant {
         if plan.isConfined == true, !isAskedToEnd, end.code ?? 0 != 0 {
             RunLog.say(
                 "the container ran as its assembly's user; if the image needs root or a user of its own, "
-                    + "its organisation needs the permission \(Permission.containerEngine)")
+                    + "its organisation needs the permission \(Permission.containerEngine), "
+                    + "and it needs `network: bridge` or the permission \(Permission.metadata) too")
         }
         do { try ContainerNote(id: id, end: end).write(in: run.path) } catch { RunLog.say("\(error)") }
         // If this fails, the agent removes it later.

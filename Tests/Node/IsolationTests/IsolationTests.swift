@@ -27,7 +27,20 @@ private func withFolder(_ body: (String) throws -> Void) throws {
         #expect(user([.user("www")]) { $0.user = "www" } == .named("www"))
         #expect(user([.user("www"), .containerEngine]) { $0.user = "root" } == .assembly)
         #expect(user([.root]) { $0.kind = .container } == .assembly)
-        #expect(user([.containerEngine]) { $0.kind = .container } == .image)
+    }
+
+    @Test func aContainerOnTheNodesNetworkIsConfinedUnlessItMayReachTheMetadata() {
+        func user(_ granted: Permissions, on network: ContainerSpecification.Network) -> RunRights.User {
+            self.user(granted) {
+                $0.kind = .container
+                $0.container = ContainerSpecification(image: "web")
+                $0.container?.network = network
+            }
+        }
+        #expect(user([.containerEngine], on: .bridge) == .image)
+        #expect(user([.containerEngine], on: .host) == .assembly)
+        #expect(user([.containerEngine, .metadata], on: .host) == .image)
+        #expect(user([.metadata], on: .host) == .assembly)
     }
 }
 

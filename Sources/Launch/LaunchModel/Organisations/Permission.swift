@@ -13,7 +13,8 @@ public struct Permission: RawRepresentable, Codable, Hashable, Sendable, Compara
     public static let nodeFiles = Permission(rawValue: "node-files")
     /// A secret may come from a key outside `/app/ASSEMBLY/`.
     public static let outsideKeys = Permission(rawValue: "outside-keys")
-    /// A container may run as any user with the engine's usual capabilities, and publish ports below 1024.
+    /// A container may run as any user with the engine's usual capabilities, and publish ports below 1024. On the node's
+    /// network this needs ``metadata`` too.
     public static let containerEngine = Permission(rawValue: "container-engine")
     /// A component may reach the cloud's metadata addresses.
     public static let metadata = Permission(rawValue: "metadata")
@@ -69,6 +70,8 @@ extension ComponentSpecification {
     public func neededPermissions(assembly: String) -> [(field: String, permission: Permission)] {
         var needed: [(field: String, permission: Permission)] = []
         if let user { needed.append(("user", kind == .container ? .containerEngine : .user(user))) }
+        // On the node's network the packet filter can stop only the assembly's own user.
+        if user != nil, container?.network == .host { needed.append(("user", .metadata)) }
         for secret in secrets ?? [] {
             if secret.source == .file {
                 needed.append(("secrets.\(secret.variable).file", .nodeFiles))
