@@ -1,12 +1,13 @@
 """`gulpctl secure` on one machine. test_released_platform.py has a whole cluster."""
 
 import json
+import time
 from collections.abc import Iterator
 
 import pytest
 from discovery_harness import Seeker
 from harness import Cluster, Processes, Server, clean_environment
-from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags, wait_for
+from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags, freeze, thaw, wait_for
 from securing_harness import Root, Writer, assert_secure, files_with_secret, on
 
 pytestmark = pytest.mark.gulpd_only("etcd has no authority")
@@ -73,3 +74,17 @@ def test_a_proxy_that_dies_after_its_admission_is_left_out_and_catches_up(site: 
     proxy.start()
     wait_for(lambda: not [each for each in root.records("/gulp/standbys/") if each["peerURLs"][0].startswith("https")], 120, "it to be back")
     assert proxy.revision(timeout=2) is None
+
+
+@pytest.mark.long
+def test_a_node_keeps_its_lease_through_a_slow_restart(site: Site, server: Server, programs: Programs) -> None:
+    root, lease = Root(site, site.store.members[0]), 5
+    proxy = Seeker.make(server, site.processes, "p1", "--join", root.member.peer_url, *agent_flags(programs.guard, lease)).start().wait_ready(90)
+    wait_for(lambda: len(root.keys("/gulp/standbys/") + root.keys("/megam/agents/p1/alive")) < 2, 60, "the proxy and its node")
+    command = site.processes.start(root.argv("gulpctl", "secure", "--yes"), "secure", env=clean_environment())
+    proxy.wait_log("starting again for gulpctl secure")
+    freeze(proxy.process.pid)
+    time.sleep(3 * lease)
+    assert root.keys("/megam/agents/p1/alive")
+    thaw(proxy.process.pid)
+    assert command.wait(240) == 0

@@ -2,10 +2,11 @@
 
 import json
 import subprocess
+from pathlib import Path
 
 import pytest
-from hosts import Host, wait_until
-from steps import DEFAULTS, launch_keeper, new_url
+from hosts import Host, Network, wait_until
+from steps import DEFAULTS, found_cluster, launch_keeper, new_url
 
 READERS = {"admin": None, "engine": "gulp", "gateway": "megam-gateway", "analytics": "megam-analytics"}
 
@@ -14,15 +15,15 @@ def readable_by(host: Host, user: str, data: str) -> set[str]:
     return {name for name in READERS if host.succeeds("runuser", "-u", user, "--", "head", "-c0", f"{data}/credentials/{name}.pem")}
 
 
-def wait_for_services(host: Host) -> None:
+def are_services_well(host: Host) -> bool:
     fetch = [*host.network.enter, "curl", "--silent", "--fail", "--noproxy", "*", "http://127.0.0.1:9000/v2/health"]
+    parts = json.loads(subprocess.run(fetch, capture_output=True).stdout or "{}").get("parts", {})
+    return {part["state"] for part in parts.values()} == {"ok"}
 
-    def are_well() -> bool:
-        parts = json.loads(subprocess.run(fetch, capture_output=True).stdout or "{}").get("parts", {})
-        return {part["state"] for part in parts.values()} == {"ok"}
 
+def wait_for_services(host: Host) -> None:
     host.run("systemctl", "restart", "megamd", "megam-gateway", "megam-analytics")
-    wait_until(are_well, "the gateway does not reach the store and the analytics")
+    wait_until(lambda: are_services_well(host), "the gateway does not reach the store and the analytics")
     wait_until(lambda: host.run("gulpctl", "get", "--prefix", "/megam/engine/leader/", check=False).stdout, "no engine leads")
 
 
@@ -52,3 +53,32 @@ def test_each_program_reads_only_its_own_credentials_under_both_units(host: Host
     wait_until(lambda: host.is_active("gulpd"), "the agent does not start")
     wait_until(lambda: readable_by(host, "gulp", data) == {"engine"}, "the engine's user keeps the other keys")
     assert not host.succeeds("runuser", "-u", "gulp", "--", "ls", f"{data}/trust")
+
+
+@pytest.mark.long
+def test_an_open_cluster_becomes_secure_under_its_units_and_stays_so_after_a_boot(network: Network, layers: list[Path]) -> None:
+    first, *others = hosts = network.boot(3, layers)
+    found_cluster(*hosts)
+    first.run("systemctl", "enable", "megam-gateway", "megam-analytics")
+    launch_keeper(first)
+    wait_for_services(first)
+    first.run("megam", "organisations", "grant", "default", "user:nobody")
+    units = [(host, "gulpd") for host in hosts] + [(first, unit) for unit in ("megamd", "megam-gateway", "megam-analytics")]
+    pids = [host.unit(unit, "MainPID") for host, unit in units]
+
+    def assert_secure() -> None:
+        for host in hosts:
+            host.wait_for_store()
+            assert not host.succeeds("env", "GULP_CREDENTIALS=none", "gulpctl", "--command-timeout=2s", "get", "any")
+        wait_until(lambda: are_services_well(first), "the gateway does not reach the store and the analytics")
+        wait_until(lambda: first.run("megam", "nodes", check=False).stdout.count(" up ") == 3, "not all nodes are up")
+        first.run("megam", "stop", "keeper", "--wait")
+        first.run("megam", "start", "keeper", "--wait")
+
+    assert "vm3: voter" in first.run("gulpctl", "secure", "--yes").stdout
+    assert_secure()
+    # Each program has started again in its own process, without systemd's help.
+    assert [host.unit(unit, "MainPID") for host, unit in units] == pids
+    for host in (first, others[0]):
+        host.reboot()
+    assert_secure()

@@ -15,6 +15,7 @@ struct SecuringRun {
     private var nextWaking = ContinuousClock.now
     private var lastLine: String?
     private var sealings = 0
+    private var standIn = LeaseStandIn()
 
     private static let pollInterval = Duration.milliseconds(300)
     private static let rollCallTimeToLive = Duration.seconds(20)
@@ -31,6 +32,7 @@ struct SecuringRun {
 
     /// Returns the last survey that had the machines' reports.
     mutating func finish(with surveyor: inout Surveyor) async throws -> ClusterSurvey {
+        defer { standIn.stop() }
         do {
             let last = try await takeSteps(&surveyor)
             try? await rollCall?.revoke(timeout: .seconds(1))
@@ -54,6 +56,8 @@ struct SecuringRun {
                 let step = planner.nextStep(reading.cluster)
                 if step == .done { return last }
                 last = reading.cluster
+                let order = if case .write(let next) = step { Optional(next) } else { last.order }
+                standIn.cover(order?.turn, through: reading)
                 if step != lastStep {
                     lastStep = step
                     since = .now

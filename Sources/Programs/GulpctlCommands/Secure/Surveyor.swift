@@ -13,6 +13,8 @@ struct Surveyor {
         /// The stored state and order; nil if there is none.
         var state: KeyValue?
         var order: KeyValue?
+        /// Leads to all members, while `client` may know only this machine's.
+        var members: (endpoints: [EtcdEndpoint], tls: EtcdTLS?) = ([], nil)
     }
 
     private let invocation: Invocation
@@ -37,7 +39,9 @@ struct Surveyor {
         var survey = reading.cluster
         guard survey.stage != .secure else { return reading }
         survey.hasCredentials = local?.ownTLS != nil
-        try await readMembers(into: &survey, client, tls: connection?.tls)
+        let (members, tls) = (try await client.members(), connection?.tls)
+        reading.members = (members.flatMap { Self.endpoints(of: $0, tls: tls) }, tls)
+        try await read(members, into: &survey, client, tls: tls)
         survey.hasAlarm = try await !client.alarms().isEmpty
         if survey.stage == nil { survey.hasLogins = try await client.authenticationStatus().isEnabled }
         if survey.stage != .closed {
@@ -90,9 +94,8 @@ struct Surveyor {
         reading.cluster.revoked = Set(revoked.keys)
     }
 
-    private func readMembers(into survey: inout ClusterSurvey, _ client: EtcdClient, tls: EtcdTLS?) async throws {
+    private func read(_ members: [ClusterMember], into survey: inout ClusterSurvey, _ client: EtcdClient, tls: EtcdTLS?) async throws {
         let repair = try await RepairRecords(client).read()
-        let members = try await client.members()
         survey.standbys = Set(repair.standbys.map(\.name))
         survey.areMembersChanging = members.contains { $0.isLearner || $0.name.isEmpty }
         survey.members = await withTaskGroup { group in
@@ -107,11 +110,15 @@ struct Surveyor {
         }
     }
 
+    private static func endpoints(of member: ClusterMember, tls: EtcdTLS?) -> [EtcdEndpoint] {
+        member.clientURLs.compactMap { try? EtcdEndpoint($0).withTLS(tls != nil) }
+    }
+
     /// A linearizable read shows that the member has a leader and has caught up.
     private static func answers(_ member: ClusterMember, tls: EtcdTLS?) async -> Bool {
         var options = EtcdClientOptions()
         options.tls = tls
-        let endpoints = member.clientURLs.compactMap { try? EtcdEndpoint($0).withTLS(tls != nil) }
+        let endpoints = endpoints(of: member, tls: tls)
         guard let client = try? EtcdClient(endpoints: endpoints, options: options) else { return false }
         let header = try? await client.get(.key(SecuringKeys.order), timeout: probeTimeout).header
         await client.close()
