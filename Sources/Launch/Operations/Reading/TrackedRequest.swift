@@ -85,9 +85,16 @@ extension LaunchStore {
 
     /// Returns the request that was written with the assembly's current revision, unless it has ended.
     func openRequest(of assembly: Assembly) async throws -> TrackedRequest? {
+        // The specification's `mod_revision` would not do, because sealing it again changes that.
+        let number = assembly.specification.revisionNumber
+        var written = assembly.launch
+        if number > 1 {
+            guard let stored = try await client.get(.key(Keys.revision(assembly.name, number))).first else { return nil }
+            written = stored.createRevision
+        }
         var options = GetOptions()
-        options.minCreateRevision = assembly.stored.modRevision
-        options.maxCreateRevision = assembly.stored.modRevision
+        options.minCreateRevision = written
+        options.maxCreateRevision = written
         var inventory = Inventory()
         inventory.add(try await client.get(.prefix(Keys.requests), options: options).kvs)
         return inventory.queue.first { !$0.value.state.isFinal }
