@@ -155,7 +155,8 @@ addWing(
         .target(name: "HTTPWire", dependencies: [.product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GzipCoding", dependencies: ["CZlib", .product(name: "NIOCore", package: "swift-nio")]),
         .target(name: "GRPC", dependencies: ["CNghttp2", "GzipCoding", "HTTPWire", "HostPort", "TLS"] + nio),
-        .target(name: "TLS", dependencies: ["Certificates", "AtomicFiles", "COpenSSL", logging] + nio),
+        .target(
+            name: "TLS", dependencies: ["Certificates", "AtomicFiles", "COpenSSL", "MonotonicWait", logging] + nio),
         .target(name: "Certificates", dependencies: ["COpenSSL", "Digests"]),
         .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus", "TLS"] + nio),
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
@@ -314,9 +315,8 @@ addWing(
         .target(
             name: "AssemblySources",
             dependencies: [
-                "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Operations", "SecretHiding", "TOSCA",
-                "TOSCAMapping",
-                "TOSCAModel", "TextFile", yams,
+                "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Lifecycle", "Operations", "SecretHiding",
+                "TOSCA", "TOSCAMapping", "TOSCAModel", "TextFile", yams,
             ]),
         .target(name: "EventStream", dependencies: ["Sealing", "EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
@@ -491,7 +491,8 @@ addWing(
             dependencies: [
                 "Sealing",
                 "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
-                "HostPort", "Isolation", "LaunchModel", "LifecycleRunner", "NodeFiles", "NodeKit", "NodeMessaging",
+                "HostPort", "Isolation", "LaunchModel", "Lifecycle", "LifecycleRunner", "NodeFiles", "NodeKit",
+                "NodeMessaging",
                 "Prometheus", "Retry", "RunModel", "SecretHiding", "StatusPages", "StoredSecrets", "TLS", "Telemetry",
                 "Trust", "Voters", logging,
             ] + nio),
@@ -719,7 +720,7 @@ package.targets += [
         name: "FuzzTargets",
         dependencies: [
             "GzipCoding", "Logins", "SeededRandom", "GRPC", "Transport", "Server", "Storage", "Replica", "EtcdAPI",
-            "COpenSSL", "TLS", "Certificates", "Trust",
+            "COpenSSL", "TLS", "Certificates", "Sealing", "Trust",
         ]
             + nio
             + embeddedNIO,

@@ -149,6 +149,7 @@ def test_a_viewer_cannot_confirm_a_guessed_secret(platform: Platform, site: Site
     digest = site.megam("show", template, "-o", "json").json["specification"]["components"][0]["files"]["digest"]
     for path in ("", "/history", "/timeline", "/why"):
         assert digest[:12] not in json.dumps(viewer.ok("GET", f"/v2/assemblies/{template}{path}")), path
+    assert viewer.ok("GET", f"/v2/assemblies/{template}")["specification"]["components"][0]["scriptInputs"] == ["(secret)"]
 
 
 def test_the_page_shows_the_usage_and_changes_the_rules(platform: Platform, site: Site, processes: Processes) -> None:

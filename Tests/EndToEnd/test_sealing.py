@@ -207,9 +207,9 @@ def test_components_get_their_secrets_and_nothing_at_rest_shows_them(site: Site)
     written = site.voter.log.count("wrote a backup")
     wait_until(lambda: site.voter.log.count("wrote a backup") >= written + 2, 120, "a backup that has the secrets")
     hidden = {form: text.encode() for form, text in (PLANTED | {"signing key": site.signing, "analytics": token}).items()}
-    # The inputs of a template's scripts are packed with its files, which the voter's agent holds.
-    assert_nowhere({form: text for form, text in hidden.items() if form != "credential"}, site.voter.data)
-    assert_nowhere(hidden, site.database.parent, site.voter.log_path)
+    # The voter runs nothing, but its agent holds the template's files.
+    assert any(b"echo $T" in each for each in contents(site.voter.data / "agent").values())
+    assert_nowhere(hidden, site.voter.data, site.database.parent, site.voter.log_path)
     assert_nowhere({form: text.encode() for form, text in PLANTED.items()}, archive)
     authority = site.voter.membership["keyring"]["authority"]["key"].split("\n")[1:3]
     hidden |= {"sealing key": keys[0], "authority": authority[1].encode(), "URL": site.cluster.url.split(".")[-2].encode()}
@@ -245,6 +245,20 @@ def test_a_rotation_seals_everything_again_and_restarts_nothing(site: Site) -> N
     assert len(site.received("app")) == len(site.received("plan")) == 1
 
 
+def test_an_update_that_changes_nothing_waits_for_a_rollout_that_was_sealed_again(site: Site) -> None:
+    file = site.folder / "stuck.yaml"
+    for verb in ("launch", "update"):
+        # No node has the label, so each rollout stays open.
+        web = {"command": ["sleep", "600"], "env": {"VERB": verb}, "requirements": {"labels": {"never": "met"}}}
+        file.write_text(json.dumps({"name": "stuck", "components": {"web": web}}))
+        site.megam(verb, file.name)
+        before = json.loads(site.megam("update", file.name, "-o", "json"))
+        site.cluster.control("sealing-key", "rotate")
+        after = json.loads(site.megam("update", file.name, "-o", "json"))
+        assert not after["changed"] and after["request"]["id"] == before["request"]["id"]
+    site.megam("destroy", "stuck", "--wait")
+
+
 def test_plain_rows_of_an_open_clusters_database_are_read_and_then_sealed(site: Site) -> None:
     site.gateway.stop()
     with closing(sqlite3.connect(site.database)) as sql, sql:
@@ -270,13 +284,14 @@ def test_a_rebooted_worker_starts_its_runs_while_the_store_is_away(site: Site) -
 
 @pytest.fixture(scope="module")
 def snapshot(site: Site) -> Path:
-    """A snapshot that admits the worker w2, which is revoked afterwards. The key is exported after that."""
+    """A snapshot that admits the worker w2, which is revoked afterwards, and lacks w3. The key is exported after that."""
     gone = site.cluster.add_worker("w2", *agent_flags(site.programs.guard, 5))
     wait_until(lambda: "/megam/agents/w2/alive" in site.stored("/megam/agents/"), 120, "w2 to register")
     gone.kill()
     wait_until(lambda: "/megam/agents/w2/alive" not in site.stored("/megam/agents/"), 120, "w2 to be lost")
     path = site.folder / "store.db"
     site.cluster.control("snapshot", "save", str(path))
+    site.cluster.add_worker("w3", url=site.cluster.control("join-url", "worker", "--new", "--labels=zone=late").split()[0])
     site.megam("nodes", "forget", "w2")
     site.cluster.workers.remove(gone)
     site.cluster.control("sealing-key", "export", str(site.key))
@@ -320,8 +335,9 @@ def test_a_restored_voter_has_the_secrets_and_its_workers_and_readmits_nobody(si
     def machines() -> dict[str, str]:
         return {name: record["machine"]["id"] for name, record in site.cluster.records().items()}
 
-    wanted = {each.name: each.membership["machine"]["id"] for each in (voter, site.worker)}
-    wait_until(lambda: machines() == wanted, 120, "the records of the voter and of w1 alone")
+    wanted = {each.name: each.membership["machine"]["id"] for each in (voter, *site.cluster.workers)}
+    wait_until(lambda: machines() == wanted, 120, "the records of the voter, w1 and w3 alone")
+    assert site.cluster.records()["w3"]["labels"] == {"zone": "late"}
     (site.folder / "late").unlink(missing_ok=True)
     site.megam("secrets", "set", "late", "word", text=PLANTED["stored"])
     late = {"command": ["sh", "-c", f"echo $W > {site.folder}/late; exec sleep 600"], "secrets": {"W": {"secret": "word"}}}

@@ -165,6 +165,28 @@ def test_failures_are_named_and_an_update_runs_only_what_has_changed(site: Site)
     t.expect("a0:stop a0:hang a0:configure a0:start")
 
 
+def test_a_secret_and_its_parts_reach_the_scripts_but_not_the_bundle(site: Site) -> None:
+    t = Template(site, "hush")
+    t.topology["inputs"] = {"password": {"type": "string"}}
+    note = 'echo "$PART$MEGAM_SCRIPT_INPUTS_0" >>"$HERE/calls"'
+    part = {"token": [{"get_input": "password"}, ":", 1]}
+    t.node("app", "a", configure=t.script("configure", note, PART=part), delete=t.script("delete", note, PART=part))
+
+    def files() -> dict:
+        return site.megam("show", t.name, "-o", "json").json["specification"]["components"][0]["files"]
+
+    t.do("launch", "--input", "password=one:first-part")
+    t.expect("a0:create a0:configure first-part a0:start")
+    before = files()
+    said = site.megam("plan", t.write(), "--input", "password=one:second-part", expect=None).out
+    assert "script-inputs" in said and "first-part" not in said.replace("one:first-part", "")
+    t.do("update", "--input", "password=one:second-part")
+    t.expect("a0:stop a0:configure second-part a0:start")
+    assert files() == before
+    t.do("destroy")
+    t.expect("a0:stop a0:delete second-part")
+
+
 def test_a_target_hears_of_a_source_that_leaves(site: Site) -> None:
     t = Template(site, "leave")
     configure = {name: t.script(name) for name in ("add_source", "remove_target", "remove_source")}

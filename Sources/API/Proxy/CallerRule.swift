@@ -50,7 +50,9 @@ struct CallerRule: Sendable {
             }
             return given
         }
-        if let certified, !isWorker || certified.holder.machine == machine { return Identity.delegationPrefix + certified.uri }
+        if let certified, !isWorker || certified.holder.machine == machine {
+            return Identity.delegationPrefix + certified.uri
+        }
         guard isClosed else { return Self.nobody }
         if certified != nil || isWorker && method.audience == .peopleLoggingIn { throw .strangerOnWorker }
         guard method.audience == .peopleLoggingIn else { throw .anonymousCaller }

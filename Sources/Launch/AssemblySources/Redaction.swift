@@ -20,6 +20,8 @@ public struct Redaction: Sendable {
     private static let freeFields: Set = ["inputs", "environment", "outputs", "labels", "bound", "hindrances"]
     /// The key of ``Cause/holder``.
     private static let holderField = "holder"
+    /// Hidden whole, because a template can make other values from a secret.
+    private static let scriptInputsField = "scriptInputs"
 
     private let filter: SecretFilter
     let mayName: @Sendable (_ assembly: String) -> Bool
@@ -41,7 +43,8 @@ public struct Redaction: Sendable {
 
     /// Returns the digests of the files that may hold a secret input, whole and as the history shortens them.
     ///
-    /// A template's inputs are packed with its scripts, so a reader who has the template could test a guess by the digest.
+    /// A template's inputs are packed with its scripts in earlier releases, and while none of them counts as secret. A reader
+    /// who has the template could then test a guess by the digest.
     package static func revealingDigests(of revisions: [AssemblySpecification]) -> Set<String> {
         let digests = revisions.flatMap { revision -> [String] in
             let packed = revision.components.filter { $0.runsLifecycle == true }.compactMap(\.files?.digest)
@@ -62,7 +65,7 @@ public struct Redaction: Sendable {
     /// Redacts every text in an answer, so that fields that are added later are covered too.
     public func hide<Answer: Codable>(in answer: Answer) throws -> Answer {
         let json = Array(try JSONEncoder().encode(answer))
-        let marks = ["\"\(Self.holderField)\"", ReleasedSentences.portPhrase]
+        let marks = ["\"\(Self.holderField)\"", Self.scriptInputsField, ReleasedSentences.portPhrase]
         guard !isEmpty || marks.contains(where: { json[...].pieces(between: Array($0.utf8)).count > 1 }) else {
             return answer
         }
@@ -92,6 +95,7 @@ public struct Redaction: Sendable {
         case .text(let text) where isFree || !Self.structuralFields.contains(field[...]):
             let hidden = hide(text, strangers: strangers)
             return hidden == text || (!isFree && Timestamp(rfc3339: text) != nil) ? tree : .text(hidden)
+        case .array where !isFree && field == Self.scriptInputsField: return .array([.text(Self.mark)])
         case .array(let elements):
             return .array(elements.map { hide($0, field: field, isFree: isFree, strangers: strangers) })
         case .object(var fields):

@@ -2,6 +2,8 @@ import AssemblyFile
 import Bundles
 import Foundation
 import LaunchModel
+import Lifecycle
+import SecretHiding
 import TOSCA
 import TOSCAMapping
 import TOSCAModel
@@ -27,8 +29,10 @@ extension TemplateSource {
         var loaded = LoadedAssembly(specification: mapping.specification)
         loaded.templatePath = reading.entry
         loaded.warnings = (reading.warnings + mapping.warnings).map { shown($0).description }
+        let hasSecret = !SecretInputs.values(of: [mapping.specification]).isEmpty
         for (index, component) in mapping.specification.components.enumerated() {
-            guard let entries = mapping.files[component.name] else { continue }
+            guard var entries = mapping.files[component.name] else { continue }
+            if hasSecret { loaded.specification.components[index].scriptInputs = Self.takeInputs(from: &entries) }
             do { loaded.bundles.append(try allowance.pack(entries)) } catch {
                 throw SourceError(file: entry ?? root, "the files of \(component.name) cannot be packed: \(error)")
             }
@@ -48,6 +52,16 @@ extension TemplateSource {
         let mapping = map(reading.topology, name: name)
         let refusals = mapping.errors.map { Finding(at: $0.position, "a launch is refused: \($0.text)") }
         result.warnings += (mapping.warnings + refusals).map { Remark(shown($0)) }
+    }
+
+    /// Takes the scripts' inputs out of a host's plan, because bundles are not sealed.
+    private static func takeInputs(from entries: inout [BundleEntry]) -> [String]? {
+        guard let index = entries.firstIndex(where: { $0.path == LifecycleLayout.plan }),
+            case .file(let json, _) = entries[index].content
+        else { return nil }
+        let (plan, pieces) = PlanInputs.take(from: json)
+        entries[index].content = .file(plan, isExecutable: false)
+        return pieces
     }
 
     private func map(_ topology: Topology, name: String?) -> TOSCAMapping {

@@ -42,9 +42,9 @@ public enum SecretInputs {
     /// Returns those of an assembly's secrets that a component's node gets to see anyway; nil if there are none.
     public static func values(_ secrets: Set<String>, in component: ComponentSpecification) -> [String]? {
         if secrets.isEmpty { return nil }
-        // The inputs of a template's scripts are packed with its files, so the component does not show them.
-        if component.runsLifecycle == true { return secrets.sorted() }
-        let json = component.json[...]
+        // Earlier releases packed the inputs of a template's scripts with its files, so the component does not show them.
+        if component.runsLifecycle == true, component.scriptInputs == nil { return secrets.sorted() }
+        let json = (component.json + (component.scriptInputs ?? []).flatMap(\.utf8))[...]
         let found = secrets.filter {
             json.pieces(between: Array(JSONTree.text($0).json.dropFirst().dropLast())).count > 1
         }

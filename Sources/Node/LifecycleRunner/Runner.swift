@@ -26,7 +26,7 @@ final class Runner {
         try surroundings.lock(waits: !deletes)
         signals = cguard_take_signals()
         guard signals >= 0, cguard_become_subreaper() == 0 else { throw AgentError(cannot: "watch", "processes") }
-        guard let plan = try surroundings.read(LifecycleLayout.plan, format: \HostPlan.format) else {
+        guard let plan = try surroundings.readPlan(deletes: deletes) else {
             throw AgentError("\(surroundings.path(LifecycleLayout.plan)) is missing; scripts must not delete it")
         }
         if plan.hasPlaybooks, !deletes { _ = try PlaybookCall.program(in: surroundings) }

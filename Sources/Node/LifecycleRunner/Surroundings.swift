@@ -8,12 +8,16 @@ struct Surroundings {
     let variables: [String: String]
     let instance: InstanceID
     let directory: String
+    /// See `PlanInputs`. They are not among ``variables``, which every script inherits.
+    private var scriptInputs: [String] = []
 
     init(_ variables: [String: String]) throws(AgentError) {
         guard let instance = variables["MEGAM_INSTANCE"].flatMap({ InstanceID($0) }),
             let files = variables["MEGAM_FILES"]
         else { throw AgentError("only an agent starts this command; launch a template with `megam launch`") }
-        (self.variables, self.instance, directory) = (variables, instance, files)
+        self.variables = variables.filter { !$0.key.hasPrefix(PlanInputs.variablePrefix) }
+        (self.instance, directory) = (instance, files)
+        while let piece = variables["\(PlanInputs.variablePrefix)\(scriptInputs.count)"] { scriptInputs.append(piece) }
     }
 
     var endpoints: [String] { (variables["MEGAM_ENDPOINTS"] ?? "").split(separator: ",").map(String.init) }
@@ -29,10 +33,23 @@ struct Surroundings {
             address: variables["MEGAM_NODE_ADDRESS"] ?? "", ports: numbers)
     }
 
+    /// Reads the plan with its inputs; nil if it does not exist.
+    ///
+    /// - Parameter deletes: such a run has the variables of the last run, and the plan may be a later one.
+    func readPlan(deletes: Bool) throws(AgentError) -> HostPlan? {
+        try read(LifecycleLayout.plan, format: \HostPlan.format) { json in
+            PlanInputs.restore(scriptInputs, in: json) ?? (deletes ? PlanInputs.restore(nil, in: json) : nil)
+        }
+    }
+
     /// Reads the plan or the journal; nil if it does not exist.
-    func read<Value: Record>(_ name: String, format: KeyPath<Value, Int>) throws(AgentError) -> Value? {
+    func read<Value: Record>(
+        _ name: String, format: KeyPath<Value, Int>, completed: ([UInt8]) -> [UInt8]? = { $0 }
+    ) throws(AgentError) -> Value? {
         guard let bytes = try readSmallFile(path(name), limitBytes: 64 << 20) else { return nil }
-        guard let value = try? Value(json: bytes), value[keyPath: format] <= LifecycleLayout.format else {
+        guard let json = completed(bytes), let value = try? Value(json: json),
+            value[keyPath: format] <= LifecycleLayout.format
+        else {
             throw AgentError("\(path(name)) is damaged or of a newer release; upgrade gulpd, or move the instance")
         }
         return value

@@ -120,6 +120,13 @@ func aPasswordWithinAValueIsHidden(value: String, shown: String) {
     #expect(SecretInputs.values(SecretInputs.values(of: [specification]), in: web) == ["say \"hi\""])
 }
 
+@Test func aTemplatesHostLearnsOnlyTheSecretsOfItsOwnScripts() {
+    var host = ComponentSpecification(name: "vm", command: "gulpd")
+    host.runsLifecycle = true
+    host.scriptInputs = [#"{"WORD":"say \"#, #""hi\""}"#]
+    #expect(SecretInputs.values(["say \"hi\"", "other"], in: host) == ["say \"hi\""])
+}
+
 @Test func aLogHidesTheSecretsOfEveryRevisionOfTheAssemblyOnly() {
     let secrets = LogSecrets()
     for (number, password) in ["first1", "second2"].enumerated() {

@@ -42,7 +42,13 @@ public struct FieldChange: Codable, Hashable, Sendable {
         let after = Dictionary(new.map { (name($0), $0) }) { first, _ in first }
         let changes = Set(before.keys).union(after.keys).sorted().filter { before[$0] != after[$0] }.flatMap { key in
             if let old = before[key], let new = after[key] {
-                return between(fields(old), fields(new), in: path(parent, key))
+                return between(fields(old), fields(new), in: path(parent, key)).map { change in
+                    guard change.field == "components.\(key).script-inputs" else { return change }
+                    // They hold secrets, and are not meant for people.
+                    return FieldChange(
+                        field: change.field, old: change.old.map { _ in "(secret)" },
+                        new: change.new.map { _ in "(secret)" })
+                }
             }
             return [FieldChange(field: path(parent, key), old: before[key].map(summary), new: after[key].map(summary))]
         }

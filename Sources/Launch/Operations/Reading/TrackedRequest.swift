@@ -89,7 +89,9 @@ extension LaunchStore {
         let number = assembly.specification.revisionNumber
         var written = assembly.launch
         if number > 1 {
-            guard let stored = try await client.get(.key(Keys.revision(assembly.name, number))).first else { return nil }
+            guard let stored = try await client.get(.key(Keys.revision(assembly.name, number))).first else {
+                return nil
+            }
             written = stored.createRevision
         }
         var options = GetOptions()

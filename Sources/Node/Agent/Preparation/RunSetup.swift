@@ -2,6 +2,7 @@ import AgentCore
 import Glibc
 import Isolation
 import LaunchModel
+import Lifecycle
 import NodeKit
 
 /// The quick steps that every run needs: its directories and its variables.
@@ -56,6 +57,9 @@ struct RunSetup: Sendable {
         if run.component.runsLifecycle == true {
             run.variables[LifecycleContract.launchVariable] = String(assignment.launch)
             run.variables[LifecycleContract.attemptVariable] = "\(assignment.generation).\(assignment.revision ?? 1)"
+            for (index, piece) in (run.component.scriptInputs ?? []).enumerated() {
+                run.variables["\(PlanInputs.variablePrefix)\(index)"] = piece
+            }
         }
         if run.bindings != nil {
             run.variables.merge(try writeBindings(assignment.bound ?? [:], of: run.key)) { own, _ in own }

@@ -94,7 +94,9 @@ struct Surveyor {
         reading.cluster.revoked = Set(revoked.keys)
     }
 
-    private func read(_ members: [ClusterMember], into survey: inout ClusterSurvey, _ client: EtcdClient, tls: EtcdTLS?) async throws {
+    private func read(_ members: [ClusterMember], into survey: inout ClusterSurvey, _ client: EtcdClient, tls: EtcdTLS?)
+        async throws
+    {
         let repair = try await RepairRecords(client).read()
         survey.standbys = Set(repair.standbys.map(\.name))
         survey.areMembersChanging = members.contains { $0.isLearner || $0.name.isEmpty }
