@@ -37,14 +37,15 @@ def test_a_lone_founder_grows_to_three_voters_and_is_replaced(network: Network, 
     for host in (second, third):
         host.run("gulp-join", url)
     wait_until(lambda: voters(second) == {"vm1", "vm2", "vm3"}, "the cluster does not grow", 180)
-    assert "disk=ssd" in second.run("megam", "nodes").stdout
+    assert '"disk":"ssd"' in second.run("gulpctl", "get", "/megam/nodes/vm1").stdout
     assert "has joined with another cluster" in second.run("gulp-join", "--found", check=False).stderr
 
     url = voters_url(second)
-    second.run("megam", "nodes", "retire", "vm1")
     founder.power_off()
     founder.pid = 0
     late.run("gulp-join", url)
+    late.wait_for_store()
+    wait_until(lambda: second.succeeds("megam", "nodes", "retire", "vm1"), "the founder does not retire", 180)
     wait_until(lambda: voters(second) == {"vm2", "vm3", "vm4"}, "the founder is not replaced", 180)
 
 
