@@ -35,7 +35,5 @@ package struct CloudConnection: Sendable {
 
 extension CloudOwner {
     /// Returns a new id.
-    package static func drawn() -> CloudOwner {
-        CloudOwner(id: String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16))
-    }
+    package static func drawn() -> CloudOwner { CloudOwner(of: nil) }
 }

@@ -2,6 +2,7 @@ import CloudModel
 import EtcdClient
 import LaunchModel
 import Operations
+import PoolPlanning
 
 /// A cloud as people see it.
 package struct CloudSummary: Codable, Sendable {
@@ -26,7 +27,7 @@ package struct CheckedCloud: Codable, Sendable {
     package init(_ cloud: Cloud, _ facts: CloudFacts, warnings: [String] = []) {
         self.cloud = cloud
         self.facts = facts
-        self.warnings = warnings
+        self.warnings = (facts.warnings ?? []) + warnings
     }
 }
 
@@ -36,7 +37,7 @@ extension CloudStore {
         + "cloud's own tools read, or run gulpctl secure and add the cloud again"
 
     package func clouds() async throws -> [CloudSummary] {
-        let records = try await store.inventory(CloudRecords.ranges).cloud
+        let records = try await store.inventory(CloudView.ranges).cloud
         var keysOnly = GetOptions()
         keysOnly.keysOnly = true
         let stored = Set(try await client.get(.prefix(CloudKeys.credentials), options: keysOnly).kvs.map(\.keyText))
@@ -60,7 +61,7 @@ extension CloudStore {
         cloud.account = facts.account
         _ = try await owner()
         while true {
-            let inventory = try await store.inventory(CloudRecords.ranges)
+            let inventory = try await store.inventory(CloudView.ranges)
             let records = inventory.cloud
             guard records.clouds[name] != nil || records.clouds.count < CloudLimits.clouds else {
                 throw OperationError(
@@ -88,7 +89,7 @@ extension CloudStore {
     }
 
     /// In another account or region the engine would take every machine for gone, and leave it running for ever.
-    private func requireSamePlace(_ connection: CloudConnection, _ differences: [String], _ records: CloudRecords)
+    private func requireSamePlace(_ connection: CloudConnection, _ differences: [String], _ records: CloudView)
         async throws
     {
         let name = connection.cloud.name
@@ -115,7 +116,7 @@ extension CloudStore {
 
     package func removeCloud(_ name: String, skipsCloud: Bool) async throws -> CloudSummary {
         while true {
-            let inventory = try await store.inventory(CloudRecords.ranges)
+            let inventory = try await store.inventory(CloudView.ranges)
             let cloud = try inventory.cloud.requireCloud(name)
             try await requireUnused(name, inventory.cloud)
             if !skipsCloud { try await cleanUp(cloud) }
@@ -125,7 +126,7 @@ extension CloudStore {
         }
     }
 
-    private func requireUnused(_ name: String, _ records: CloudRecords) async throws {
+    private func requireUnused(_ name: String, _ records: CloudView) async throws {
         let pools = records.poolNames(in: name)
         guard pools.isEmpty else {
             throw OperationError(
@@ -182,7 +183,7 @@ extension Cloud {
     }
 }
 
-extension CloudRecords {
+extension CloudView {
     func poolNames(in cloud: String) -> [String] { pools.filter { $0.value.cloud == cloud }.keys.sorted() }
     func machineNames(in cloud: String) -> [String] { machines.filter { $0.value.cloud == cloud }.keys.sorted() }
 }

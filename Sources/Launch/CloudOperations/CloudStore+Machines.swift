@@ -2,12 +2,13 @@ import CloudModel
 import EtcdClient
 import LaunchModel
 import Operations
+import PoolPlanning
 
 extension CloudStore {
     /// Reads the machines, and whatever their nodes hold.
     func fleet() async throws -> Inventory {
         let prefixes = [Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains]
-        return try await store.inventory(CloudRecords.ranges + prefixes.map { .prefix($0) })
+        return try await store.inventory(CloudView.ranges + prefixes.map { .prefix($0) })
     }
 
     package func machines() async throws -> [MachineSummary] { MachineSummary.all(in: try await fleet()) }
@@ -36,7 +37,7 @@ extension CloudStore {
     }
 
     package func adoptMachine(_ name: String) async throws -> MachineSummary {
-        let records = try await store.inventory(CloudRecords.ranges).cloud
+        let records = try await store.inventory(CloudView.ranges).cloud
         let machine = try records.requireMachine(name)
         guard machine.state == .unclaimed else {
             throw OperationError(

@@ -2,6 +2,7 @@ import CloudModel
 import EtcdClient
 import LaunchModel
 import Operations
+import PoolPlanning
 
 /// The result of `megam pools set`.
 package struct ChangedPool: Codable, Sendable {
@@ -14,7 +15,7 @@ package struct ChangedPool: Codable, Sendable {
 
 extension CloudStore {
     package func pools() async throws -> [PoolSummary] {
-        PoolSummary.all(in: try await store.inventory(CloudRecords.ranges).cloud)
+        PoolSummary.all(in: try await store.inventory(CloudView.ranges).cloud)
     }
 
     package func pool(_ name: String) async throws -> PoolDetail { try PoolDetail(name, in: await fleet()) }
@@ -24,7 +25,7 @@ extension CloudStore {
         try await store.requireEngine(with: .pools, for: "a pool")
         let key = CloudKeys.pool(name)
         while true {
-            let (inventory, keys) = try await store.inventoryAndKeys(CloudRecords.ranges + Inventory.engineRanges)
+            let (inventory, keys) = try await store.inventoryAndKeys(CloudView.ranges + Inventory.engineRanges)
             let records = inventory.cloud
             let old = records.pools[name]
             var pool = try records.draft(name, change)
@@ -79,7 +80,7 @@ extension CloudStore {
     }
 }
 
-extension CloudRecords {
+extension CloudView {
     /// Returns the changed pool. Its size, image and capacity are still the old ones, or empty.
     func draft(_ name: String, _ change: PoolChange) throws -> Pool {
         let old = pools[name]

@@ -2,6 +2,7 @@ import CloudModel
 import EtcdClient
 import LaunchModel
 import Operations
+import PoolPlanning
 import Trust
 
 /// Reads and changes clouds, pools and machines in the store, on behalf of one admin.
@@ -24,8 +25,10 @@ package struct CloudStore: CloudAccess {
 
     var client: EtcdClient { store.client }
 
-    /// Returns the cluster's id at its clouds, and stores the proposed one if it has none.
-    package func owner(proposing proposal: CloudOwner = .drawn()) async throws -> CloudOwner {
+    /// Returns the cluster's id at its clouds, and stores one if it has none.
+    package func owner(proposing proposal: CloudOwner? = nil) async throws -> CloudOwner {
+        let identity = try await store.inventory([.key(Keys.cluster)]).cluster
+        let proposal = proposal ?? CloudOwner(of: identity)
         let write = Transaction.if(.isAbsent(CloudKeys.owner))
             .then(.put(CloudKeys.owner, proposal.json)).else(.get(.key(CloudKeys.owner)))
         let result = try await client.change(write, mayRepeat: true)
@@ -75,7 +78,7 @@ package struct CloudStore: CloudAccess {
     }
 }
 
-extension CloudRecords {
+extension CloudView {
     func requireCloud(_ name: String) throws -> Cloud {
         if let cloud = clouds[name] { return cloud }
         let hint = clouds.isEmpty ? "megam clouds add adds one" : "there are \(some(clouds.keys.sorted()))"

@@ -25,10 +25,10 @@ package struct MachineSummary: Codable, Sendable {
         let slots = Dictionary(grouping: inventory.assignments.keys, by: \.node)
         return inventory.cloud.machines.sorted { $0.key < $1.key }.map { name, machine in
             var summary = MachineSummary(
-                machine: machine, reason: machine.purpose.wording, up: inventory.presences[name] != nil,
+                machine: machine, reason: machine.purpose.description, up: inventory.presences[name] != nil,
                 instances: slots[name]?.map(\.instance).sorted() ?? [], volumes: volumes[name]?.map(\.directory) ?? [],
                 order: inventory.cloud.orders[name])
-            summary.note = summary.explanation(in: inventory.cloud)
+            summary.note = summary.explanation
             summary.losses = summary.consequencesOfDeletion
             return summary
         }
@@ -41,45 +41,17 @@ package struct MachineSummary: Codable, Sendable {
         if machine.purpose.kind == .founder {
             lines.append("It founded the cluster, so the gateway's database of people and keys may be on it.")
         }
-        if machine.state == .unclaimed { lines.append("The store may not know all volumes that it has.") }
+        if machine.state == .unclaimed || machine.isUnverified == true {
+            lines.append("It may have volumes that the store does not know, as after a restore. Look at its disk first.")
+        }
         return lines
     }
 
-    private func explanation(in records: CloudRecords) -> String? {
-        let name = machine.name
-        if machine.state == .unclaimed, order == nil {
-            return "the engine leaves it alone; megam machines adopt \(name) keeps it, and megam machines rm deletes it"
-        }
-        let going = machine.state == .deleting ? nil : wishToGo(in: records)
-        let blocked = going.flatMap { _ in blocker }
-        let parts = [machine.failure.map { "it \($0.wording)" }, going, blocked].compactMap(\.self)
+    private var explanation: String? {
+        let wish = order.map { "\($0.caller ?? "an admin") has ordered to \($0.kind.rawValue) it" }
+        let going = wish ?? (machine.failure == nil ? machine.leaving?.sentence : nil)
+        let parts = [machine.failure?.description, going, machine.reason?.description].compactMap(\.self)
         return parts.isEmpty ? nil : parts.joined(separator: "; ")
-    }
-
-    private func wishToGo(in records: CloudRecords) -> String? {
-        if let order { return "\(order.caller ?? "an admin") has ordered to \(order.kind.rawValue) it" }
-        if machine.failure != nil { return "it is to be replaced" }
-        guard let pool = records.pools[machine.pool] else { return "its pool was removed" }
-        return switch machine.leaving {
-        case .idle: "it was idle"
-        case .surplus: "its pool has too many machines"
-        case .ordered: "an admin has ordered to delete it"
-        case .failed: "it is to be replaced"
-        case .outdated, nil: machine.template == pool.template ? nil : "it differs from its pool's template"
-        }
-    }
-
-    private var blocker: String? {
-        guard order?.kind != .adopt else { return nil }
-        let kept = volumes.filter { order?.lostVolumes.contains($0) != true }
-        if !kept.isEmpty {
-            return "it stays for the volumes \(some(kept)); megam machines rm \(machine.name) --volumes gives them up"
-        }
-        if machine.purpose.kind == .founder, order == nil {
-            return "it stays for the gateway's database; only megam machines rm deletes it"
-        }
-        guard machine.state == .draining, !instances.isEmpty else { return nil }
-        return "it waits for \(some(instances.map(\.description))) to move; megam why says what keeps them"
     }
 }
 
@@ -88,32 +60,5 @@ extension MachineSummary {
         var narrowed = inventory
         narrowed.cloud.machines = [name: try inventory.cloud.requireMachine(name)]
         self = Self.all(in: narrowed)[0]
-    }
-}
-
-extension PoolMachine.Purpose {
-    fileprivate var wording: String {
-        switch kind {
-        case .founder: "it founded the cluster"
-        case .minimum: "the pool's minimum"
-        case .demand: "\(subject ?? "an instance") waited for capacity"
-        case .replacement: "it replaces \(subject ?? "another")"
-        case .reserved: "reserved for \(subject ?? "an instance")"
-        case .found: "found in the cloud without a record"
-        }
-    }
-}
-
-extension MachineFailure {
-    /// The rest of a sentence about the machine.
-    var wording: String {
-        let finding =
-            switch kind {
-            case .refused: "was not made"
-            case .neverJoined: "did not join in time; read its console, and see that it can reach the cluster"
-            case .died: "has stopped or vanished at the cloud"
-            case .lost: "runs at the cloud, but its node is lost"
-            }
-        return finding + (error.map { ": \($0)" } ?? "")
     }
 }

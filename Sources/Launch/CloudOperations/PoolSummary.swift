@@ -1,6 +1,7 @@
 import CloudModel
 import LaunchModel
 import Operations
+import PoolPlanning
 
 /// A pool as people see it.
 package struct PoolSummary: Codable, Sendable {
@@ -13,24 +14,18 @@ package struct PoolSummary: Codable, Sendable {
     /// A sentence for each of the status's failures.
     package var failures: [String]
 
-    init(_ pool: Pool, in records: CloudRecords) {
+    init(_ pool: Pool, in records: CloudView) {
         self.pool = pool
         counts = records.machines.values.reduce(into: [:]) { counts, machine in
             if machine.pool == pool.name { counts[machine.state.rawValue, default: 0] += 1 }
         }
         status = records.statuses[pool.name] ?? PoolStatus()
-        failures = status.failures.map { "\($0.machine) \($0.wording)" }
-        problem = status.problem?.description
-        if status.brakedAt == pool.generation {
-            let last = failures.last.map { " (\($0))" } ?? ""
-            problem =
-                "new machines keep failing, so the brake holds\(last); fix the cause, then run "
-                + "megam pools set \(pool.name)"
-        }
+        failures = status.failures.map(\.description)
+        problem = status.reason(of: pool)?.description
     }
 
     /// Lists the pools by name.
-    package static func all(in records: CloudRecords) -> [PoolSummary] {
+    package static func all(in records: CloudView) -> [PoolSummary] {
         records.pools.sorted { $0.key < $1.key }.map { PoolSummary($0.value, in: records) }
     }
 }
@@ -53,7 +48,7 @@ extension MachineSummary {
     fileprivate var fateWithoutPool: String {
         let name = machine.name
         if !volumes.isEmpty { return "\(name) stays, because it has the volumes \(some(volumes))" }
-        if machine.purpose.kind == .founder || machine.state == .unclaimed {
+        if machine.purpose.kind == .founder || machine.state == .unclaimed || machine.isUnverified == true {
             return "\(name) stays until megam machines rm deletes it"
         }
         let load = instances.isEmpty ? "" : "; \(some(instances.map(\.description))) must move"

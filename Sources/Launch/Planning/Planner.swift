@@ -166,7 +166,7 @@ public struct Planner: Sendable {
         let round = Round(
             draft, nodes: nodes, placement: ledger.placement,
             allowance: Allowance(of: name, in: cluster, ledger: ledger), notesRemovals: cluster.admissions.since != nil,
-            queue: RequestQueue(claim: claim, now: now.wall),
+            queue: RequestQueue(claim: claim, now: now.wall, awaitsMachines: nodes.awaitsMachines),
             configuration: configuration)
         plan.rounds += 1
         (clocks[name], blockers[name]) = (round.draft.clocks.starts, round.outcome?.blockers)
@@ -194,7 +194,8 @@ public struct Planner: Sendable {
             guard !tenants.contains(where: agenda.isDue) else { return nil }
             let verdict = DrainJudge(node: node, view: view).verdict(tenants: tenants, blockers: blockers)
             var clocks = Clocks(at: now.uptime)
-            let answers = RequestQueue(claim: claim, now: now.wall).edits(for: requests, &clocks) { _, _ in verdict }
+            let queue = RequestQueue(claim: claim, now: now.wall, awaitsMachines: !view.comingMachines.isEmpty)
+            let answers = queue.edits(for: requests, &clocks) { _, _ in verdict }
             plan.wake(at: clocks.wakeAt)
             var step = Step(.node(node))
             for answer in answers where !answer.isMinor { step.add(answer) }

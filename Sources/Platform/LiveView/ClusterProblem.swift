@@ -50,7 +50,8 @@ extension ClusterProblem {
             }
         }
         guard let first = concerns.first else { return nil }
-        self.init(isError || first.topic == .failing ? .bad : .warn, first)
+        let isBad = (isError || first.topic == .failing) && first.cause?.kind != .waitsForMachine
+        self.init(isBad ? .bad : .warn, first)
         self.assembly = assembly.name
         more = concerns.count > 1 ? concerns.count - 1 : nil
     }

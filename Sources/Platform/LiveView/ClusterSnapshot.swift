@@ -1,3 +1,4 @@
+import CloudModel
 import EtcdClient
 import LaunchModel
 import Operations
@@ -121,7 +122,7 @@ public struct ClusterSnapshot: Sendable {
     private func assemblies(concernedByNewer key: String) -> [String]? {
         if OrganisationRules.organisation(ofKey: key) != nil { return Array(entries.keys) }
         // The reasons of an assembly that lacks a place depend on the pools.
-        if CloudRecords.keeps(key) {
+        if key.hasPrefix(CloudKeys.root) {
             return records.states.filter { $0.value.value.state != .running || $0.value.value.hindrances != nil }.map(
                 \.key)
         }

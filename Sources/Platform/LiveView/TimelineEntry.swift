@@ -63,7 +63,7 @@ public struct TimelineEntry: Codable, Hashable, Sendable {
             .policyWaits:
             (.decision, .act)
         case .requested: (.request, .act)
-        case .placed, .unassigned: (.placement, .plain)
+        case .placed, .unassigned, .waitsForMachine: (.placement, .plain)
         case _ where cause.isArrival: (.placement, .plain)
         case _ where event.state == .preerror || event.state == .posterror: (.state, .bad)
         default: (.state, event.state == .running && event.instance == nil ? .good : .plain)

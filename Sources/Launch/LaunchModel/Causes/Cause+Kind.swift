@@ -143,6 +143,8 @@ extension Cause {
         // Blockers
         case noNodeFits = "no-node-fits"
         case notPlaced = "not-placed"
+        case waitsForMachine = "waits-for-machine"
+        case poolBlocked = "pool-blocked"
         case pinnedNodeUnfit = "pinned-node-unfit"
         case tiedToVolumes = "tied-to-volumes"
         case runsOnlyOnce = "runs-only-once"

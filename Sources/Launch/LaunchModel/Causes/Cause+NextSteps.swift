@@ -10,6 +10,8 @@ extension Cause {
         // These report progress or a finished change, so the advice for their reasons would mislead.
         case .rollout, .retrying, .notAllRunning, .moved, .startedBeside, .unassigned, .replacedInPlace, .unfitNode:
             []
+        // The missing node is on its way.
+        case .waitsForMachine: []
         // The failed revision is gone, so a start would not try it again.
         case .updateFailed, .lastUpdateFailed, .goingBack, .wentBack:
             (causes ?? []).flatMap(\.nextSteps).filter { $0.action != .start }
@@ -50,6 +52,7 @@ extension Cause {
         case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]
         case .placedElsewhere: [NextStep(.moveAgain, instance: instance)]
         case .noNodeFits: total == 0 || first(.notOwnMachine) != nil ? [] : [NextStep(.addNode)]
+        case .poolBlocked: [NextStep(.showPool, name: name)]
         case .nodeLost: [NextStep(.restoreNode)]
         case .nodeUnreadable: [NextStep(.restartAgent)]
         case .nodeNotAdmitted: [NextStep(.admitNode)]

@@ -11,6 +11,11 @@ extension Cause {
     /// Describes the cause alone. The page shows this, and draws the log and the next steps itself.
     public var fact: String { text ?? wording }
 
+    private var machineWait: String {
+        guard let count else { return "it waits while the pools make machines" }
+        return "it waits for \(count) new machine\(count == 1 ? "" : "s") of pool \(list)"
+    }
+
     private var wording: String {
         switch kind {
         case .other: detail ?? "a newer release knows the cause"
@@ -165,6 +170,8 @@ extension Cause {
         case .noNodeFits:
             "no node can take \(who): "
                 + (whole == 0 ? reason : "of \(whole) node\(whole == 1 ? "" : "s") \(countedFacts)")
+        case .waitsForMachine: machineWait + because
+        case .poolBlocked: "no machine comes\(name.map { " from pool \($0)" } ?? ""): \(detail ?? "")"
         case .notPlaced:
             reason + (needs.map { " (it needs \($0.millicores) millicores and \($0.memoryBytes >> 20) MiB)" } ?? "")
         case .pinnedNodeUnfit: "\(who) must be on \(place), which \(reason)"

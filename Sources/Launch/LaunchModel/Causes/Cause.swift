@@ -104,6 +104,9 @@ public struct Cause: Record {
         self.kind == kind ? self : causes?.lazy.compactMap { $0.first(kind) }.first
     }
 
+    /// Whether another node could remove this cause.
+    package var isForLackOfNode: Bool { first(.noNodeFits) != nil }
+
     /// Returns the cause with a change applied to it and to all below it.
     public func map(_ change: (inout Cause) -> Void) -> Cause {
         var changed = self

@@ -28,6 +28,7 @@ public struct NextStep: Record {
         case raiseQuota = "raise-quota"
         case declareResource = "declare-resource"
         case resetRules = "reset-rules"
+        case showPool = "show-pool"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
@@ -114,6 +115,7 @@ public struct NextStep: Record {
         case .raiseQuota: "an admin raises the quota with megam organisations set-quota \(organisation) --\(name) N"
         case .declareResource: "set \(name) in the file"
         case .resetRules: "an admin replaces them with megam organisations set-quota \(organisation)"
+        case .showPool: "an admin sees more with megam \(name.isEmpty ? "machines" : "pools show \(name)")"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"

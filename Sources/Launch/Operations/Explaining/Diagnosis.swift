@@ -2,6 +2,7 @@ import EtcdClient
 import LaunchModel
 import Placement
 import Planning
+import PoolPlanning
 
 /// Finds the reasons of an ``Explanation`` in the store's records. It needs no engine, and reports only what they show.
 struct Diagnosis {
@@ -34,7 +35,7 @@ struct Diagnosis {
 
     private var name: String { assembly.name }
 
-    init(_ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun) {
+    init(_ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast) {
         self.assembly = assembly
         self.inventory = inventory
         self.dryRun = dryRun
@@ -44,6 +45,7 @@ struct Diagnosis {
             for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
         }
         examineRecord()
+        findings = MachineOutlook(forecast.assemblies[name], in: inventory.cloud).amend(findings)
         findings += inventory.engineFindings
     }
 

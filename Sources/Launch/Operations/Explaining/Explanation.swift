@@ -1,4 +1,5 @@
 import LaunchModel
+import PoolPlanning
 
 /// Everything about an assembly that is not as wanted.
 public struct Explanation: Codable, Sendable {
@@ -56,8 +57,10 @@ extension LaunchStore {
 
     /// Explains an assembly, and probes up to 256 declared ports of its running instances.
     public func why(_ name: String, probe: @escaping Probe) async throws -> Explanation {
-        let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges + Inventory.engineRanges)
-        let diagnosis = Diagnosis(assembly, inventory, inventory.dryRun)
+        let ranges = Inventory.clusterRanges + Inventory.engineRanges + CloudView.ranges
+        let (assembly, inventory) = try await read(name, with: ranges)
+        let dryRun = inventory.dryRun
+        let diagnosis = Diagnosis(assembly, inventory, dryRun, MachineForecast(dryRun.view, inventory.cloud, at: .now))
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in
             for port in diagnosis.ports.prefix(256) {
                 group.addTask { await probe(port.host, port.number).map(port.finding) }

@@ -1,5 +1,6 @@
 import LaunchModel
 import Planning
+import PoolPlanning
 
 /// The effect of a file on the cluster, as the engine's planner finds it if every new run becomes healthy.
 ///
@@ -43,6 +44,8 @@ public struct Plan: Codable, Sendable {
     public var warnings: [String] = []
     /// The reasons for which the organisation's permissions or quota will refuse the change; nil for none.
     public var refusals: [Cause]?
+    /// The machines that the pools would make for it; nil for none. An update may need more in its later rounds.
+    public var machines: [PlannedMachine]?
 }
 
 extension LaunchStore {
@@ -53,7 +56,7 @@ extension LaunchStore {
         _ file: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil
     ) async throws -> Plan {
         try file.requireSound()
-        let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges)
+        let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges + CloudView.ranges)
         var plan = Plan(name: file.name)
         var (goal, novelty) = (file, file.firstNewerField)
         let current = Assembly(file.name, in: inventory)
@@ -82,6 +85,10 @@ extension LaunchStore {
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed, organisation: owner)
         plan.instances = forecast.fates.map { Plan.Step($0, as: goal.component($0.instance.component), dryRun) }
+        if !inventory.cloud.pools.isEmpty, plan.instances.contains(where: { $0.action == .blocked }) {
+            let machines = MachineForecast(dryRun.view, inventory.cloud, at: .now, launching: goal, organisation: owner)
+            MachineOutlook(machines.assemblies[goal.name], in: inventory.cloud).amend(&plan)
+        }
         plan.warnings += try await preflightWarnings(
             about: goal, plan.instances, in: inventory, organisation: owner ?? Ownership.standard)
         if forecast.isApproximate {

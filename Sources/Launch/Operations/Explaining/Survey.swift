@@ -1,15 +1,18 @@
 import LaunchModel
 import Planning
+import PoolPlanning
 
 /// Sums up and explains many assemblies of one whole inventory. It does the work that they share only once.
 public struct Survey: Sendable {
     private let inventory: Inventory
     private let dryRun: DryRun
+    private let forecast: MachineForecast
     private let census: AssemblySummary.Census
 
     public init(_ inventory: Inventory) {
         self.inventory = inventory
         dryRun = inventory.dryRun
+        forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
         census = AssemblySummary.Census(inventory)
     }
 
@@ -23,6 +26,6 @@ public struct Survey: Sendable {
 
     /// Returns the findings of `megam why`, without trying any port.
     public func explanation(of assembly: Assembly) -> Explanation {
-        Explanation(assembly, Diagnosis(assembly, inventory, dryRun).findings)
+        Explanation(assembly, Diagnosis(assembly, inventory, dryRun, forecast).findings)
     }
 }

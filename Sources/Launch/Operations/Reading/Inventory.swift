@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import Planning
+import PoolPlanning
 
 /// A record with its revisions.
 public struct Stored<Value: Record>: Sendable {
@@ -53,7 +54,7 @@ public struct Inventory: Sendable {
     public var deletions: [String: Set<Deletion.Subject>] = [:]
     /// By organisation.
     public var rules: [String: Stored<OrganisationRules>] = [:]
-    package var cloud = CloudRecords()
+    package var cloud = CloudView()
     var formerAssignments: [Slot: FormerAssignment] = [:]
     /// The revisions that created the reports, volumes and kept directories, by key.
     var createRevisions: [String: Int64] = [:]
@@ -108,8 +109,8 @@ public struct Inventory: Sendable {
                 rules[name] = try stored(kv)
             } else if let id = FormerAssignment.ID(key: kv.keyText) {
                 formerAssignments[Slot(instance: id.instance, node: id.node)] = try FormerAssignment(json: kv.value)
-            } else {
-                try cloud.apply(kv.value, at: kv.keyText)
+            } else if let complaint = cloud.apply(kv.keyText, kv.value, at: kv.modRevision) {
+                throw complaint
             }
         }
     }
@@ -145,7 +146,7 @@ public struct Inventory: Sendable {
             if let id = FormerAssignment.ID(key: text) {
                 formerAssignments[Slot(instance: id.instance, node: id.node)] = nil
             }
-            try? cloud.apply(nil, at: text)
+            cloud.apply(text, nil, at: revision)
         }
     }
 

@@ -35,7 +35,14 @@ struct Round {
                 draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement,
                 allowance: allowance,
                 configuration: configuration)
-            outcome = planning.plan()
+            var planned = planning.plan()
+            if nodes.awaitsMachines, let error = planned.error {
+                planned.reason = error.awaitingMachine
+                for (index, event) in planned.events.enumerated() where event.cause == error {
+                    planned.events[index].cause = error.awaitingMachine
+                }
+            }
+            outcome = planned
             (draft, goal) = (planning.draft, planning.goal)
             preflights = planning.progress.preflights
         }

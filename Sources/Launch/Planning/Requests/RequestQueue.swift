@@ -22,6 +22,8 @@ struct RequestQueue {
     /// The election key of this engine.
     let claim: String
     let now: Timestamp
+    /// A machine needs minutes to join, so a lack of nodes uses up no attempt meanwhile.
+    var awaitsMachines = false
 
     /// Returns the edits for the first request that goes on, and for all before it.
     func edits(
@@ -58,6 +60,8 @@ struct RequestQueue {
         case .ended(let state, let cause):
             (new.state, new.claim, new.endedAt) = (state, nil, now)
             (new.reason, new.cause) = (cause?.sentence, cause)
+        case .blocked(let cause) where awaitsMachines && cause.isForLackOfNode:
+            return advanced(request, by: .working(cause.awaitingMachine))
         case .blocked(let cause):
             (new.reason, new.cause) = (cause.sentence, cause)
             if let retryAt = request.retryAt {
@@ -88,5 +92,12 @@ struct RequestQueue {
         var step = Step(.requests)
         step.add(edit)
         return step
+    }
+}
+
+extension Cause {
+    /// The cause while the pools make machines. A lack of nodes then needs no advice.
+    var awaitingMachine: Cause {
+        isForLackOfNode && first(.waitsForMachine) == nil ? Cause(.waitsForMachine, because: [self]) : self
     }
 }

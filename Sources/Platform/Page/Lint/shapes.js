@@ -23,10 +23,11 @@
  * @typedef {{file: string, form?: string, name?: string, valid: boolean, inputs: Input[], errors: Remark[]}} Check
  * @typedef {{field: string, old?: string, new?: string}} Change
  * @typedef {{instance: string, action: string, from?: string, to?: string, reason?: string}} Step
- * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[]}} Plan
+ * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[],
+ *   machines?: {pool: string, size: string, zone?: string, name?: string}[]}} Plan
  * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[]}} CurrentFile
  *
- * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean}} Progress
+ * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string}} Note
  * @typedef {{revision: number, status: string, note?: Note, changes: Change[]}} Revision
  * @typedef {{since: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,

@@ -78,15 +78,37 @@ struct AssemblyWait: Sendable {
     private func follow(_ view: View, until isDone: @Sendable (View) throws -> Bool) async throws -> View {
         var view = view
         try await session.cluster.followProgress(of: name, launch: launch, after: view.revision) { progress in
-            apply(progress, &view)
-            return try isDone(view)
+            guard let record = progress.record, lacksNode(record) else {
+                apply(progress, &view)
+                return try isDone(view)
+            }
+            var machines = try await MachineWait(name, in: session)
+            let wasComing = machines.isMachineComing
+            apply(progress, &view, isMachineComing: wasComing)
+            try await machines.run()
+            // The record is out of date if the node has come meanwhile. `why` does not judge the nodes of an update.
+            guard machines.isHopeless || (record.rollout != nil && !wasComing) else { return false }
+            do { return try isDone(view) } catch var failure as CommandFailure {
+                failure.text += printable(machines.obstacles)
+                throw failure
+            }
         }
         return view
     }
 
-    private func apply(_ progress: AssemblyProgress, _ view: inout View) {
+    private func lacksNode(_ record: AssemblyRecord) -> Bool {
+        switch goal {
+        case .running, .settled: [.preerror, .posterror].contains(record.state) && record.cause?.isForLackOfNode == true
+        case .stopped, .gone: false
+        }
+    }
+
+    private func apply(_ progress: AssemblyProgress, _ view: inout View, isMachineComing: Bool = false) {
         for entry in progress.events where entry.sequence > view.lastEvent {
             view.lastEvent = entry.sequence
+            // The wait for the machine speaks for itself, and the advice to add a node would mislead.
+            let cause = entry.event.typed.cause
+            if cause?.kind == .waitsForMachine || (isMachineComing && cause?.isForLackOfNode == true) { continue }
             session.progress(EventsCommand.line(entry.event))
         }
         view.record = progress.record ?? view.record

@@ -32,10 +32,14 @@ struct MachinesCommand: ParsableCommand {
         func run(in session: Session) async throws {
             let rows = try await session.clouds.machines()
             try session.print(rows) { table(rows).text(within: session.console.width) }
-            // A machine that the cloud has refused leaves no record, so only its pool can say why it is missing.
+            // A failed machine's record is soon deleted, so only its pool can say why it is missing.
             guard session.format == .table else { return }
-            session.warn(
-                try await session.clouds.pools().compactMap { row in row.problem.map { "\(row.pool.name): \($0)" } })
+            for summary in try await session.clouds.pools() {
+                let last = summary.status.failures.last.flatMap { summary.isAffected(by: $0) ? $0 : nil }
+                let findings = [summary.problem, last?.description].compactMap(\.self)
+                session.warn(findings.map { "\(summary.pool.name): \($0)" })
+                for line in last?.console?.suffix(listedLines) ?? [] { session.console.writeError("    | \(printable(line))\n") }
+            }
         }
     }
 
@@ -79,6 +83,13 @@ struct MachinesCommand: ParsableCommand {
             let ordered = try await session.clouds.adoptMachine(name)
             session.report(ordered, "the engine takes \(name) into the pool \(ordered.machine.pool)")
         }
+    }
+}
+
+extension PoolSummary {
+    /// The engine forgets a machine that never joined when another one has. A dead one is only history.
+    fileprivate func isAffected(by failure: MachineFailure) -> Bool {
+        failure.kind == .neverJoined || status.brakedAt == pool.generation
     }
 }
 

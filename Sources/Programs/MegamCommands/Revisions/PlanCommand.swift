@@ -42,7 +42,12 @@ struct PlanCommand: StoreCommand {
                     notes: step.reason.map { [$0] } ?? [])
             }
             let changes = plan.changes.map { "    \($0.line)\n" }.joined()
-            return "\(Self.headline(plan))\n\(changes)\n\(table.text(within: session.console.width))"
+            var machines = Table("NEW MACHINE", "POOL", "SIZE", "ZONE")
+            for machine in plan.machines ?? [] {
+                machines.add(machine.name ?? "to be made", machine.pool, machine.size, machine.zone ?? "-")
+            }
+            let tables = plan.machines == nil ? [table] : [table, machines]
+            return "\(Self.headline(plan))\n\(changes)" + tables.map { "\n" + $0.text(within: session.console.width) }.joined()
         }
         session.warn(plan.warnings)
     }

@@ -78,5 +78,6 @@ const stateWords = {
 /** @param {Summary} assembly */
 export function condition({ state }) {
   if (!state) return "accepted";
+  if (state.cause?.kind === "waits-for-machine") return "waits for a machine";
   return state.rollout && state.state === "running" ? "updating" : stateWords[state.state] ?? state.state;
 }

@@ -16,7 +16,7 @@ function fate({ action, from = "no node", to = from }) {
   /** @type {Record<string, string[]>} */
   const fates = {
     keep: ["idle", `stays as it is on ${from}`],
-    add: ["good", `starts on ${to}`],
+    add: ["good", to === from ? "starts when the new machines have joined" : `starts on ${to}`],
     "replace-beside": ["busy", `starts on ${to}, then stops on ${from}`],
     "replace-in-place": ["warn", `stops, then starts again on ${to}`],
     move: ["busy", `moves from ${from} to ${to}`],
@@ -35,6 +35,11 @@ export function drawPlan(plan) {
     table(plan.instances, step => step.instance, {
       "Instance.name": step => shortName(step.instance),
       Plan: step => [fate(step), step.reason && aside(plain(step.reason, plan.name))],
+    }),
+    table(plan.machines ?? [], machine => machine.name ?? "new", {
+      "New machine": machine => machine.name ?? "to be made",
+      Pool: machine => machine.pool,
+      Size: machine => [machine.size, machine.zone && ` in ${machine.zone}`],
     }),
     aside("These nodes are the likely ones; the engine decides when it acts."),
   ]);
