@@ -2,18 +2,22 @@
 
 import json
 import shlex
+import subprocess
 from collections.abc import Iterator
 
 import pytest
+from browser import NARROW, WIDE, Browser
 from cloud_scene import TIME, delete, fake_cloud, put, put_machine
 from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
 from harness import Processes, Server
-from launch_harness import Programs, Site, running_site
+from launch_harness import Agent, Programs, Site, component, running_site, wait_for
 from platform_harness import Platform
 from test_remote_commands import Laptop
 
 pytestmark = pytest.mark.gulpd_only("clouds do not depend on the kind of store")
+
+IS_TOO_WIDE = "return [...document.querySelectorAll('html, dialog, .sheet')].some(e => e.scrollWidth > e.clientWidth)"
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +30,7 @@ def platform(server: Server, programs: Programs, module_processes: Processes) ->
 @pytest.fixture
 def site(platform: Platform) -> Iterator[Site]:
     yield platform.site
-    for prefix in ("cloud/", "volumes/", "engine/"):
+    for prefix in ("cloud/", "volumes/", "engine/", "nodes/", "agents/"):
         delete(platform.site, f"/megam/{prefix}")
 
 
@@ -153,7 +157,7 @@ def test_machines_say_why_and_lose_volumes_only_by_a_persons_word(megam: Laptop,
     failure = {"machine": "workers-b", "kind": "never-joined", "time": TIME, "console": ["no route \x1b[2Jto host"]}
     put_machine(site, "workers-a", address="10.0.0.7", purpose={"kind": "demand", "subject": "shop.db.0"})
     put_machine(site, "workers-b", state="deleting", failure=failure)
-    put_machine(site, "workers-c", state="unclaimed", purpose={"kind": "found"})
+    put_machine(site, "workers-c", state="unclaimed", reason={"kind": "unclaimed", "machine": "workers-c"})
     put(site, "/megam/volumes/workers-a/shop.db.0:data", {"since": TIME, "token": 1})
     listed = megam("machines").out
     assert all(words in listed for words in ("10.0.0.7", "shop.db.0", "| no route  [2Jto host", "megam machines adopt workers-c")), listed
@@ -185,3 +189,117 @@ def test_a_laptop_keeps_a_cloud_for_itself(direct: Laptop, cloud: FakeCloud, sit
     direct("clouds check lab --here")
     direct("clouds rm lab --here")
     assert direct("clouds list --here --json").json == [] and site.keys("/megam/cloud/") == {}
+
+
+def walk(page: Browser, site: Site, cloud: FakeCloud) -> Iterator[str]:
+    """Adds, changes and removes a cloud and a pool on the page, and yields the name of each view and dialog."""
+    page.press("Later", "Machines", "Clouds", "Add a cloud…")
+    page.fill("Name", "lab")
+    page.choose("Kind", "command")
+    page.fill("program", cloud.settings["program"])
+    page.fill("The program's own settings", f"file={cloud.file}")
+    yield "add-cloud"
+    page.confirm("Check and add")
+    page.see("command · fake")
+    yield "clouds"
+    page.press("Check lab")
+    page.see("a, b", "dialog")
+    page.confirm("Close")
+
+    page.press("Pools", "Add a pool…")
+    for label, text in {"Name": "workers", "Size": "tiny", "Minimum": "0", "Maximum": "3", "Zones": "a, b"}.items():
+        page.fill(label, text)
+    page.press("Add", "Image, disk, labels, voters and times")
+    page.see("the cloud has no size tiny", "dialog")
+    yield "add-pool"
+    page.fill("Size", "small")
+    page.fill("Labels", "disk=ssd")
+    page.confirm("Add")
+
+    failure = {"machine": "workers-b", "kind": "never-joined", "time": TIME, "console": ["<b class=planted>no route to host"]}
+    put_machine(site, "workers-a", address="10.0.0.7", zone="a", purpose={"kind": "demand", "subject": "shop.db.0"})
+    put_machine(site, "workers-b", state="deleting", failure=failure)
+    put(site, "/megam/cloud/statuses/workers", {"failures": [failure], "brakedAt": 1})
+    put(site, "/megam/volumes/workers-a/shop.db.0:data", {"since": TIME, "token": 1})
+    page.go("#/pools/workers")
+    page.see("keep failing")
+    yield "pool"
+    page.go("#/machines")
+    page.see("no route to host")
+    assert not page.count(".planted")
+    yield "machines"
+    page.press("workers-a", "Delete… workers-a")
+    page.see("will be lost: shop.db.0:data", "dialog")
+    yield "delete-machine"
+    page.confirm("Delete the data of these volumes too", "Delete")
+    page.see("has ordered to delete it")
+    yield "machine"
+
+    page.go("#/pools")
+    page.press("Change… workers")
+    page.fill("Size", "large")
+    page.press("Save")
+    page.see("Replace 1 machine?")
+    page.confirm("Replace")
+    page.see("large · 8 cores")
+    yield "pools"
+    pool = site.keys("/megam/cloud/pools/")["/megam/cloud/pools/workers"].value
+    assert (pool["zones"], pool["template"]["labels"], pool["maximum"]) == (["a", "b"], {"disk": "ssd"}, 3)
+    page.press("workers", "Remove…")
+    page.see("workers-a stays", "dialog")
+    page.confirm("Remove")
+    page.see("No pools")
+
+
+@pytest.mark.long
+def test_the_page_does_the_same_and_is_accessible(platform: Platform, site: Site, cloud: FakeCloud) -> None:
+    with Browser(site.processes) as page:
+        page.log_in(platform.login_link())
+        for view in walk(page, site, cloud):
+            assert not page.barriers(), view
+            page.prefer("dark")
+            assert not page.barriers(only="color-contrast"), view
+            page.prefer("light")
+            page.resize(*NARROW)
+            assert not page.run(IS_TOO_WIDE), view
+            page.resize(*WIDE)
+        assert page.errors() == []
+
+
+@pytest.fixture
+def ann(platform: Platform, workers: None, site: Site, processes: Processes) -> Iterator[Laptop]:
+    """An operator who is no admin, while the engine runs."""
+    if site.is_secure:
+        pytest.skip("a test starts an agent without its machine's join URL")
+    (processes.directory / "gulpd_0.3.0_amd64.deb").write_text("never installed")
+    site.engines[0].flags = ("--packages", str(processes.directory))
+    site.engines[0].start()
+    platform.admin.post("/v2/people", json={"email": "ann@example.org", "organisation": "default", "role": "operator"})
+    yield Laptop(processes.directory, MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.client("ann@example.org").token)
+    site.megam("destroy", site.name("app"), "--wait", expect=None)
+    while site.agents:
+        site.agents.pop().stop(60)
+    site.engines[0].stop(60)
+
+
+def app(site: Site, cores: float) -> str:
+    web = component("web", "/bin/sleep", "600", requirements={"cores": cores}, ready_after="10ms")
+    return str(site.write({"name": site.name("app"), "components": [web]}))
+
+
+def test_a_launch_waits_for_its_machine(ann: Laptop, cloud: FakeCloud, site: Site) -> None:
+    assert "admin" in ann("machines", 1).err
+    assert "a machine of pool workers would not fit" in ann(f"plan {app(site, 500)}").err
+    plan = ann(f"plan {app(site, 0.1)} --json").json
+    assert plan["machines"] == [{"pool": "workers", "size": "small"}] and plan["instances"][0]["action"] == "add"
+
+    argv = [*ann.argv, "launch", app(site, 0.1), "--wait"]
+    with subprocess.Popen(argv, env=ann.environment, stdout=subprocess.PIPE, text=True) as launch:
+        lines = [next(launch.stdout)]
+        while "waits for 1 new machine of pool workers" not in lines[-1]:
+            lines.append(next(launch.stdout))
+        wait_for(lambda: not cloud.machines(), 120, "a machine")
+        assert [finding["cause"]["kind"] for finding in ann(f"why {site.name('app')} --json").json["findings"]] == ["waits-for-machine"]
+        site.agents.append(Agent(site, cloud.machines()[0]["name"]).start())
+        lines += launch.stdout
+    assert launch.returncode == 0 and "no node can take" not in "".join(lines), lines

@@ -42,7 +42,8 @@ package struct MachineSummary: Codable, Sendable {
             lines.append("It founded the cluster, so the gateway's database of people and keys may be on it.")
         }
         if machine.state == .unclaimed || machine.isUnverified == true {
-            lines.append("It may have volumes that the store does not know, as after a restore. Look at its disk first.")
+            lines.append(
+                "It may have volumes that the store does not know, as after a restore. Look at its disk first.")
         }
         return lines
     }

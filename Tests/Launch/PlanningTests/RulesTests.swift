@@ -240,6 +240,22 @@ extension SimulatedCluster {
         #expect(cause?.nextSteps.map(\.action) == [.awaitOwnMachine])
     }
 
+    @Test func aLaunchIsNotGivenUpWhileAMachineBoots() {
+        var cluster = SimulatedCluster.calm()
+        var machine = PoolMachine(
+            name: "p-1", pool: "p", cloud: "c", zone: nil, template: MachineTemplate(size: "s", image: "i"),
+            purpose: .init(.demand), state: .booting, at: Timestamp(milliseconds: 0))
+        cluster.launch("a", [part("web", millicores: 1_000_000)])
+        cluster.run(atMost: 1_000)
+        cluster.store.put(CloudKeys.machine(machine.name), machine)
+        cluster.run(atMost: 40_000)
+        #expect(cluster.lastRequest?.state == .working && cluster.lastRequest?.cause?.kind == .waitsForMachine)
+        #expect(cluster.state("a")?.cause?.nextSteps == [])
+        machine.state = .deleting
+        cluster.store.put(CloudKeys.machine(machine.name), machine)
+        cluster.expect(.failed, "add a node")
+    }
+
     @Test func aRevisionWaitsForANodeWhileAMachineBoots() {
         var cluster = SimulatedCluster.calm([part("web")])
         var machine = PoolMachine(

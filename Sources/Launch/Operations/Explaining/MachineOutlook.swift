@@ -31,13 +31,22 @@ struct MachineOutlook {
 
     init(_ need: MachineForecast.Need?, in cloud: CloudView) {
         guard let need else { return }
-        obstacles = need.obstacles.map { reason in
+        let awaited = need.awaited.compactMap { cloud.machines[$0] }
+        var reasons = need.obstacles
+        // A machine that is only requested does not come while its cloud refuses.
+        for pool in Set(awaited.filter { $0.state == .requested }.map(\.pool)).sorted() {
+            guard let error = cloud.statuses[pool]?.problem, !reasons.contains(where: { $0.pool == pool }) else {
+                continue
+            }
+            reasons.append(PoolReason(.cloud, pool: pool, error: error))
+        }
+        obstacles = reasons.map { reason in
             var shown = reason
             shown.error?.detail = ""
             return Cause(.poolBlocked, instance: need.refused, name: reason.pool, detail: shown.description)
         }
-        guard need.refused != nil || need.obstacles.allSatisfy({ $0.error?.isPassing == true }) else { return }
-        machines = need.awaited.compactMap { cloud.machines[$0] }.map {
+        guard need.refused != nil || reasons.allSatisfy({ $0.error?.isPassing == true }) else { return }
+        machines = awaited.map {
             PlannedMachine(pool: $0.pool, size: $0.template.size, zone: $0.zone, name: $0.name)
         }
         machines += need.machines.map {

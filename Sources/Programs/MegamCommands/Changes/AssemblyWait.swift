@@ -98,7 +98,8 @@ struct AssemblyWait: Sendable {
 
     private func lacksNode(_ record: AssemblyRecord) -> Bool {
         switch goal {
-        case .running, .settled: [.preerror, .posterror].contains(record.state) && record.cause?.isForLackOfNode == true
+        case .running, .settled:
+            [.preerror, .posterror].contains(record.state) && record.cause?.isForLackOfNode == true
         case .stopped, .gone: false
         }
     }

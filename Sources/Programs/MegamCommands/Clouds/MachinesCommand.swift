@@ -38,7 +38,9 @@ struct MachinesCommand: ParsableCommand {
                 let last = summary.status.failures.last.flatMap { summary.isAffected(by: $0) ? $0 : nil }
                 let findings = [summary.problem, last?.description].compactMap(\.self)
                 session.warn(findings.map { "\(summary.pool.name): \($0)" })
-                for line in last?.console?.suffix(listedLines) ?? [] { session.console.writeError("    | \(printable(line))\n") }
+                for line in last?.console?.suffix(listedLines) ?? [] {
+                    session.console.writeError("    | \(printable(line))\n")
+                }
             }
         }
     }

@@ -47,7 +47,8 @@ struct PlanCommand: StoreCommand {
                 machines.add(machine.name ?? "to be made", machine.pool, machine.size, machine.zone ?? "-")
             }
             let tables = plan.machines == nil ? [table] : [table, machines]
-            return "\(Self.headline(plan))\n\(changes)" + tables.map { "\n" + $0.text(within: session.console.width) }.joined()
+            return "\(Self.headline(plan))\n\(changes)"
+                + tables.map { "\n" + $0.text(within: session.console.width) }.joined()
         }
         session.warn(plan.warnings)
     }
