@@ -45,6 +45,8 @@ package struct Endpoint: Sendable {
 
     /// Encodes a query or a form, in the order of the names.
     package static func form(_ fields: [String: String]) -> String {
-        fields.sorted { $0.key < $1.key }.map { "\(escape($0.key))=\(escape($0.value))" }.joined(separator: "&")
+        let pairs = fields.sorted { $0.key < $1.key }.map { "\(escape($0.key))=\(escape($0.value))" }
+        // moto encodes a form again before it checks the signature, and writes a space as AWS's SDK for Python does.
+        return pairs.joined(separator: "&").replacingOccurrences(of: "%20", with: "+")
     }
 }
