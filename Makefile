@@ -10,7 +10,7 @@ PAGE = Sources/Platform/Page
 
 # Suites without processes, servers or deadlines, which only compute: they may keep all cores busy, so they never run
 # at the priority of a test that waits. A suite that is not named here counts as one that waits.
-COMPUTING_SUITES = ^(Fuzz|TLS|LocalCredentials|Certificates|Trust|Securing|Raft|Store|StoreWire|ByteCoding|GoValues|HostPort|Digests|WebClient|Replica|Simulation|Linearizability|Storage|Autopilot|Logins|MemberIdentity|GulpdFlags|MemberProcess|Gulpctl|LaunchModel|AssemblyFile|Placement|Planning|TOSCA|Lifecycle|Policy|PolicyManager|Isolation|Bundles|SizeText|TimeText|SecretHiding|Operations|ClusterPlanning)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests
+COMPUTING_SUITES = ^(Fuzz|TLS|LocalCredentials|Certificates|Trust|Securing|Raft|Store|StoreWire|ByteCoding|GoValues|HostPort|Digests|WebClient|Replica|Simulation|Linearizability|Storage|Autopilot|Logins|MemberIdentity|GulpdFlags|MemberProcess|Gulpctl|LaunchModel|AssemblyFile|Placement|Planning|TOSCA|Lifecycle|Policy|PolicyManager|Isolation|Bundles|SizeText|TimeText|SecretHiding|Operations|CloudDriver|ClusterPlanning)Tests\.|^AgentCoreTests\.|^AgentTests\.ReportTests
 
 # The parts after `--beside` only compute. They run at the lowest priority, in the time in which the others wait.
 # The counts depend on how requests are batched, so nothing runs beside them.
@@ -39,6 +39,7 @@ test: deps-test
 # The same at full length and with new seeds, and the planted mistakes: see docs/developing.md.
 test-long:
 	@bash cluster/install-deps.sh long
+	$(QUICK) build --product cloud-call
 	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PLAN) secure unit-debug counts-optimised planted
 
 test-build: release

@@ -55,6 +55,7 @@ let package = Package(
         .executable(name: "megam-analytics", targets: ["megam-analytics"]),
         .executable(name: "simulate", targets: ["simulate"]),
         .executable(name: "judge-history", targets: ["judge-history"]),
+        .executable(name: "cloud-call", targets: ["cloud-call"]),
         .executable(name: "raft-scenario", targets: ["raft-scenario"]),
         .executable(name: "raft-bench", targets: ["raft-bench"]),
         .executable(name: "bench", targets: ["bench"]),
@@ -383,6 +384,8 @@ addWing(
             name: "CloudCalls",
             dependencies: ["CloudModel", "Digests", "HostPort", "Retry", "TLS", "TextFile", "WebClient"] + nio),
         .target(name: "EC2", dependencies: ["COpenSSL", "CloudCalls", "CloudModel", "Digests", "LaunchModel"]),
+        .testTarget(
+            name: "CloudDriverTests", dependencies: ["CloudCalls", "CloudModel", "EC2", "OpenStack", "SeededRandom"]),
         .target(name: "OpenStack", dependencies: ["CloudCalls", "CloudModel", "LaunchModel", "TextFile", yams]),
         .target(
             name: "Provisioners",
@@ -694,6 +697,7 @@ addWing(
             ] + nio),
         .executableTarget(name: "simulate", dependencies: ["Simulation", argumentParser]),
         .executableTarget(name: "judge-history", dependencies: ["Linearizability"]),
+        .executableTarget(name: "cloud-call", dependencies: ["CloudModel", "Provisioners"]),
         .executableTarget(name: "raft-scenario", dependencies: ["RaftScenario"]),
         .executableTarget(name: "raft-bench", dependencies: ["Raft"]),
         .executableTarget(name: "bench", dependencies: ["BenchKit", argumentParser]),

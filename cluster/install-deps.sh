@@ -5,7 +5,7 @@
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
-#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, libvirt and QEMU for `make test-long`
+#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, libvirt, QEMU, moto and OpenStack for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: lintian, systemd-nspawn, and a bare Debian in .build-packages
@@ -159,6 +159,23 @@ unpack_promtool() {
     rm -r $folder/part
 }
 
+# OpenStack's services, for the tests of its driver. They are unpacked, because their dependencies would install iSCSI and udev.
+unpack_openstack() {
+    local folder=.build-clouds/openstack missing package
+    [ ! -d $folder ] || return 0
+    echo "unpacking OpenStack into $folder"
+    [ -n "$(apt-cache madison python3-nova)" ] || as_root apt-get -qq -o Acquire::Retries=3 update || true
+    mapfile -t missing < <(apt-get --simulate --no-install-recommends install python3-{glance,keystone,neutron,nova,placement} |
+        awk '$1 == "Inst" { print $2 }')
+    rm -rf $folder.part
+    mkdir -p $folder.part
+    (cd $folder.part && apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User="$(id -un)" download python3-nova "${missing[@]}") ||
+        die "apt-get could not download OpenStack's packages"
+    for package in "$folder.part"/*.deb; do dpkg-deb --extract "$package" $folder.part/content; done
+    mv $folder.part/content $folder
+    rm -r $folder.part
+}
+
 # A Debian without a toolchain, for Tests/Packages: what a VM has, what gulp's packages depend on, and python3 for the sample. The stamp is
 # the list that it was made from; it is written last.
 install_debian() {
@@ -196,6 +213,10 @@ if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
     unpack_current_etcd
     unpack_promtool
+fi
+if [ "$level" = long ]; then
+    install_venv .build-clouds/moto Tests/EndToEnd/moto-requirements.txt
+    unpack_openstack
 fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then

@@ -91,4 +91,6 @@ def keep_a_pool(server: Server, programs: Programs, processes: Processes, kind: 
         wait_for(lambda: running() != 2 and site.megam("machines").text, DEADLINE, "two machines")
         wait_for(lambda: site.megam("machines").out.count("booting") != 2, DEADLINE, "the engine to know both")
         site.megam("pools", "rm", "web", "--yes")
-        wait_for(lambda: site.megam("clouds", "rm", "lab", expect=None).err, DEADLINE, "the machines to go")
+        wait_for(running, DEADLINE, "the machines to go")
+        # The records outlast the cloud's listing delay, and `megam clouds rm` would wait for them.
+        Driver(kind, site.keys("/megam/cloud/owner")["/megam/cloud/owner"].value["id"], size)("cleanUp")

@@ -60,9 +60,13 @@ struct DiscoveryTests {
     @Test(arguments: encodings.indices)
     func profilesAreReadHoweverTheyWereSaved(encoding: Int) throws {
         let home = try Home(Self.aws, as: encodings[encoding])
-        #expect(try home.discover(EC2.self) == ["access-key-id": "DEFAULT", "secret-access-key": "a/b+c=", "region": "eu-west-1"])
+        #expect(
+            try home.discover(EC2.self) == [
+                "access-key-id": "DEFAULT", "secret-access-key": "a/b+c=", "region": "eu-west-1",
+            ])
         let work = [
-            "access-key-id": "WORK", "secret-access-key": "w", "region": "eu-north-1", "endpoint": "https://ec2.example",
+            "access-key-id": "WORK", "secret-access-key": "w", "region": "eu-north-1",
+            "endpoint": "https://ec2.example",
             "ca-certificates": "-----BEGIN CERTIFICATE-----\nAA\n-----END CERTIFICATE-----\n",
         ]
         #expect(try home.discover(EC2.self, [:], ["AWS_PROFILE": "work"]) == work)
@@ -79,7 +83,9 @@ struct DiscoveryTests {
         #expect(try home.discover(EC2.self, [:], variables) == expected)
         let named = try home.discover(EC2.self, ["profile": "work"], variables)
         #expect(named["access-key-id"] == "WORK" && named["session-token"] == nil && named["region"] == "us-east-2")
-        for name in ["sso", "none"] { #expect(await failure { try home.discover(EC2.self, ["profile": name]) }?.subject == "profile") }
+        for name in ["sso", "none"] {
+            #expect(await failure { try home.discover(EC2.self, ["profile": name]) }?.subject == "profile")
+        }
         #expect(await failure { try Home([:]).discover(EC2.self) }?.subject == "access-key-id")
     }
 
@@ -93,16 +99,22 @@ struct DiscoveryTests {
         #expect(try home.discover(OpenStack.self, [:], ["OS_CLOUD": "home"]) == expected)
         expected.merge(["region": "Two", "password": "p", "project": "other"]) { $1 }
         expected["project-id"] = nil
-        #expect(try home.discover(OpenStack.self, ["project": "other"], ["OS_CLOUD": "twin", "OS_PASSWORD": "p"]) == expected)
+        #expect(
+            try home.discover(OpenStack.self, ["project": "other"], ["OS_CLOUD": "twin", "OS_PASSWORD": "p"])
+                == expected)
         #expect(try home.discover(OpenStack.self, ["cloud": "app"])["application-credential-secret"] == "s")
     }
 
     @Test func anOpenrcIsReadAndNoOtherKeystoneGetsItsPassword() async throws {
         let home = try Home(Self.openStack)
-        let variables = ["OS_AUTH_URL": "https://c.example/v3\r", "OS_PASSWORD": " p \r", "OS_TENANT_NAME": "t", "OS_INSECURE": "1"]
+        let variables = [
+            "OS_AUTH_URL": "https://c.example/v3\r", "OS_PASSWORD": " p \r", "OS_TENANT_NAME": "t", "OS_INSECURE": "1",
+        ]
         let expected = ["auth-url": "https://c.example/v3", "password": " p ", "project": "t", "verify": "false"]
         #expect(try home.discover(OpenStack.self, [:], variables) == expected)
-        #expect(await failure { try home.discover(OpenStack.self, ["auth-url": "https://d.example"], variables) }?.subject == "auth-url")
+        #expect(
+            await failure { try home.discover(OpenStack.self, ["auth-url": "https://d.example"], variables) }?.subject
+                == "auth-url")
         for name in ["", "none", "sso"] {
             #expect(await failure { try home.discover(OpenStack.self, ["cloud": name]) }?.subject == "cloud")
         }
@@ -113,6 +125,7 @@ struct DiscoveryTests {
             await failure { try AWSFile("[default]\nSECRET", path: "f") },
             await failure { try CloudsFile("clouds:\n  password: @SECRET", path: "f") },
         ]
-        #expect(errors.allSatisfy { $0?.detail.contains("line 2") == true && $0?.description.contains("SECRET") == false })
+        #expect(
+            errors.allSatisfy { $0?.detail.contains("line 2") == true && $0?.description.contains("SECRET") == false })
     }
 }

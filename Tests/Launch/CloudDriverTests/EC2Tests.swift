@@ -7,7 +7,8 @@ import Testing
 
 struct EC2Tests {
     static let keys = [
-        "access-key-id": "AKIDEXAMPLE", "secret-access-key": "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY", "region": "us-east-1",
+        "access-key-id": "AKIDEXAMPLE", "secret-access-key": "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY",
+        "region": "us-east-1",
     ]
     let wire = FakeWire<FakeEC2>()
 
@@ -28,7 +29,9 @@ struct EC2Tests {
             "AWS4-HMAC-SHA256 Credential=AKIDEXAMPLE/20150830/us-east-1/service/aws4_request, "
             + "SignedHeaders=content-type;host;x-amz-date, "
             + "Signature=ff11897932ad3f4e8b18135d722051e5ac45fc38421b1da7b9d196a0fe09473a"
-        #expect(signer.headers(for: Array("Param1=value1".utf8), to: endpoint, at: 1_440_938_160)["authorization"] == expected)
+        #expect(
+            signer.headers(for: Array("Param1=value1".utf8), to: endpoint, at: 1_440_938_160)["authorization"]
+                == expected)
     }
 
     @Test func aMachineIsMadeWithItsTagsDiskAndGuardedMetadata() async throws {
@@ -54,7 +57,8 @@ struct EC2Tests {
         let api = await wire.api
         #expect(api.rules.map { $0["IpPermissions.1.Groups.1.GroupId"] } == ["sg-megam-c1", nil])
         #expect(api.rules[1]["IpPermissions.1.IpRanges.1.CidrIp"] == "203.0.113.7/32")
-        #expect(api.instances.map { $0.form["NetworkInterface.1.SecurityGroupId.2"] } == [api.rules[1]["GroupId"], nil])
+        #expect(
+            api.instances.map { $0.form["NetworkInterface.1.SecurityGroupId.2"] } == [api.rules[1]["GroupId"], nil])
     }
 
     @Test func listsFollowEmptyPagesAndForeignMachinesStayUntouched() async throws {
@@ -124,7 +128,8 @@ struct EC2Tests {
     }
 
     @Test(arguments: [
-        ("AuthFailure", CloudError.Kind.credentials), ("UnauthorizedOperation", .forbidden), ("VcpuLimitExceeded", .quota),
+        ("AuthFailure", CloudError.Kind.credentials), ("UnauthorizedOperation", .forbidden),
+        ("VcpuLimitExceeded", .quota),
         ("InvalidAMIID.NotFound", .unknownImage), ("Unsupported", .capacity), ("Blocked", .refused),
     ])
     func errorsHaveTheirKindAndNoSecret(code: String, kind: CloudError.Kind) async throws {
@@ -159,7 +164,8 @@ struct EC2Tests {
 
     @Test(arguments: [
         ("endpoint", "http://cloud.example"), ("endpoint", "https://a:b@cloud.example"), ("region", "evil.example/"),
-        ("access-key-id", "A\r\nB"), ("secret-access-key", ""), ("allow-from", "10.0.0.0/33"), ("public-addresses", "maybe"),
+        ("access-key-id", "A\r\nB"), ("secret-access-key", ""), ("allow-from", "10.0.0.0/33"),
+        ("public-addresses", "maybe"),
     ])
     func aWrongSettingIsNamed(name: String, value: String) async {
         #expect(await failure { try driver([name: value]) }?.subject == name)

@@ -21,7 +21,8 @@ struct FakeEC2: FakeAPI {
     static func name(of request: CloudLink.Request) -> String { form(of: request)["Action"] ?? "" }
 
     static func error(_ code: String, _ message: String = "no", status: Int = 400) -> CloudLink.Answer {
-        let text = "<Response><Errors><Error><Code>\(code)</Code><Message>\(message)</Message></Error></Errors></Response>"
+        let text =
+            "<Response><Errors><Error><Code>\(code)</Code><Message>\(message)</Message></Error></Errors></Response>"
         return CloudLink.Answer(status: status, body: Array(text.utf8))
     }
 
@@ -103,10 +104,13 @@ struct FakeEC2: FakeAPI {
 
     private static func tags(_ form: [String: String]) -> String {
         let tags = (1...4).map { "TagSpecification.1.Tag.\($0)" }
-        return list("tagSet", tags.map { "<key>\(form[$0 + ".Key"] ?? "")</key><value>\(form[$0 + ".Value"] ?? "")</value>" })
+        return list(
+            "tagSet", tags.map { "<key>\(form[$0 + ".Key"] ?? "")</key><value>\(form[$0 + ".Value"] ?? "")</value>" })
     }
 
-    private static func image(_ id: String, _ architecture: String, _ year: Int, owner: String = "136693071363") -> String {
+    private static func image(_ id: String, _ architecture: String, _ year: Int, owner: String = "136693071363")
+        -> String
+    {
         """
         <imageId>ami-\(id)</imageId><architecture>\(architecture)</architecture><creationDate>\(year)</creationDate>
         <imageOwnerId>\(owner)</imageOwnerId><rootDeviceName>/dev/xvda</rootDeviceName>

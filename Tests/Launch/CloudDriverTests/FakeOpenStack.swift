@@ -30,7 +30,8 @@ struct FakeOpenStack: FakeAPI {
     mutating func add(_ collection: String, _ fields: [String: Any]) -> [String: Any] {
         made += 1
         let usual: [String: Any] = [
-            "id": "00000000-0000-0000-0000-000000000\(100 + made)", "project_id": "p", "device_id": "", "status": "BUILD",
+            "id": "00000000-0000-0000-0000-000000000\(100 + made)", "project_id": "p", "device_id": "",
+            "status": "BUILD",
             "floating_ip_address": "203.0.113.9",
         ]
         let member = usual.merging(fields) { $1 }
@@ -54,7 +55,9 @@ struct FakeOpenStack: FakeAPI {
             let links = rest.count > 2 ? [["rel": "next", "href": "http://wrong.example"]] : []
             return Self.json(200, [key: Array(rest.prefix(2)), "\(key)_links": links])
         }
-        guard let index = members.firstIndex(where: { $0["id"] as? String == path[1] }) else { return Self.json(404, [:]) }
+        guard let index = members.firstIndex(where: { $0["id"] as? String == path[1] }) else {
+            return Self.json(404, [:])
+        }
         if request.method == "DELETE" { collections[path[0]]?.remove(at: index) }
         return Self.json(200, noun == "image" ? members[index] : [noun: members[index]])
     }
@@ -75,7 +78,9 @@ struct FakeOpenStack: FakeAPI {
         request.url.prefix { $0 != "?" }.split(separator: "/").dropFirst(3).map { String($0) }
     }
 
-    private static func data(_ object: [String: Any]) -> Data { (try? JSONSerialization.data(withJSONObject: object)) ?? Data() }
+    private static func data(_ object: [String: Any]) -> Data {
+        (try? JSONSerialization.data(withJSONObject: object)) ?? Data()
+    }
 
     private static func object(_ data: Data) -> [String: Any] {
         (try? JSONSerialization.jsonObject(with: data)) as? [String: Any] ?? [:]

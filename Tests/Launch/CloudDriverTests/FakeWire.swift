@@ -48,7 +48,9 @@ protocol FakeAPI: Sendable {
 }
 
 func fields(of form: some StringProtocol) -> [String: String] {
-    let pairs = form.split(separator: "&").map { $0.components(separatedBy: "=").map { $0.removingPercentEncoding ?? "" } }
+    let pairs = form.split(separator: "&").map {
+        $0.components(separatedBy: "=").map { $0.removingPercentEncoding ?? "" }
+    }
     return Dictionary(uniqueKeysWithValues: pairs.map { ($0[0], $0[1]) })
 }
 
@@ -59,7 +61,8 @@ func failure<T>(of call: () async throws -> T) async -> CloudError? {
 
 func wanted(_ name: String, size: String, image: String, zone: String? = nil, ports: [Int] = []) -> MachineRequest {
     let template = MachineTemplate(size: size, image: image)
-    var request = MachineRequest(name: name, pool: "web", template: template, zone: zone, userData: "#cloud-config\né+&")
+    var request = MachineRequest(
+        name: name, pool: "web", template: template, zone: zone, userData: "#cloud-config\né+&")
     request.publicPorts = ports
     return request
 }
@@ -71,7 +74,8 @@ final class Home {
     init(_ files: [String: String], as encode: (String) -> Data = { Data($0.utf8) }) throws {
         for (name, text) in files {
             let file = URL(fileURLWithPath: "\(path)/\(name)")
-            try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+            try FileManager.default.createDirectory(
+                at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
             try encode(text).write(to: file)
         }
     }
@@ -79,7 +83,9 @@ final class Home {
     deinit { try? FileManager.default.removeItem(atPath: path) }
 
     /// Returns the settings and the credentials together.
-    func discover(_ kind: any ProvisionerKind.Type, _ given: [String: String] = [:], _ variables: [String: String] = [:])
+    func discover(
+        _ kind: any ProvisionerKind.Type, _ given: [String: String] = [:], _ variables: [String: String] = [:]
+    )
         throws -> [String: String]
     {
         let found = try kind.discover(given: given, environment: variables.merging(["HOME": path]) { $1 })

@@ -8,7 +8,9 @@ struct OpenStackTests {
     let wire = FakeWire<FakeOpenStack>()
 
     func driver(_ settings: [String: String] = [:], owner: CloudOwner = owner) throws -> OpenStackProvisioner {
-        let login = ["auth-url": "https://keystone.example/v3/", "username": "ada", "password": "SECRET", "project": "shop"]
+        let login = [
+            "auth-url": "https://keystone.example/v3/", "username": "ada", "password": "SECRET", "project": "shop",
+        ]
         return try OpenStackProvisioner(DriverSettings(login.merging(settings) { $1 }), owner: owner, link: wire.link)
     }
 
@@ -28,7 +30,9 @@ struct OpenStackTests {
     @Test func machinesThatComeTogetherShareOneLoginAndOneGroup() async throws {
         let driver = try driver()
         try await withThrowingDiscardingTaskGroup { group in
-            for name in ["m1", "m10", "m100", "m2", "m3"] { group.addTask { _ = try await driver.create(request(name)) } }
+            for name in ["m1", "m10", "m100", "m2", "m3"] {
+                group.addTask { _ = try await driver.create(request(name)) }
+            }
         }
         #expect(await counts("servers", "security-groups", "floatingips") == [5, 1, 0])
         #expect(try await driver.list().count == 5)
@@ -58,7 +62,8 @@ struct OpenStackTests {
 
     @Test(arguments: ["POST servers", "POST floatingips"])
     func aQuotaLeavesNoPortAndNoAddress(call: String) async throws {
-        let fault = call == "POST servers" ? refusal(403, "Quota exceeded for cores") : refusal(409, "", type: "OverQuota")
+        let fault =
+            call == "POST servers" ? refusal(403, "Quota exceeded for cores") : refusal(409, "", type: "OverQuota")
         await wire.disturb(call, [fault])
         #expect(await failure { try await driver().create(request(ports: [22])) }?.kind == .quota)
         #expect(await counts("servers", "ports", "floatingips") == [0, 0, 0])
@@ -73,7 +78,9 @@ struct OpenStackTests {
         var large = request("m3")
         large.diskBytes = 50 << 30
         for request in [request(), request("m2", size: "diskless"), large] { _ = try await driver().create(request) }
-        let volumes = await wire.calls("POST servers").map { JSON(parsing: $0.body)["server"]["block_device_mapping_v2"].items }
+        let volumes = await wire.calls("POST servers").map {
+            JSON(parsing: $0.body)["server"]["block_device_mapping_v2"].items
+        }
         #expect(volumes.map { $0.first?["volume_size"].number } == [nil, 20, 50])
         #expect(volumes[1][0]["delete_on_termination"].flag == true)
     }
@@ -107,7 +114,9 @@ struct OpenStackTests {
 
     @Test func aServerWithoutAHostHasFailedForCapacity() async throws {
         await wire.change {
-            $0.add("servers", ["status": "ERROR", "metadata": ["megam-cluster": "c1"], "fault": ["message": "No valid host."]])
+            $0.add(
+                "servers",
+                ["status": "ERROR", "metadata": ["megam-cluster": "c1"], "fault": ["message": "No valid host."]])
         }
         let machine = try await driver().list().first
         #expect(machine?.state == .failed && machine?.fault?.kind == .capacity)
@@ -121,8 +130,10 @@ struct OpenStackTests {
     }
 
     @Test(arguments: [
-        ("debian-12-genericcloud-amd64", true), ("Debian GNU/Linux 12.5", true), ("Debian12", true), ("debian-bookworm", true),
-        ("Debian 12 - Docker", false), ("debian-11-2023-12", false), ("Debian 12 arm64", false), ("debian-12-nocloud", false),
+        ("debian-12-genericcloud-amd64", true), ("Debian GNU/Linux 12.5", true), ("Debian12", true),
+        ("debian-bookworm", true),
+        ("Debian 12 - Docker", false), ("debian-11-2023-12", false), ("Debian 12 arm64", false),
+        ("debian-12-nocloud", false),
         ("Ubuntu 12", false),
     ])
     func theNewestPlainDebian12IsChosen(name: String, isChosen: Bool) async throws {
@@ -140,6 +151,8 @@ struct OpenStackTests {
         let wrong = [
             ["region": "Two"], ["interface": "admin"], ["network": ""], ["network": "open"], ["network": "insid"],
         ]
-        for setting in wrong { #expect(await failure { try await driver(setting).check() }?.subject == setting.first?.key) }
+        for setting in wrong {
+            #expect(await failure { try await driver(setting).check() }?.subject == setting.first?.key)
+        }
     }
 }

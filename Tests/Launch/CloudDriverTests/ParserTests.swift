@@ -19,7 +19,9 @@ struct ParserTests {
 
     @Test func brokenAndExpandingDocumentsAreRefused() {
         let deep = String(repeating: "<a>", count: 100_000) + String(repeating: "</a>", count: 100_000)
-        let texts = ["<a></b>", "<a/><a/>", "</>", "x<a/>", "<a>&e;</a>", "<a>&#xd800;</a>", "<!DOCTYPE a><a/>", "<a b/>", deep]
+        let texts = [
+            "<a></b>", "<a/><a/>", "</>", "x<a/>", "<a>&e;</a>", "<a>&#xd800;</a>", "<!DOCTYPE a><a/>", "<a b/>", deep,
+        ]
         for text in texts { #expect(XMLTree.parse(Array(text.utf8)) == nil, "\(text.prefix(20))") }
         let merges = (1...40).map { "a\($0): &a\($0) {<<: [*a\($0 - 1), *a\($0 - 1)]}\n" }.joined()
         #expect((try? CloudsFile("a0: &a0 {}\n\(merges)clouds: *a40", path: "")) == nil)
@@ -46,7 +48,8 @@ struct ParserTests {
         var read = 0
         for _ in 0..<300 {
             let config = String(decoding: mutated(DiscoveryTests.aws[".aws/config"]), as: UTF8.self)
-            let clouds = String(decoding: mutated(DiscoveryTests.openStack[".config/openstack/clouds.yaml"]), as: UTF8.self)
+            let clouds = String(
+                decoding: mutated(DiscoveryTests.openStack[".config/openstack/clouds.yaml"]), as: UTF8.self)
             if (try? AWSFile(config, path: "")) != nil { read += 1 }
             if (try? CloudsFile(clouds, path: "")) != nil { read += 1 }
             _ = Signer.time(ofHTTPDate: String(decoding: mutated("Sun, 30 Aug 2015 12:36:00 GMT"), as: UTF8.self))
