@@ -393,7 +393,8 @@ addWing(
         .target(
             name: "CloudOperations",
             dependencies: [
-                "AssemblyFile", "CloudModel", "EtcdClient", "LaunchModel", "Operations", "Provisioners", "Refusals",
+                "AssemblyFile", "CloudModel", "EtcdClient", "LaunchModel", "Operations", "PoolPlanning", "Provisioners",
+                "Refusals",
                 "ClusterPlanning", "Trust",
             ]),
         .testTarget(
@@ -541,7 +542,7 @@ addWing(
             name: "LiveView",
             dependencies: [
                 "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
-                "AdmissionReader", "Planning", "SecretHiding", "StoredSecrets", logging,
+                "AdmissionReader", "CloudModel", "Planning", "SecretHiding", "StoredSecrets", logging,
             ]),
         .testTarget(
             name: "LiveViewTests",
