@@ -23,7 +23,7 @@ struct PoolWriter {
         var rest = write.edits[...]
         repeat {
             var operations: [Transaction.Operation] = [
-                write.status.map { .put(statusKey, $0.json) } ?? .delete(.key(statusKey))
+                write.status.map { .put(statusKey, records.rewritten(statusKey, as: $0)) } ?? .delete(.key(statusKey))
             ]
             var compares = [
                 leading.condition, unchanged(CloudKeys.pool(write.pool)),
@@ -61,7 +61,8 @@ struct PoolWriter {
         var puts: [Transaction.Operation] = []
         var deletes: [KeyRange] = edit.dropsOrder ? [.key(CloudKeys.order(name))] : []
         if let machine = edit.new {
-            puts.append(.put(CloudKeys.machine(name), machine.json))
+            let key = CloudKeys.machine(name)
+            puts.append(.put(key, records.rewritten(key, as: machine)))
         } else {
             // The reports of completed jobs stay, or those jobs would run again.
             deletes += [CloudKeys.machine(name), Keys.node(name), RepairRecords.demotionKey(of: name)].map { .key($0) }

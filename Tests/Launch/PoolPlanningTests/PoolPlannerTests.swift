@@ -1,5 +1,6 @@
 import CloudModel
 import LaunchModel
+import Planning
 import Testing
 
 @testable import PoolPlanning
@@ -44,6 +45,17 @@ import Testing
         world.cloud.quota = .max
         run(seconds: 400)
         #expect(states == [.ready, .ready, .ready])
+        #expect(world.status.problem == nil)
+    }
+
+    @Test mutating func aRefusalIsReportedForAsLongAsAnInstanceWaits() {
+        world.change { $0.minimum = 0 }
+        world.cloud.quota = 0
+        world.load = 1
+        run(seconds: 30)
+        run(seconds: 200) { #expect($0.status.problem?.kind == .quota) }
+        world.load = 0
+        run(seconds: 20)
         #expect(world.status.problem == nil)
     }
 
@@ -142,6 +154,37 @@ import Testing
         world.orderDeletion(of: try #require(record(1)))
         run(seconds: 100)
         #expect((0..<3).map { record($0)?.state } == [.booting, nil, .unclaimed])
+    }
+
+    @Test mutating func aMachineThatEndsBeforeItIsSeenIsNotAskedForAgainAndAgain() {
+        run(seconds: 15)
+        world.killEngine()
+        world.land()
+        #expect(!world.cloud.machines.isEmpty)
+        for index in world.cloud.machines.indices { world.cloud.machines[index].described.state = .gone }
+        run(seconds: 100)
+        #expect(world.status.failures.map(\.kind) == [.neverJoined, .neverJoined, .neverJoined])
+    }
+
+    @Test mutating func aMachineIsNotCreatedWhileTheRemovalOfItsRecordMayStillLand() {
+        world.change { $0.minimum = 0 }
+        world.load = 1
+        run(seconds: 10)
+        #expect(states == [.requested])
+        func plan(_ forecast: MachineForecast) -> PoolPlanner.Plan {
+            let time = Planner.Time(wall: Timestamp(milliseconds: world.now), uptime: world.now)
+            return world.planner.plan(world.store.records, world.store.cluster, seats: nil, forecast: forecast, at: time)
+        }
+        #expect(plan(MachineForecast()).writes.flatMap(\.edits).map(\.new) == [nil])
+        #expect(plan(world.forecast).calls.allSatisfy { $0.action == .list })
+    }
+
+    @Test func aRewrittenRecordKeepsTheFieldsOfANewerRelease() throws {
+        var records = CloudView()
+        records.apply(CloudKeys.status("p"), Array(#"{"failures": [], "newer": 1}"#.utf8), at: 1)
+        var status = try #require(records.statuses["p"])
+        status.brakedAt = 1
+        #expect(String(decoding: records.rewritten(CloudKeys.status("p"), as: status), as: UTF8.self).contains("newer"))
     }
 
     @Test mutating func anUnreadablePoolLosesNoMachine() {

@@ -78,35 +78,54 @@ struct Packing {
 
     private mutating func pack(_ waiting: Waiting, preferring preferred: Int?) -> MachineForecast.Need {
         var need = MachineForecast.Need()
+        var pass = fill(waiting, preferred, inTurn: true, &need)
+        // The order of the nodes decides whether a launch fits only if its instances differ or have policies.
+        if waiting.isLaunch, waiting.specification.components.count > 1 || waiting.hasPlaceRules {
+            for _ in 0..<Self.mostPasses where need.refused == nil {
+                let before = need.machines.count
+                pass = fill(waiting, preferred, inTurn: false, &need)
+                if need.machines.count == before { break }
+            }
+        }
+        placement = pass.loaded
+        need.nodes = pass.used.filter { !$0.hasPrefix(Self.mark) }
+        let imagined = pass.used.subtracting(need.nodes).map { String($0.dropFirst()) }
+        need.awaited = imagined.filter(coming.contains).sorted()
+        return need
+    }
+
+    /// Places every instance on a copy of the nodes, and adds a machine for each that finds none.
+    ///
+    /// - Parameter inTurn: fill one node after the other where that is possible, which takes linear time.
+    private mutating func fill(_ waiting: Waiting, _ preferred: Int?, inTurn: Bool, _ need: inout MachineForecast.Need)
+        -> (loaded: Placement, used: Set<String>)
+    {
         var loaded = placement
         var used: Set<String> = []
-        for _ in 0..<(waiting.isLaunch ? Self.mostPasses : 1) {
-            let before = need.machines.count
-            loaded = placement
-            used = []
-            var refusedComponents: Set<String> = []
-            for instance in waiting.instances {
-                loaded.follow(waiting.specification)
-                var node: String?
-                if !refusedComponents.contains(instance.id.component) {
+        var refusedComponents: Set<String> = []
+        // By component: the nodes before this one have no room for it.
+        var firstOpen: [String: Int] = [:]
+        for instance in waiting.instances {
+            loaded.follow(waiting.specification)
+            let component = instance.component
+            var node: String?
+            if !refusedComponents.contains(component.name) {
+                if inTurn, waiting.isIndependent(instance) {
+                    node = loaded.firstFit(instance, from: &firstOpen[component.name, default: 0])
+                } else {
                     node = try? loaded.place(instance, of: waiting).get()
-                    if node == nil { node = addMachine(for: instance, of: waiting, preferred, &loaded, &need) }
                 }
-                guard let node else {
-                    refusedComponents.insert(instance.id.component)
-                    need.unplaced += 1
-                    continue
-                }
-                let component = instance.component
-                loaded.occupy(node, instance.id, component.requirements.resources, ports: component.fixedPorts)
-                used.insert(node)
+                if node == nil { node = addMachine(for: instance, of: waiting, preferred, &loaded, &need) }
             }
-            if need.machines.count == before || need.refused != nil { break }
+            guard let node else {
+                refusedComponents.insert(component.name)
+                need.unplaced += 1
+                continue
+            }
+            loaded.occupy(node, instance.id, component.requirements.resources, ports: component.fixedPorts)
+            used.insert(node)
         }
-        placement = loaded
-        need.nodes = used.filter { !$0.hasPrefix(Self.mark) }
-        need.awaited = used.filter { $0.hasPrefix(Self.mark) }.map { String($0.dropFirst()) }.filter(coming.contains).sorted()
-        return need
+        return (loaded, used)
     }
 
     /// Adds a machine of the first pool and zone that fit the instance, and returns its node's name.
@@ -160,7 +179,7 @@ struct Packing {
         let full = all.filter { !open.contains($0) }
         var obstacle: Cause?
         for zone in open + full {
-            var trial = loaded
+            var trial = waiting.isIndependent(instance) ? Placement(nodes: []) : loaded
             trial.add(node(of: supply, named: name, zone, reservation))
             if case .failure(let refusal) = trial.place(instance, of: waiting) {
                 if obstacle == nil || obstacle?.kind == .wrongZone { obstacle = refusal.obstacles[name] }
@@ -175,6 +194,15 @@ struct Packing {
 }
 
 extension Placement {
+    fileprivate func firstFit(_ instance: Waiting.Instance, from index: inout Int) -> String? {
+        while index < nodes.count {
+            let node = nodes[index]
+            if !node.isDraining, case .success = place(instance.id, instance.component, only: node.name) { return node.name }
+            index += 1
+        }
+        return nil
+    }
+
     fileprivate func place(_ instance: Waiting.Instance, of waiting: Waiting) -> Result<String, Refusal> {
         place(instance.id, instance.component, in: waiting.specification, only: instance.pin, excluding: instance.present)
     }

@@ -46,6 +46,13 @@ struct Waiting {
         instances = moving + new.filter { $0.pin != nil } + new.filter { $0.pin == nil }
     }
 
+    var hasPlaceRules: Bool { specification.policies?.contains { $0.place != nil } == true }
+
+    /// Whether a node's own room alone decides if it takes the instance.
+    func isIndependent(_ instance: Instance) -> Bool {
+        !hasPlaceRules && instance.pin == nil && instance.present.isEmpty && instance.component.requirements.machine == nil
+    }
+
     /// Drops the new instances that pass the organisation's quota, and adds the others to `used`.
     ///
     /// The planner charges an instance only when it has a node, so it lets any number of waiting ones pass.

@@ -96,7 +96,8 @@ extension Round {
         busyClouds.insert(machine.cloud)
         machine.reason = known.problem
         guard !known.isCalling else { return }
-        if !known.found.isEmpty {
+        // A cloud that honours tokens answers with the first machine for ever, even after its end.
+        if !known.found.isEmpty || !known.goneIDs.isEmpty {
             machine.reason = nil
             return enter(.booting, &machine)
         }

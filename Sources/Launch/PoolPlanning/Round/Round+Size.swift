@@ -100,10 +100,13 @@ extension Round {
         }
         let occupied = Set(draft.machines.filter { $0.counts && cluster[$0.name].instance != nil }.compactMap(\.reservation))
         var spare = working.count { draft.machines[$0].reservation == nil } - replaced.count - pool.minimum
+        let stranded = Set(draft.machines.filter { $0.leaving == .failed && cluster[$0.name].instance != nil }.map(\.name))
         var due: [Int] = []
         for index in working {
             let machine = draft.machines[index]
             var isIdle = cluster[machine.name].instance == nil && !awaited.contains(machine.name)
+            // After its brake the engine waits a while before it moves the instances of a dead node.
+            if machine.purpose.kind == .replacement, stranded.contains(machine.purpose.subject ?? "") { isIdle = false }
             var wait = milliseconds(pool.idleSeconds)
             if let reservation = machine.reservation {
                 // Nothing else can use it, and a later launch of the same name may be another organisation's.
@@ -179,7 +182,8 @@ extension Round {
 
     /// Returns the outdated machine whose turn it is; nil until the one before it is retired.
     private func nextToRoll(_ pool: Pool, _ machines: [PoolMachine]) -> PoolMachine? {
-        guard !machines.contains(where: { $0.state == .draining && $0.leaving == .outdated }) else { return nil }
+        let isWaiting = machines.contains { $0.state == .draining && $0.leaving == .outdated && hold(on: $0) == nil }
+        guard !isWaiting else { return nil }
         return machines.first { $0.state == .ready && $0.counts && $0.isOutdated(in: pool) && hold(on: $0) == nil }
     }
 

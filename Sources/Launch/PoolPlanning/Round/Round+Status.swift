@@ -12,7 +12,11 @@ extension Round {
             known.problem = draft.status.problem
             for zone in draft.status.fullZones ?? [] { known.fullUntil[zone] = now + Limit.fullZone }
         }
-        if known.revisions != revisions { known = PoolMemory(revisions: revisions) }
+        if known.revisions != revisions {
+            known = PoolMemory(revisions: revisions)
+            // One node's wrong report must not block a pool for ever.
+            draft.status.node = nil
+        }
         known.fullUntil = known.fullUntil.filter { $0.value > now }
         memory.pools[draft.name] = known
         if let generation = draft.status.brakedAt, generation != pool.generation {
@@ -64,7 +68,9 @@ extension Round {
     mutating func report(_ draft: inout Draft) {
         guard let pool = draft.pool, var known = memory.pools[draft.name] else { return }
         if let forecast, known.problem != nil, !draft.machines.contains(where: { $0.state == .requested }) {
-            let isWanted = forecast.assemblies.values.contains { $0.machines.contains { $0.pool == pool.name } }
+            let isAsked = forecast.assemblies.values.contains { $0.machines.contains { $0.pool == pool.name } }
+            // The forecast takes a machine that this round has given up for one under way.
+            let isWanted = isAsked || draft.machines.contains { !$0.counts && awaited.contains($0.name) }
             let counted = draft.machines.filter(\.counts)
             let isShort = counted.count { $0.reservation == nil } < pool.minimum
             let isRolling = counted.contains { $0.isOutdated(in: pool) && hold(on: $0) == nil }

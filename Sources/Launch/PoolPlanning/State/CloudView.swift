@@ -11,7 +11,13 @@ package struct CloudView: Sendable {
     /// The mod revision of each key, also of those that cannot be read.
     package var revisions: [String: Int64] = [:]
 
+    /// The values of the engine's own records, by key. A newer release may have added fields to them.
+    private var stored: [String: [UInt8]] = [:]
+
     package init() {}
+
+    /// Returns the bytes that replace a key's value, with the fields that only a newer release knows.
+    package func rewritten(_ key: String, as value: some Record) -> [UInt8] { value.json(keepingUnknownFieldsOf: stored[key]) }
 
     /// Applies a change of a key; nil deletes it. Keys of other records are ignored.
     ///
@@ -40,6 +46,7 @@ package struct CloudView: Sendable {
         if file(CloudKeys.machines, &machines, name: { $0.name }) { isKnown = true }
         if file(CloudKeys.orders, &orders, name: { _ in nil }) { isKnown = true }
         if isKnown { revisions[key] = json == nil ? nil : revision }
+        if key.hasPrefix(CloudKeys.machines) || key.hasPrefix(CloudKeys.statuses) { stored[key] = json }
         return complaint
     }
 

@@ -15,7 +15,7 @@ enum PoolRun {
         for _ in 0..<40 where world.failure == nil {
             if world.chance(35) { world.disturb() }
             if restores, world.chance(25) { snapshots.append(world.store) }
-            if !snapshots.isEmpty, world.chance(4) {
+            if !snapshots.isEmpty, world.chance(6) {
                 world.restore(snapshots[world.random.next(below: snapshots.count)])
             }
             world.step(milliseconds: [2_000, 10_000, 20_000, 30_000, 70_000][world.random.next(below: 5)])
@@ -30,10 +30,13 @@ enum PoolRun {
 extension PoolWorld {
     fileprivate mutating func furnish() {
         faultPercent = [4, 10, 20][random.next(below: 3)]
-        cloud.habits.listingDelaySeconds = [0, 30, 120][random.next(below: 3)]
+        cloud.habits.listingDelaySeconds = [0, 30, 200][random.next(below: 3)]
+        cloud.habits.burst = chance(50) ? 1 : 5
         cloud.honoursTokens = chance(30)
         cloud.failsLate = chance(50)
+        cloud.bootSpread = chance(50) ? 20_000 : 120_000
         cloud.listsDeleted = chance(50)
+        if chance(20) { cloud.quota = 1 }
         wantedVoters = chance(25) ? 3 : 1
         let mayVote = wantedVoters > 1
         change { $0.template.mayVote = mayVote }
@@ -118,9 +121,10 @@ extension PoolWorld {
         let holds: [PoolReason.Kind?] = [
             .volumes, .volumeInUse, .founder, .neededVoter, .unclaimed, .unverified, .networkCut,
         ]
+        let isRollHeld = records.values.contains { $0.leaving == .outdated && $0.reason?.kind == .neededVoter }
         let moving = records.values.filter { record in
-            let isAtRest =
-                record.state == .ready && store.cluster[record.name].isAlive && record.template == pool?.template
+            let isCurrent = isRollHeld || record.template == pool?.template
+            let isAtRest = record.state == .ready && store.cluster[record.name].isAlive && isCurrent
             return record.store != "\(storeID)" || (!isAtRest && !holds.contains(record.reason?.kind))
         }
         if let stuck = moving.min(by: { $0.name < $1.name }) {

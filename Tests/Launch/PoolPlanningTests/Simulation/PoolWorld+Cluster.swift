@@ -120,7 +120,8 @@ extension PoolWorld {
         killEngine()
         consents = [:]
         members = ["static"]
-        for name in store.cluster.nodes.keys { leasesEnd[name] = now + 10_000 }
+        // The leases of the snapshot begin again, and a cluster may have long ones.
+        for name in store.cluster.nodes.keys { leasesEnd[name] = now + 120_000 }
         for (index, machine) in cloud.machines.enumerated() {
             let record = store.records.machines[machine.name]
             cloud.machines[index].isStray = record == nil || record?.state == .unclaimed

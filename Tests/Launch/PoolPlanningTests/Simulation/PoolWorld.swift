@@ -35,8 +35,8 @@ struct PoolWorld {
     var cloud = SimulatedCloud()
     var planner = PoolPlanner(store: "0", seed: 0)
     var flights: [Flight] = []
-    /// A write that had no answer and may still land, with the revision of the status that it compares.
-    var lateWrite: (write: PoolWrite, revision: Int64)?
+    /// A write that had no answer and may still land, with the revisions that it compares.
+    var lateWrite: (write: PoolWrite, revisions: [Int64?])?
     /// The number of instances that want a node each.
     var load = 0
     var members: Set<String> = ["static"]
@@ -106,16 +106,21 @@ struct PoolWorld {
     /// Lets time pass, and the engine plan one round.
     mutating func step(milliseconds: Int64) {
         now += milliseconds
-        land()
+        // A machine may join while a call about it is under way.
+        let callsComeFirst = faultPercent == 0 || chance(50)
+        if callsComeFirst { land() }
         runAgents()
+        if !callsComeFirst { land() }
         let time = Planner.Time(wall: Timestamp(milliseconds: now), uptime: now)
         let seats = seats
         let plan = planner.plan(store.records, store.cluster, seats: seats, forecast: forecast, at: time)
         if let late = lateWrite, chance(50) {
             lateWrite = nil
-            if late.revision == statusRevision { commit(late.write) }
-            // This round was planned on the status before it.
-            if late.revision != statusRevision { return send(plan.calls, seats) }
+            if late.revisions == comparedRevisions {
+                commit(late.write)
+                // This round's writes were planned on the status before it, so they fail.
+                return send(plan.calls, seats)
+            }
         }
         for name in plan.strayOrders { store.records.orders[name] = nil }
         for var write in plan.writes {
@@ -124,12 +129,14 @@ struct PoolWorld {
                 if chance(50) { commit(write) }
                 return killEngine()
             }
-            if chance(faultPercent) { lateWrite = (write, statusRevision) } else { commit(write) }
+            if chance(faultPercent) { lateWrite = (write, comparedRevisions) } else { commit(write) }
         }
         send(plan.calls, seats)
     }
 
-    private var statusRevision: Int64 { store.records.revisions[CloudKeys.status(Self.poolName)] ?? 0 }
+    private var comparedRevisions: [Int64?] {
+        [CloudKeys.status(Self.poolName), CloudKeys.pool(Self.poolName)].map { store.records.revisions[$0] }
+    }
 
     private mutating func dies() -> Bool {
         steps += 1
@@ -192,6 +199,7 @@ struct PoolWorld {
             var answer = answer(flight.call, at: min(now, flight.dueAt))
             switch flight.call.action {
             case .release, .retire: if chance(faultPercent) { answer = .notDone("no answer") }
+            case .create: if chance(2 * faultPercent) { answer = .failed(CloudError(.noAnswer)) }
             default: if chance(faultPercent) { answer = .failed(CloudError(.noAnswer)) }
             }
             if flight.isAwaited { planner.hear(answer, to: flight.call, at: now) }

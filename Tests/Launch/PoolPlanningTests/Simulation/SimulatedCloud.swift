@@ -28,6 +28,8 @@ struct SimulatedCloud {
     /// A full zone shows as the fault of an accepted machine, as in OpenStack.
     var failsLate = false
     var listsDeleted = false
+    /// A machine boots in 20 s and up to this many milliseconds more.
+    var bootSpread = 20_000
     var quota = Int.max
     var fullZone: String?
     var machines: [Machine] = []
@@ -52,8 +54,8 @@ struct SimulatedCloud {
         if isFull, !failsLate { return .failed(CloudError(.capacity, record.zone)) }
         if quota < .max, machines.count(where: \.exists) >= quota { return .failed(CloudError(.quota)) }
         var machine = add(named: record.name, pool: record.pool, zone: record.zone)
-        machine.listedFrom = now + Int64(random.next(below: habits.listingDelaySeconds * 1_000 + 1))
-        machine.bootedAt = boots && !isFull ? now + 20_000 + Int64(random.next(below: 20_000)) : nil
+        machine.listedFrom = now + Int64(habits.listingDelaySeconds * 500 * random.next(below: 3))
+        machine.bootedAt = boots && !isFull ? now + 20_000 + Int64(random.next(below: bootSpread)) : nil
         let answer = PoolAnswer.machine(machine.described)
         if isFull {
             machine.described.state = .failed
