@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from conftest import Packages
 from hosts import Namespace, wait_until
 from local_cloud import PROGRAM, LocalCloud, LocalMachine
 
@@ -83,6 +84,7 @@ def test_wrong_requests_are_named_and_make_nothing(local_cloud: LocalCloud) -> N
     assert refusal("create", machine=wanted("../m")) == ("refused", None)
     for name, value in [("subnet", "10.0.0.1/24"), ("internet", "yes"), ("directory", "here")]:
         assert refusal("check", settings=local_cloud.settings | {name: value}) == ("setting", name)
+    assert "Not a directory" in local_cloud.call("image", settings={"image-directory": f"{PROGRAM}/below"})["error"]["detail"]
     subprocess.run(["ip", "route", "add", "10.213.0.128/25", "dev", "lo"], check=True)
     assert refusal("create", machine=wanted("m")) == ("setting", "subnet")
     assert local_cloud.leftovers() == []
@@ -107,6 +109,19 @@ def test_an_interrupted_creation_is_listed_and_can_be_repeated(local_cloud: Loca
     assert made["state"] == "running" and local_cloud.call("list")["machines"] == [made]
     local_cloud.end()
     assert local_cloud.leftovers() == []
+
+
+@pytest.mark.long
+def test_a_node_reports_the_size_of_its_machine(packages: Packages, local_cloud: LocalCloud) -> None:
+    machine = boot(local_cloud, "m", size="7x300M")
+    for name in ("gulpd", "megam"):
+        shutil.copy(packages[name], machine.path(f"/root/{name}.deb"))
+    machine.run("dpkg", "--install", "/root/gulpd.deb", "/root/megam.deb")
+    machine.run("gulp-join", "--found")
+    size = f'"memoryBytes":{300 << 20},"millicores":7000'
+    wait_until(lambda: size in "".join(machine.run("megam", "nodes", "--json", check=False).stdout.split()), "no node has that size", 180)
+    request = local_cloud.request("list", token=TOKEN)
+    assert '"name": "m"' in machine.run("sh", "-c", 'echo "$0" | /usr/share/megam/local/megam-local', request).stdout
 
 
 @pytest.mark.long

@@ -16,7 +16,8 @@ package enum Libvirt: ProvisionerKind {
         CloudSetting("network", "The virtual network. Default: default."),
         CloudSetting("accelerator", "kvm, or qemu for software emulation. Default: kvm."),
         CloudSetting("ssh-host-key", "The host's public SSH key, as in `ssh-ed25519 AAAA…`. It goes with ssh-key."),
-        CloudSetting("ssh-key", "A private SSH key for qemu+ssh, or its file. Default: the caller's.", isSecret: true),
+        CloudSetting("ssh-key", "A private SSH key for qemu+ssh. Default: the caller's.", isSecret: true),
+        CloudSetting("ssh-key-file", "The file from which megam reads ssh-key."),
     ]
 
     package static func discover(given: [String: String], environment: [String: String]) throws(CloudError)
@@ -24,14 +25,15 @@ package enum Libvirt: ProvisionerKind {
     {
         var settings = given
         settings["uri"] = given["uri"] ?? defaultURI(environment)
-        guard var key = settings.removeValue(forKey: "ssh-key") else { return (settings, CloudCredentials()) }
-        if !key.hasPrefix("-----") {
-            guard let text = try? String(contentsOfFile: key, encoding: .utf8) else {
-                throw CloudError(.setting, "ssh-key", detail: "it is neither a private key nor a readable file")
+        var credentials = CloudCredentials()
+        credentials.values["ssh-key"] = settings.removeValue(forKey: "ssh-key")
+        if let path = settings.removeValue(forKey: "ssh-key-file") {
+            guard let key = try? String(contentsOfFile: path, encoding: .utf8) else {
+                throw CloudError(.setting, "ssh-key-file", detail: "cannot read \(path)")
             }
-            key = text
+            credentials.values["ssh-key"] = key
         }
-        return (settings, CloudCredentials(["ssh-key": key]))
+        return (settings, credentials)
     }
 
     package static func provisioner(
