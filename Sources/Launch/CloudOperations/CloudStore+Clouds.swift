@@ -1,4 +1,5 @@
 import CloudModel
+import ClusterPlanning
 import EtcdClient
 import LaunchModel
 import Operations
@@ -138,6 +139,13 @@ extension CloudStore {
             throw OperationError(
                 .refused, "\(name) still has the machines \(some(machines)); megam machines says why",
                 cause: .init(.inUse, .machine, machines.first))
+        }
+        let clusters = try await client.get(.prefix(CloudKeys.clusterRecords)).kvs
+            .compactMap { try? ClusterRecord(json: $0.value) }
+        if let cluster = clusters.first(where: { $0.cloud.name == name && $0.step != .failed }) {
+            throw OperationError(
+                .refused, "\(cluster) is in \(name); megam clusters destroy --platform deletes it",
+                cause: .init(.inUse, .cluster, cluster.name))
         }
     }
 
