@@ -31,7 +31,9 @@ echo localhost >root/etc/hostname
 # The first partition has 64 MiB for SYSLINUX and the kernel, and the second is the root.
 truncate --size 4G disk
 printf '1MiB,64MiB,e,*\n65MiB,,83\n' | sfdisk --quiet disk
-echo 'default /kernel initrd=/initrd root=/dev/vda2 rw console=ttyS0 quiet' >syslinux.cfg
+# The emulated CPU is slow, so the boot leaves out all that it can.
+savings='mitigations=off cryptomgr.notests fsck.mode=skip systemd.mask=serial-getty@ttyS0.service systemd.mask=getty.target'
+echo "default /kernel initrd=/initrd root=/dev/vda2 rw console=ttyS0 quiet $savings" >syslinux.cfg
 mformat -i disk@@1M -T 131072 -h 64 -s 32 -H 2048 ::
 mcopy -i disk@@1M root/boot/vmlinuz-* ::kernel
 mcopy -i disk@@1M root/boot/initrd.img-* ::initrd
