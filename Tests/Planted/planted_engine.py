@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Plants the mistakes of `engine/` in a copy of the planner, and checks that the engine's simulation catches each.
+"""Plants the mistakes of `engine/` and `pools/` in a copy of the planners, and checks that their simulations catch each.
 
-The simulation lives among the unit tests, so the copy wraps it in a program that answers as `simulate` does.
-`.build/planted-engine/.build/debug/simulate --seed N` replays a seed afterwards.
+The simulations live among the unit tests, so the copy wraps them in a program that answers as `simulate` does.
+`.build/planted-engine/.build/debug/simulate --seed N` replays a seed afterwards; add `--pools` for that of the pools.
 """
 
 import argparse
@@ -17,13 +17,17 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 FOLDERS = {
     "Retry": "Sources/Shared/Retry",
     "SeededRandom": "Sources/Shared/SeededRandom",
-    **{name: f"Sources/Launch/{name}" for name in ["LaunchModel", "SecretHiding", "Placement", "Planning"]},
+    **{name: f"Sources/Launch/{name}" for name in [
+        "LaunchModel", "CloudModel", "SecretHiding", "Placement", "Planning", "PoolPlanning"]},
+    "PoolSimulation": "Tests/Launch/PoolPlanningTests/Simulation",
     "simulate": "Tests/Launch/PlanningTests/Simulation",
 }
 MAIN = r"""import Foundation
+@testable import PoolSimulation
 
 let seed = UInt64(CommandLine.arguments[2]) ?? 0
-let broken = SeededRun.failure(seed: seed) ?? SeededRun.failure(seed: seed, hasRules: true)
+let broken = CommandLine.arguments.contains("--pools")
+    ? PoolRun.failure(seed: seed) : SeededRun.failure(seed: seed) ?? SeededRun.failure(seed: seed, hasRules: true)
 let failure = String(decoding: try JSONEncoder().encode(broken), as: UTF8.self)
 print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 """
@@ -56,7 +60,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description="Checks that the engine's simulation catches deliberate mistakes.")
     parser.add_argument("names", nargs="*", metavar="NAME", help="the variants to run; all without")
     names = parser.parse_args().names
-    variants = read_variants(Path(__file__).parent / "engine")
+    variants = read_variants(Path(__file__).parent / "engine") + read_variants(Path(__file__).parent / "pools")
     if unknown := set(names) - {variant.name for variant in variants}:
         raise VariantError(f"no variant is named {', '.join(sorted(unknown))}")
     simulator = build(variants, ROOT / ".build/planted-engine")

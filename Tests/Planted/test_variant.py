@@ -30,7 +30,7 @@ def plant(*variants):
 class VariantTests(unittest.TestCase):
     def test_the_variants_fit_the_sources(self):
         tests = Path(__file__).parent
-        edits = edits_by_file(read_variants(tests / "variants") + read_variants(tests / "engine"))
+        edits = edits_by_file([one for folder in ("variants", "engine", "pools") for one in read_variants(tests / folder)])
         self.assertGreater(len(edits), 0)
         for file, changes in edits.items():
             edited((tests.parents[1] / file).read_text(), changes)

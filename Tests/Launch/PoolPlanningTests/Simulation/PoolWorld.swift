@@ -158,6 +158,8 @@ struct PoolWorld {
             {
                 fail("\(call.machine) is retired though it is a needed voter")
             }
+            // The join URL is made before the call leaves the engine.
+            if case .create = call.action { store.tickets.insert(call.machine) }
             let delay = faultPercent > 0 ? random.next(below: 14_000) : 0
             flights.append(Flight(call: call, dueAt: now + Int64(delay)))
             if dies() { return killEngine() }
@@ -213,7 +215,6 @@ struct PoolWorld {
             store.tickets.remove(name)
             return .done
         case .retire(let abandonsVolumes): return retire(name, abandonsVolumes: abandonsVolumes)
-        case .create: store.tickets.insert(name)
         default: break
         }
         if chance(faultPercent) { return .failed(CloudError(chance(50) ? .throttled : .unreachable)) }
