@@ -1,0 +1,187 @@
+"""Whole clusters from one command, in the cloud `local`: real packages, cloud-init, sshd and systemd."""
+
+import json
+import os
+import re
+import ssl
+import subprocess
+import time
+import urllib.request
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from conftest import PROGRAMS, Packages
+from hosts import spawn, wait_until
+from local_cloud import LocalCloud
+
+# The deadlines allow for a machine that has other work.
+PATIENCE = 600
+# Each machine has two cores, so only three of the instances fit.
+HEAVY = """
+name: heavy
+components:
+  main:
+    command: [sleep, infinity]
+    count: 4
+    requirements: {cores: 1.5}
+    ready-after: 100ms
+"""
+
+
+class Laptop:
+    """A user who has only `megam`, the packages and a kept cloud."""
+
+    def __init__(self, folder: Path, cloud: LocalCloud, packages: Packages) -> None:
+        self.folder, self.cloud = folder, cloud
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder)}
+        self.megam("clouds", "add", "here", "--here", *cloud.arguments)
+        self.create = ["clusters", "create", "shop", "--cloud", "here", "--packages", str(packages["gulpd"].parent)]
+
+    def megam(self, *words: str, code: int | None = 0) -> subprocess.CompletedProcess[str]:
+        command = [PROGRAMS / "megam", *words]
+        done = subprocess.run(command, env=self.environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=PATIENCE)
+        assert code in (None, done.returncode), f"{' '.join(words)}: {done.stdout}{done.stderr}"
+        return done
+
+    def json(self, *words: str) -> list | dict:
+        return json.loads(self.megam(*words, "--timeout=120s", "-o", "json").stdout)
+
+    def start(self, *words: str, until: str) -> subprocess.Popen:
+        """Returns when the command has reported a step. Its output goes to the file `log`."""
+        log = self.folder / "log"
+        with open(log, "w") as output:
+            process = spawn(PROGRAMS / "megam", *words, env=self.environment, stdout=output, stderr=output)
+        wait_until(lambda: until in log.read_text() or process.poll() is not None, f"megam is not {until}", PATIENCE)
+        assert until in log.read_text(), log.read_text()
+        return process
+
+    def wait_for_machines(self, voters: int, workers: int, without: str = "") -> list[str]:
+        """Waits until the cluster and the cloud have only ready machines, and returns their names."""
+
+        def names() -> list[str]:
+            time.sleep(0.8)
+            machines = [each["machine"] for each in self.json("machines")]
+            found = sorted(machine["name"] for machine in machines)
+            is_right = sorted((each["pool"], each["state"]) for each in machines) == [("voters", "ready")] * voters + [("workers", "ready")] * workers
+            return found if is_right and without not in found and found == sorted(self.cloud.machines()) else []
+
+        return wait_until(names, f"the cluster lacks {voters} voters and {workers} workers", PATIENCE)
+
+    def assert_nothing_left(self) -> None:
+        assert self.cloud.leftovers() == []
+        assert [path.name for path in (self.folder / ".config/megam").rglob("*") if path.is_file()] == ["here.json"]
+
+
+@pytest.fixture
+def laptop(packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Laptop]:
+    yield Laptop(tmp_path, local_cloud, packages)
+    # pytest shows this if a test has failed.
+    for machine in local_cloud.machines().values():
+        print(machine.run("journalctl", "--no-pager", "--lines=60", "--unit=gulpd*", "--unit=megam*", check=False).stdout)
+
+
+def call(url: str, authority: ssl.SSLContext, path: str, body: dict | None = None, token: str = "") -> dict:
+    headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {token}"} if token else {})
+    request = urllib.request.Request(f"{url}/v2/{path}", None if body is None else json.dumps(body).encode(), headers)
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=authority))
+    with opener.open(request, timeout=120) as answer:
+        return json.load(answer)
+
+
+def is_healthy(url: str, authority: ssl.SSLContext) -> bool:
+    return {part["state"] for part in call(url, authority, "health")["parts"].values()} == {"ok"}
+
+
+def follow(link: str, authority: ssl.SSLContext) -> str:
+    """Logs in as a browser would, and returns the session's token."""
+    url, token = link.split("/#/login?token=")
+    return call(url, authority, "session", {"token": token})["token"]
+
+
+def test_a_cluster_is_created_grows_heals_shrinks_and_is_destroyed(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
+    began = time.monotonic()
+    interrupted = laptop.start(*laptop.create, "--machines", "3", until="installing")
+    interrupted.kill()
+    interrupted.wait()
+    made = laptop.json(*laptop.create, "--machines", "3")
+    creation_seconds = time.monotonic() - began
+
+    authority = ssl.create_default_context(cafile=made["authorityFile"])
+    follow(made["link"], authority)
+    wait_until(lambda: is_healthy(made["url"], authority), "the gateway lacks the store or the analytics")
+    founder, *others = names = laptop.wait_for_machines(3, 0)
+    machines = laptop.cloud.machines()
+    wait_until(lambda: all(machines[name].is_active("megamd") for name in names), "a machine has no engine", PATIENCE)
+    assert "voters: 3" in laptop.megam("clusters", "ssh", "shop", "--", "gulpctl", "member", "voters").stdout
+    host_key = machines[founder].read("/etc/ssh/ssh_host_ed25519_key.pub").split()[1]
+    user_data = machines[founder].run("cat", "/var/lib/cloud/instance/user-data.txt").stdout
+    assert "ed25519_public" in user_data and host_key not in user_data
+
+    (laptop.folder / "heavy.yaml").write_text(HEAVY)
+    began = time.monotonic()
+    laptop.megam("launch", str(laptop.folder / "heavy.yaml"), "--wait", "--wait-timeout", f"{PATIENCE}s")
+    with capsys.disabled():
+        print(f"\na cluster of three: {creation_seconds:.0f} s; from a launch to its run on a new machine: {time.monotonic() - began:.0f} s")
+    laptop.wait_for_machines(3, 1)
+    laptop.megam("destroy", "heavy", "--wait", "--wait-timeout", f"{PATIENCE}s")
+
+    laptop.megam("pools", "set", "workers", "--idle-timeout", "1s")
+    machines[others[0]].kill()
+    names = laptop.wait_for_machines(3, 0, without=others[0])
+    assert {founder, others[1]} < set(names)
+
+    said = laptop.megam("clusters", "destroy", "shop", "--yes").stderr
+    assert all(name in said for name in names)
+    laptop.assert_nothing_left()
+
+
+@pytest.mark.long
+def test_a_platform_creates_a_cluster_by_rest(laptop: Laptop) -> None:
+    made = laptop.json(*laptop.create, "--machines", "1")
+    authority = ssl.create_default_context(cafile=made["authorityFile"])
+    token = follow(made["link"], authority)
+    [platform] = laptop.cloud.machines().values()
+
+    def wait_for_child(field: str, text: str) -> None:
+        def has_come() -> bool:
+            child = call(made["url"], authority, "clusters/child", token=token)
+            assert "message" not in child, child
+            return text in child[field]
+
+        wait_until(has_come, f"the cluster is not {text}", PATIENCE)
+
+    call(made["url"], authority, "clusters", {"name": "child", "cloud": "here", "machines": 2}, token)
+    wait_for_child("doing", "installing")
+    platform.run("systemctl", "kill", "--signal=KILL", "megamd")
+    wait_for_child("state", "ready")
+    entry = call(made["url"], authority, "clusters/child/entry", {}, token)
+    follow(entry["link"], ssl.create_default_context(cadata=entry["authority"]))
+    assert len(laptop.cloud.machines()) == 3 and len(laptop.json("machines")) == 1
+    assert laptop.megam("clusters", "ssh", "child", "--platform", "--", "hostname").stdout.strip() == entry["machine"]
+
+    laptop.megam("clusters", "destroy", "child", "--platform", "--yes")
+    assert list(laptop.cloud.machines()) == [platform.name]
+
+    (laptop.folder / "own.yaml").write_text(HEAVY.replace("count: 4", "count: 1"))
+    laptop.megam("launch", str(laptop.folder / "own.yaml"), "--own-machines", "--wait", "--wait-timeout", f"{PATIENCE}s")
+    laptop.wait_for_machines(1, 1)
+    # The machine cannot be told to stop its pools.
+    platform.run("systemctl", "stop", "ssh")
+    laptop.megam("clusters", "destroy", "shop", "--yes")
+    laptop.assert_nothing_left()
+
+
+@pytest.mark.long
+def test_a_machine_that_cannot_reach_the_cluster(laptop: Laptop) -> None:
+    creation = laptop.start(*laptop.create, "--machines", "2", "--join-timeout", "90s", until="installing")
+    [founder] = laptop.cloud.machines().values()
+    # The founder answers only the host, which is the first address of the network.
+    network = founder.address.rpartition(".")[0]
+    founder.run("ip", "rule", "add", "priority", "10", "to", f"{network}.1", "lookup", "main")
+    founder.run("ip", "rule", "add", "priority", "11", "to", f"{network}.0/24", "blackhole")
+    assert creation.wait(PATIENCE) == 1
+    said = (laptop.folder / "log").read_text()
+    assert re.search(rf"(?m)^megam: voters-\S+\| megam-boot: .*{re.escape(founder.address)}", said), said
+    assert re.search("has not joined the cluster; check that the machines reach each other.*Nothing is left", said), said
+    laptop.assert_nothing_left()
