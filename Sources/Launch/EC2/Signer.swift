@@ -14,7 +14,10 @@ struct Signer {
 
     init(_ settings: DriverSettings) throws(CloudError) {
         func word(_ name: String) throws(CloudError) -> String {
-            guard let value = settings[name] else { throw CloudError(.setting, name, detail: "it has no value") }
+            guard let value = settings[name] else {
+                let advice = name == "region" ? nil : "give a key's id and its secret together, in the same place"
+                throw CloudError(.setting, name, detail: "it has no value", advice: advice)
+            }
             guard value.utf8.allSatisfy({ (0x21...0x7e).contains($0) }), value.first != "\"", value.first != "'" else {
                 throw CloudError(
                     .setting, name, detail: "it has a space, a quote or a character that is not ASCII",

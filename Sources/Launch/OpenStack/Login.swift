@@ -47,12 +47,15 @@ struct Login: Sendable {
 
     /// Returns the body of the request for a token.
     static func request(_ settings: DriverSettings) throws(CloudError) -> [UInt8] {
+        func missing(_ name: String) -> CloudError {
+            CloudError(.setting, name, detail: "it has no value", advice: "add it to clouds.yaml or the OS_ variables")
+        }
         func domain(_ setting: String) -> [String: String]? {
             settings["\(setting)-id"].map { ["id": $0] } ?? settings[setting].map { ["name": $0] }
         }
         func reference(id: String, name: String, in domain: [String: String]?) throws(CloudError) -> [String: Any] {
             if let id = settings[id] { return ["id": id] }
-            guard let text = settings[name] else { throw CloudError(.setting, name, detail: "it has no value") }
+            guard let text = settings[name] else { throw missing(name) }
             return ["name": text, "domain": domain ?? ["id": "default"]]
         }
         let (userDomain, projectDomain) = (domain("user-domain"), domain("project-domain"))
@@ -64,7 +67,7 @@ struct Login: Sendable {
                 credential["name"] = name
                 credential["user"] = try reference(id: "user-id", name: "username", in: userDomain)
             } else {
-                throw CloudError(.setting, "application-credential-id", detail: "it has no value")
+                throw missing("application-credential-id")
             }
             // The credential has its project, and Keystone refuses a scope beside it.
             let identity: [String: Any] = ["methods": ["application_credential"], "application_credential": credential]
