@@ -25,6 +25,8 @@ public struct ClusterSnapshot: Sendable {
     private var admissions = Admissions()
     /// The records, without a worker's claims to labels or instances that it was not given.
     public var inventory: Inventory { admissions.isEnforced ? memo.value { records.checked(by: admissions) } : records }
+    /// It does not compute ``inventory``, so the gateway can ask each second.
+    public var hasClouds: Bool { !records.cloud.clouds.isEmpty }
     /// Whether organisations are walls.
     public var isSecure: Bool { admissions.isEnforced }
     /// By the assembly's name.
