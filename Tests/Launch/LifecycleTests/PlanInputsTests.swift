@@ -14,9 +14,9 @@ struct PlanInputsTests {
         return plan.json
     }
 
-    @Test(arguments: ["", "}}\"\\", "\\", "\n\0", #""inputs":null"#, String(repeating: "€", count: 40_000)])
-    func thePlanDoesNotDependOnTheInputsAndGetsThemBack(value: String) {
-        for node in ["web", "inputs", "a\"inputs"] {
+    @Test(arguments: ["web", "inputs", "a\"inputs"])
+    func thePlanDoesNotDependOnTheInputsAndGetsThemBack(node: String) {
+        for value in ["", "}}\"\\", "\\", "\n\0", #""inputs":null"#, String(repeating: "€", count: 40_000)] {
             let (rest, pieces) = PlanInputs.take(from: plan(value, node: node))
             #expect(rest == PlanInputs.take(from: plan("other", node: node)).plan)
             #expect(pieces.allSatisfy { $0.utf8.count < 120 << 10 && !$0.utf8.contains(0) })
