@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 import requests
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, clean_environment
+from harness import ROOT, Processes, Server, clean_environment, wait_until
 from launch_harness import Programs, Site, freeze, running_site, thaw, wait_for
 from platform_harness import Client, Gateway, Platform, program
 
@@ -358,6 +358,11 @@ def test_the_store_has_the_ssh_keys_once_there_is_a_cloud(site: Site, platform: 
     store, cloud = site.store.members[0].kv, b"/megam/cloud/clouds/a"
     store.Put(rpc_pb2.PutRequest(key=cloud, value=b'{"name": "a", "kind": "local", "settings": {}}'), timeout=60)
     wait_for_copies({"lines": [line]})
+    of_admins = "/megam/cloud/ssh-keys/@admins"
+    assert line not in str([entry.value for entry in site.keys(of_admins).values()])
+    own = platform.admin.ok("POST", "/v2/ssh-keys", json={"publicKey": line})
+    wait_until(lambda: own["publicKey"] in str([entry.value for entry in site.keys(of_admins).values()]), 60, "the admins' copy")
+    platform.admin.ok("DELETE", f"/v2/ssh-keys/{own['id']}")
     client.ok("DELETE", f"/v2/ssh-keys/{key['id']}")
     wait_for_copies()
     store.DeleteRange(rpc_pb2.DeleteRangeRequest(key=cloud), timeout=60)

@@ -45,6 +45,8 @@ package enum CloudKeys {
     package static let sshKeys = root + "ssh-keys/"
     /// ``AuthorizedKeys``: the gateway's copy of an organisation's SSH keys, since the engine cannot read its database.
     package static func sshKeys(_ organisation: String) -> String { sshKeys + organisation }
+    /// The same for the admins. No organisation can have this name.
+    package static let sshKeysOfAdmins = sshKeys + "@admins"
 }
 
 /// The id with which this cluster tags everything that it makes in a cloud. It outlasts a restore.

@@ -191,17 +191,18 @@ extension EtcdClient {
             .filter { $0.socketPath == nil }
     }
 
-    /// A login is root, and can take the node's key. So the organisation of a reserved worker needs the permission `root`.
+    /// A login is root, and can take the node's key. So in a secure cluster an organisation needs the permission `root`.
     fileprivate func sshKeys(for machine: PoolMachine, isSecure: Bool) async throws -> [String] {
         var organisations = [Ownership.standard]
         if let assembly = machine.reservation?.assembly, !machine.template.mayVote,
             let owner = try await stored(Ownership.self, at: Keys.organisation(assembly))?.organisation
         {
-            let rules = try await stored(OrganisationRules.self, at: Keys.rules(of: owner))
-            if !isSecure || rules?.permissions.allows(.root) == true { organisations.append(owner) }
+            organisations.append(owner)
         }
-        var lines: [String] = []
+        var lines = try await stored(AuthorizedKeys.self, at: CloudKeys.sshKeysOfAdmins)?.lines ?? []
         for name in organisations {
+            let rules = try await stored(OrganisationRules.self, at: Keys.rules(of: name))
+            guard !isSecure || rules?.permissions.allows(.root) == true else { continue }
             lines += try await stored(AuthorizedKeys.self, at: CloudKeys.sshKeys(name))?.lines ?? []
         }
         return lines

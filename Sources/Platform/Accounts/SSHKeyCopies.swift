@@ -6,7 +6,7 @@ import SQL
 import class EtcdClient.EtcdClient
 
 extension Accounts {
-    /// Keeps a copy of each organisation's SSH keys in the store, where the engine finds them for new machines. It runs
+    /// Keeps a copy of the admins' and each organisation's SSH keys in the store, for the engine's new machines. It runs
     /// until the task is cancelled, and asks neither store nor database while the cluster has no cloud.
     public func copySSHKeys(to store: EtcdClient, while hasClouds: () async -> Bool) async {
         var copied: Int64?
@@ -53,6 +53,8 @@ extension Transaction {
             let lines = try authorizedKeys(of: name)
             if !lines.isEmpty { copies[CloudKeys.sshKeys(name)] = AuthorizedKeys(lines: lines).json }
         }
+        let admins = try authorizedKeys(where: "admin <> 0")
+        if !admins.isEmpty { copies[CloudKeys.sshKeysOfAdmins] = AuthorizedKeys(lines: admins).json }
         return copies
     }
 }

@@ -82,12 +82,12 @@ extension Accounts {
 extension Transaction {
     /// Returns the lines of an organisation's `authorized_keys`. A viewer may change nothing, and so gets no shell.
     func authorizedKeys(of organisation: String) throws -> [String] {
-        try sshKeys(
-            where: """
-                disabled = 0
-                AND person IN (SELECT person FROM members WHERE organisation = \(organisation) AND role <> 'viewer')
-                """
-        ).map { "\($0.publicKey) \($0.email)" }.sorted()
+        try authorizedKeys(
+            where: "person IN (SELECT person FROM members WHERE organisation = \(organisation) AND role <> 'viewer')")
+    }
+
+    func authorizedKeys(where condition: Statement) throws -> [String] {
+        try sshKeys(where: "disabled = 0 AND \(sql: condition)").map { "\($0.publicKey) \($0.email)" }.sorted()
     }
 
     fileprivate func sshKeys(where condition: Statement) throws -> [SSHKey] {

@@ -41,9 +41,11 @@ import Trust
             let endpoint = EtcdEndpoint(host: "127.0.0.1", port: server.port, usesTLS: isSecure)
             let client = try EtcdClient(endpoints: [endpoint], options: options)
             defer { Task { await client.close() } }
-            try await eventually("the store") { (try? await client.get(.key(TrustKeys.state)))?.kvs.count == (isSecure ? 1 : 0) }
+            try await eventually("the store") {
+                (try? await client.get(.key(TrustKeys.state)))?.kvs.count == (isSecure ? 1 : 0)
+            }
             try await client.put(Keys.organisation("shop"), Ownership(organisation: "acme").json)
-            for name in ["default", "acme", "other"] {
+            for name in ["@admins", "default", "acme", "other"] {
                 try await client.put(CloudKeys.sshKeys(name), AuthorizedKeys(lines: ["key of " + name]).json)
             }
             try await body(client)
@@ -60,22 +62,28 @@ import Trust
             try scene.add("gulpd")
             let first = try await boot.userData(for: machine("p-1"), joinSeconds: 60, by: client)
             let config = try CloudConfig.read(first.text)
-            #expect(config.hostname == "p-1" && config.keys == ["key of default"])
+            #expect(config.hostname == "p-1" && config.keys == ["key of @admins"])
             #expect(try await scene.run(config.script).succeeded)
             let url = try JoinURL(scene.read("input"))
             #expect(url.secret.id == first.ticket && url.role == .worker)
-            #expect(try await client.get(.key(CloudKeys.userData("p-1"))).first?.valueText.contains(url.secret.text) == false)
+            #expect(
+                try await client.get(.key(CloudKeys.userData("p-1"))).first?.valueText.contains(url.secret.text)
+                    == false)
 
             try await client.put(Keys.rules(of: "acme"), OrganisationRules(permissions: [.root]).json)
             #expect(try await boot.userData(for: machine("p-1"), joinSeconds: 60, by: client) == first)
             let second = try await boot.userData(for: machine("p-2"), joinSeconds: 60, by: client)
-            #expect(try CloudConfig.read(second.text).keys == ["key of default", "key of acme"])
+            #expect(try CloudConfig.read(second.text).keys == ["key of @admins", "key of acme"])
 
             func join() async throws -> [String: String] {
                 let directory = TrustDirectory(dataDirectory: scene.root + "/p-1")
-                return try await MachineTrust.join(in: directory, name: "p-1", hosts: [], by: url, at: client).trust.membership.labels
+                return try await MachineTrust.join(in: directory, name: "p-1", hosts: [], by: url, at: client).trust
+                    .membership.labels
             }
-            #expect(try await join() == ["disk": "ssd", "zone": "a", "megam.pool": "web", "megam.reserved-for": "shop.vm.0"])
+            #expect(
+                try await join() == [
+                    "disk": "ssd", "zone": "a", "megam.pool": "web", "megam.reserved-for": "shop.vm.0",
+                ])
             try await boot.release("p-1", by: client)
             await #expect(throws: TrustRefusal.unknownURL) { try await join() }
             #expect(try await client.get(.key(CloudKeys.userData("p-1"))).first == nil)
@@ -87,7 +95,7 @@ import Trust
         try await withCluster(isSecure: false) { client in
             let data = try await boot.userData(for: machine("p-1"), joinSeconds: 60, by: client)
             let config = try CloudConfig.read(data.text)
-            #expect(data.ticket == nil && config.keys == ["key of default", "key of acme"])
+            #expect(data.ticket == nil && config.keys == ["key of @admins", "key of default", "key of acme"])
             #expect(try await scene.run(config.script).succeeded)
             #expect(scene.read("input").hasPrefix("127.0.0.1:"))
             #expect(scene.read("calls").contains("disk=ssd,megam.pool=web,megam.reserved-for=shop.vm.0"))
