@@ -31,6 +31,8 @@ REFUSED = {
         POST="/v2/check /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
+    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/workflows"),
+    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/workflows/{{workflow}}/cancel {SHOP}/workflows/{{workflow}}/run"),
     **_rows(
         STRANGERS | {OUTSIDER},
         GET=f"""{SHOP} {SHOP}/destroy-preview {SHOP}/events {SHOP}/feedback {SHOP}/file {SHOP}/history {SHOP}/logs {SHOP}/logs/download

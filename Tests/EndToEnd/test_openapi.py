@@ -4,6 +4,7 @@ Random requests seldom succeed, so a tour first brings every operation to a succ
 copy of the document, in which a field that the schema lacks is a failure too.
 """
 
+import base64
 import copy
 import json
 import os
@@ -20,6 +21,7 @@ from cloud_scene import TIME, delete, fake_cloud, put, put_machine, without_engi
 from gateway_rights import REFUSED, Probes
 from harness import Processes, Server, clean_environment
 from launch_harness import Programs, Site, running_site, wait_for
+from page_scene import zipped
 from platform_harness import Events, Platform
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
@@ -42,6 +44,16 @@ components:
         for i in 1 2; do curl -s -d no "$Q/fail?receipt=$(curl -s -X POST "$Q/claim?tries=1" | sed 's/.*"receipt":"\([^"]*\)".*/\1/')"; done
         exec sleep 600
     ready-after: 10ms
+"""
+FLOW = """
+tosca_definitions_version: tosca_simple_yaml_1_3
+topology_template:
+  node_templates:
+    vm: {type: Compute, interfaces: {Standard: {configure: hold.sh}}}
+  workflows:
+    backup:
+      inputs: {keep: {type: integer, default: 3}}
+      steps: {hold: {target: vm, activities: [call_operation: {operation: Standard.configure, inputs: {KEEP: {get_input: keep}}}]}}
 """
 
 
@@ -155,6 +167,18 @@ def tour_clouds(tour: Tour, site: Site) -> None:
         tour.call(f"DELETE {cloud}")
 
 
+def tour_workflows(tour: Tour, site: Site) -> None:
+    name, released = site.name("flow"), site.processes.directory / "released"
+    package = zipped({"flow.yaml": FLOW, "hold.sh": f'until [ -z "$KEEP" ] || [ -e {released} ]; do sleep 0.1; done'})
+    tour.change("POST /v2/assemblies", {"base64": base64.b64encode(package).decode(), "name": name})
+    workflows = "/v2/assemblies/{name}/workflows"
+    tour.call(f"POST {workflows}/{{workflow}}/run", name=name)
+    tour.call(f"POST {workflows}/{{workflow}}/cancel", name=name)
+    assert tour.call(f"GET {workflows}", name=name)["run"]["state"] == "cancelled"
+    released.touch()
+    tour.change("DELETE /v2/assemblies/{name}", name=name)
+
+
 @pytest.fixture(scope="module")
 def tour(platform: Platform) -> Tour:
     tour, text = Tour(platform), with_real_names(platform, SHOP)
@@ -196,6 +220,7 @@ def tour(platform: Platform) -> Tour:
     call("POST /v2/nodes/{node}/drain")
     call("DELETE /v2/nodes/{node}/drain")
     change(f"DELETE {shop}")
+    tour_workflows(tour, platform.site)
     volume = next(each for each in call("GET /v2/volumes")["items"] if each["kind"] == "volume")
     call("POST /v2/volumes/delete", {"directories": [volume["directory"]], "node": volume["node"]})
     wait_for(lambda: call("POST /v2/nodes/{node}/retire", {"abandonVolumes": True})["stage"] != "retired", 60, "the retirement")

@@ -262,6 +262,25 @@ def test_a_dropped_csar_goes_through_the_catalogue(page: Browser, tmp_path: Path
     page.see_no("packed", "main")
 
 
+@pytest.mark.long
+def test_a_workflow_is_run_with_its_inputs_and_cancelled(page: Browser, platform: Platform, tmp_path: Path) -> None:
+    call = "call_operation: {operation: Standard.create, inputs: {PAUSE: {get_input: pause}}}"
+    flow = f"  workflows: {{nap: {{inputs: {{pause: {{type: integer}}}}, steps: {{doze: {{target: app, activities: [{call}]}}}}}}}}"
+    (tmp_path / "nap.csar").write_bytes(zipped({"service.yaml": TEMPLATE + flow, "create.sh": "sleep ${PAUSE:-0}"}))
+    platform.site.megam("launch", tmp_path / "nap.csar", "--wait")
+    page.go("#/assemblies/packed")
+    page.press("Workflows")
+    for pause, words in ("0", "succeeded · started"), ("600", "running · started"):
+        page.press("Run… nap")
+        page.fill("pause", pause)
+        page.confirm("Run")
+        page.see(words)
+    page.see("Standard.create of app", "td")
+    page.press("Cancel run")
+    page.see("cancelled · started")
+    assert "the workflow nap, run 2" in platform.admin.get("/v2/audit").text
+
+
 def test_news_takes_no_focus_selection_scroll_or_typed_text(page: Browser, platform: Platform) -> None:
     launch(platform, script("busy", COUNTING))
     page.go("#/assemblies/busy")

@@ -175,11 +175,31 @@ def test_failures_are_named_a_service_is_supervised_and_a_dropped_node_is_delete
 
 
 @pytest.mark.long
+def test_a_node_without_ansible_says_so_and_goes_on_when_it_is_installed(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    name = site.name("bare")
+    folder = site.processes.directory / name
+    nodes = {"vm": {"type": "Compute", "interfaces": {"Standard": {"create": "create.yml"}}}}
+    path = write(folder, {"t.yaml": {"topology_template": {"node_templates": nodes}}, "create.yml": play({"debug": {"msg": "here"}})})
+    (folder / "setpriv").symlink_to(shutil.which("setpriv"))
+    with monkeypatch.context() as patch:
+        patch.setenv("PATH", str(folder))
+        site.agents[0].kill().start()
+    site.wait_up()
+    site.megam("launch", path, "--name", name)
+    wait_for(lambda: "apt-get install ansible-core" not in site.megam("why", name, expect=None).text, 60, "the reason")
+    (folder / "ansible-playbook").symlink_to(shutil.which("ansible-playbook"))
+    site.wait_state(name, "running", 120)
+    site.megam("destroy", name, "--wait")
+    site.agents[0].kill().start()
+    site.wait_up()
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("example", OPERA)
 def test_the_examples_of_xopera_give_its_outputs(site: Site, example: str) -> None:
     name = site.name(example)
     inputs = ["--input=host_ip=localhost", "--input=slovenian_greeting=Zdravo"] if example == "opera-all-types" else []
     path = shared_data("tosca", example, "service.yaml")
-    site.megam("launch", path, "--name", name, *inputs, "--wait", "--wait-timeout=15m", deadline=900)
+    site.megam("launch", path, "--name", name, *inputs, "--wait", deadline=300)
     assert site.megam("show", name, "-o", "json").json.get("outputs", {}) == OPERA[example]
-    site.megam("destroy", name, "--wait", "--wait-timeout=15m", deadline=900)
+    site.megam("destroy", name, "--wait", deadline=300)

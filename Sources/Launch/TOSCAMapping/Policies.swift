@@ -40,6 +40,10 @@ struct Policies {
                 made.place = place(policy, fields, indexes, in: &specification)
             } else if policy.type.isA("tosca.policies.Update") {
                 setUpdate(fields, indexes, in: &specification)
+            } else if policy.triggers.isEmpty, !policy.type.isA("tosca.policies.Performance") {
+                // A template's own kind of policy without triggers is only data, in other orchestrators too.
+                findings.warn(policy.position, "nothing enforces \(policy.type.name), so \(policy.name) has no effect")
+                continue
             } else {
                 findings.refuse(
                     policy.position,

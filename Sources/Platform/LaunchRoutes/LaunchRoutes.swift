@@ -48,6 +48,7 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
+            workflowRoutes,
             nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes, cloudRoutes,
             poolRoutes, machineRoutes,
             ClusterRoutes(client: client).routes,

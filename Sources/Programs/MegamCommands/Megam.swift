@@ -25,7 +25,7 @@ struct Megam: ParsableCommand {
             ClustersCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
-            TopCommand.self, PolicyCommand.self, QueuesCommand.self,
+            TopCommand.self, PolicyCommand.self, WorkflowCommand.self, QueuesCommand.self,
             LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
             CatalogueCommand.self, AuditCommand.self,

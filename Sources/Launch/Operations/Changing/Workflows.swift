@@ -18,6 +18,14 @@ extension LaunchStore {
         var run: WorkflowRun? { order.map { WorkflowRun($0, progress, among: hosts, isStopped: !isWanted) } }
         var isWanted: Bool { (assembly.wanted?.state ?? .running) == .running }
 
+        /// Whether the assembly runs, although a runner that workflows use has not said that it is ready.
+        var isBehind: Bool {
+            let ready = Set(hosts.filter(\.isReady).map(\.instance))
+            let used = Set(assembly.specification.components.filter { $0.runsWorkflows == true }.map(\.name))
+            return assembly.record?.state == .running
+                && assembly.steered.instances.contains { used.contains($0.component) && !ready.contains($0) }
+        }
+
         /// Holds if neither the assembly nor its order has changed.
         var unchanged: Transaction {
             .if(
@@ -37,7 +45,12 @@ extension LaunchStore {
 
     /// Orders a run. It replaces the record of the last one, which must have ended.
     public func runWorkflow(_ title: String, of name: String, inputs: [String: String]) async throws -> WorkflowRun {
-        let last = try await lastRun(of: name)
+        var last = try await lastRun(of: name)
+        // A runner's record may reach the store just after its agent has reported it as running.
+        for _ in 0..<25 where last.isBehind {
+            try await Task.sleep(for: .milliseconds(200))
+            last = try await lastRun(of: name)
+        }
         let workflow = try last.assembly.specification.requireWorkflow(title)
         if let refusal = workflow.refusal {
             throw OperationError(.refused, "the workflow \(title) cannot run: \(refusal)")
