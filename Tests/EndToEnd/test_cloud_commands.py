@@ -303,3 +303,10 @@ def test_a_launch_waits_for_its_machine(ann: Laptop, cloud: FakeCloud, site: Sit
         site.agents.append(Agent(site, cloud.machines()[0]["name"]).start())
         lines += launch.stdout
     assert launch.returncode == 0 and "no node can take" not in "".join(lines), lines
+
+
+def test_a_launch_hears_why_no_machine_comes(ann: Laptop, cloud: FakeCloud, site: Site) -> None:
+    with cloud.edit() as state:
+        state["quota"] = 0
+    refused = ann(f"launch {app(site, 0.1)} --wait", 3).err
+    assert "the account's quota is used up" in refused and "says the fake cloud" not in refused
