@@ -161,7 +161,7 @@ def test_a_platform_goes_on_after_a_change_of_leader(laptop: Laptop, store: Secu
     laptop.add_cloud()
     first = laptop.start_engine("e1")
     order = {"name": "shop", "cloud": "sky", "packages": str(laptop.packages)}
-    for wrong, status in (({"cloud": "fog"}, 404), ({"machines": 0}, 422), ({"name": "Shop"}, 422)):
+    for wrong, status in (({"cloud": "fog"}, 404), ({"machines": 0}, 400), ({"name": "Shop"}, 400)):
         assert admin.post("/v2/clusters", json=order | wrong).status_code == status
     assert admin.ok("POST", "/v2/clusters", json=order)["state"] == "creating"
     wait_for(lambda: "SSH" not in admin.ok("GET", "/v2/clusters/shop")["doing"], 60, "the machine")
