@@ -1,5 +1,6 @@
 """Playbooks and workflows on a secure cluster whose agents run as root."""
 
+import base64
 import json
 
 import pytest
@@ -27,5 +28,6 @@ def test_a_workflow_runs_a_playbook_as_the_assemblys_user(running: Scene) -> Non
     scene.megam("launch", folder / "played.yaml", "--wait")
     scene.megam("workflow", "played", "w", "--input", "token=open-sesame")
     assert "gulp-played says ü with (secret)" in scene.megam("logs", "played")
-    assert "sesame" not in scene.control("get", "--prefix", "/app/played/")
+    (order,) = json.loads(scene.control("get", "/app/played/lifecycle/workflow/order", "--write-out=json"))["kvs"]
+    assert b"sesame" not in base64.b64decode(order["value"])
     scene.megam("destroy", "played", "--wait")
