@@ -3,7 +3,7 @@ import ClusterBuilding
 import ClusterPlanning
 import Foundation
 
-/// The one who creates clusters and keeps their records: this computer, or a platform.
+/// Creates clusters and keeps their records. It is this computer, or a platform.
 protocol ClusterCreator {
     func list() async throws -> [ClusterSummary]
     /// Shows the progress, and ends with the login link.
