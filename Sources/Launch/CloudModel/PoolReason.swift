@@ -73,19 +73,22 @@ package struct PoolReason: Record, CustomStringConvertible {
         let id = instance?.description ?? "INSTANCE"
         let remove = "megam machines rm \(machine)"
         switch kind {
-        case .volumes: return "it keeps the volumes \(list); delete them by megam volumes rm, or give them up by \(remove)"
+        case .volumes:
+            return "it keeps the volumes \(list); delete them by megam volumes rm, or give them up by \(remove)"
         case .volumeInUse:
             return "\(id) has volumes on it; to free it, save the data and run megam move \(id) --without-data"
         case .founder: return "it has founded the cluster and holds the gateway's database; only \(remove) deletes it"
         case .neededVoter: return "the store needs its vote; it goes when another machine has taken its seat"
-        case .instancesStay: return "\(id) has not left it yet; megam why \(instance?.assembly ?? "NAME") has the reason"
+        case .instancesStay:
+            return "\(id) has not left it yet; megam why \(instance?.assembly ?? "NAME") has the reason"
         case .notRetired: return "it cannot be retired: \(detail ?? "")"
         case .noUserData: return "its user data cannot be made, and the engine tries again: \(detail ?? "")"
         case .unclaimed:
             return "it has this cluster's id, but the store had no record of it; keep it by megam machines adopt "
                 + "\(machine), or delete it by \(remove)"
         case .unverified:
-            return "the store was restored and may not know its volumes; wait for its agent, or check its disk and run \(remove)"
+            return
+                "the store was restored and may not know its volumes; wait for its agent, or check its disk and run \(remove)"
         case .networkCut:
             return "many nodes are unreachable at once, so it is not replaced; check the network, or run \(remove)"
         case .duplicates:
@@ -100,7 +103,8 @@ package struct PoolReason: Record, CustomStringConvertible {
             return "the cloud has no capacity for pool \(pool)\(list.isEmpty ? "" : " in \(list)"); the engine tries "
                 + "again, or choose another zone or size by megam pools set \(pool)"
         case .atMaximum:
-            return "pool \(pool) would pass its maximum of \(count ?? 0); raise it by megam pools set \(pool) --maximum N"
+            return
+                "pool \(pool) would pass its maximum of \(count ?? 0); raise it by megam pools set \(pool) --maximum N"
         case .unfit: return "a machine of pool \(pool) would not fit\(cause.map { ": it " + $0.sentence } ?? "")"
         case .votersPool: return "pool \(pool) is for voters, which no assembly gets for itself"
         case .hasOwnMachine: return "\(id) has the machine \(machine) already; megam machines shows its state"

@@ -47,7 +47,9 @@ package struct SecureShell: Sendable {
     /// Returns the type and the key of a line such as ssh-keygen writes, without its comment.
     static func publicKey(in text: String) -> String? {
         let words = text.split(whereSeparator: \.isWhitespace).prefix(2).map(String.init)
-        guard words.count == 2, words[0] == "ssh-ed25519", Data(base64Encoded: words[1])?.count == 51 else { return nil }
+        guard words.count == 2, words[0] == "ssh-ed25519", Data(base64Encoded: words[1])?.count == 51 else {
+            return nil
+        }
         return words.joined(separator: " ")
     }
 

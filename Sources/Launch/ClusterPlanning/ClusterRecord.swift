@@ -20,7 +20,9 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         /// Whether nothing is left to do.
         package var isFinal: Bool { [.ready, .failed, .destroyed].contains(self) }
         /// Whether the cluster is being deleted, or is gone.
-        package var isEnding: Bool { [.diagnosing, .stopping, .deleting, .cleaning, .failed, .destroyed].contains(self) }
+        package var isEnding: Bool {
+            [.diagnosing, .stopping, .deleting, .cleaning, .failed, .destroyed].contains(self)
+        }
     }
 
     /// The order, as the cloud has resolved it.
@@ -63,7 +65,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package var blocker: BuildProblem?
     package var isDestroyOrdered = false
 
-    package init(_ order: ClusterOrder, in cloud: Cloud, caller: String?, at time: Timestamp, random: (UInt64, UInt64)) {
+    package init(_ order: ClusterOrder, in cloud: Cloud, caller: String?, at time: Timestamp, random: (UInt64, UInt64))
+    {
         self.order = order
         self.cloud = cloud
         self.caller = caller

@@ -101,7 +101,8 @@ package struct PoolPlanner: Sendable {
         case (.delete(let id), .done):
             memory.deletedAt[id] = now
             memory.problem = nil
-        case (.delete, .failed(let error)) where error.kind != .throttled: memory.problem = PoolReason(.cloud, error: error)
+        case (.delete, .failed(let error)) where error.kind != .throttled:
+            memory.problem = PoolReason(.cloud, error: error)
         case (.release, .done): memory.isReleased = true
         case (.retire, .done), (.retire, .underWay):
             if case .done = answer { memory.isRetired = true } else { memory.nextCallAt = now + 1_000 }

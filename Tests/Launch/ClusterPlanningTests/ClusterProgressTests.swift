@@ -94,7 +94,8 @@ private struct World {
     var isEmpty: Bool { machines.isEmpty && !hasRules }
 }
 
-@Test(arguments: 0..<4 as Range<UInt64>) func aCreatorThatIsKilledAnywhereMakesOneFounderAndLeavesNothing(batch: UInt64) {
+@Test(arguments: 0..<4 as Range<UInt64>) func aCreatorThatIsKilledAnywhereMakesOneFounderAndLeavesNothing(batch: UInt64)
+{
     for seed in batch * 50..<(batch + 1) * 50 {
         var (kills, losses) = (SplitMix64(seed: seed), SplitMix64(seed: ~seed))
         var world = World()

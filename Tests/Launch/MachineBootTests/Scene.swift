@@ -38,7 +38,8 @@ final class Scene {
     var keptFiles: [String] { ((try? FileManager.default.contentsOfDirectory(atPath: machineFolder)) ?? []).sorted() }
 
     @discardableResult
-    func add(_ package: String, _ version: String = Release.version + "+git1", for architecture: String = "amd64") throws
+    func add(_ package: String, _ version: String = Release.version + "+git1", for architecture: String = "amd64")
+        throws
         -> String
     {
         let name = "\(package)_\(version)_\(architecture).deb"

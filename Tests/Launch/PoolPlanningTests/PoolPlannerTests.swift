@@ -173,7 +173,8 @@ import Testing
         #expect(states == [.requested])
         func plan(_ forecast: MachineForecast) -> PoolPlanner.Plan {
             let time = Planner.Time(wall: Timestamp(milliseconds: world.now), uptime: world.now)
-            return world.planner.plan(world.store.records, world.store.cluster, seats: nil, forecast: forecast, at: time)
+            return world.planner.plan(
+                world.store.records, world.store.cluster, seats: nil, forecast: forecast, at: time)
         }
         #expect(plan(MachineForecast()).writes.flatMap(\.edits).map(\.new) == [nil])
         #expect(plan(world.forecast).calls.allSatisfy { $0.action == .list })

@@ -21,7 +21,9 @@ extension DryRun {
     }
 
     /// Returns the view as it is when a launch or an update has just been written. The parameters are `forecast`'s.
-    package func changedView(by file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil) -> ClusterView {
+    package func changedView(by file: AssemblySpecification, isChange: Bool = true, organisation: String? = nil)
+        -> ClusterView
+    {
         let (name, revision) = (file.name, view.revision + 1)
         let old = view.assemblies[name]
         var start = view

@@ -23,7 +23,8 @@ struct Packing {
         for (name, pool) in clouds.pools.inOrder {
             let machines = byPool[name] ?? []
             let supply = PoolSupply(
-                pool, clouds.statuses[name] ?? PoolStatus(), machines: machines, hasCloud: clouds.clouds[pool.cloud] != nil,
+                pool, clouds.statuses[name] ?? PoolStatus(), machines: machines,
+                hasCloud: clouds.clouds[pool.cloud] != nil,
                 isAlive: { alive[$0] != nil })
             supplies.append(supply)
             for machine in machines where machine.counts {
@@ -46,7 +47,8 @@ struct Packing {
     private func node(of supply: PoolSupply, named name: String, _ zone: String?, _ reservation: Reservation?)
         -> Placement.Node
     {
-        Placement.Node(name: name, record: supply.node(named: name, zone: zone, reservation: reservation), isAlive: true)
+        Placement.Node(
+            name: name, record: supply.node(named: name, zone: zone, reservation: reservation), isAlive: true)
     }
 
     /// Places an assembly's waiting instances with the fewest new machines. Of equal numbers the smaller size wins.
@@ -54,7 +56,9 @@ struct Packing {
         var best = self
         var bestNeed = best.pack(waiting, preferring: nil)
         for index in supplies.indices.dropFirst() where supplies[index].status.problem == nil {
-            guard bestNeed.refused != nil || bestNeed.machines.count(where: { $0.reservation == nil }) > 1 else { break }
+            guard bestNeed.refused != nil || bestNeed.machines.count(where: { $0.reservation == nil }) > 1 else {
+                break
+            }
             var other = self
             let need = other.pack(waiting, preferring: index)
             guard (need.unplaced, need.machines.count) < (bestNeed.unplaced, bestNeed.machines.count) else { continue }
@@ -168,7 +172,8 @@ struct Packing {
     private struct Refusal: Error { var reason: PoolReason }
 
     private func zone(
-        in supply: PoolSupply, for instance: Waiting.Instance, of waiting: Waiting, named name: String, beside loaded: Placement
+        in supply: PoolSupply, for instance: Waiting.Instance, of waiting: Waiting, named name: String,
+        beside loaded: Placement
     ) -> Result<String?, Refusal> {
         let pool = supply.pool
         let reservation = Reservation(of: instance.id, instance.component)
@@ -187,7 +192,8 @@ struct Packing {
             }
             if let blocker = supply.blocker { return refuse(blocker) }
             if full.contains(zone) { return refuse(PoolReason(.zonesFull, pool: pool.name, names: zone.map { [$0] })) }
-            return supply.room > 0 ? .success(zone) : refuse(PoolReason(.atMaximum, pool: pool.name, count: pool.maximum))
+            return supply.room > 0
+                ? .success(zone) : refuse(PoolReason(.atMaximum, pool: pool.name, count: pool.maximum))
         }
         return refuse(PoolReason(.unfit, pool: pool.name, instance: instance.id, cause: obstacle))
     }
@@ -197,19 +203,25 @@ extension Placement {
     fileprivate func firstFit(_ instance: Waiting.Instance, from index: inout Int) -> String? {
         while index < nodes.count {
             let node = nodes[index]
-            if !node.isDraining, case .success = place(instance.id, instance.component, only: node.name) { return node.name }
+            if !node.isDraining, case .success = place(instance.id, instance.component, only: node.name) {
+                return node.name
+            }
             index += 1
         }
         return nil
     }
 
     fileprivate func place(_ instance: Waiting.Instance, of waiting: Waiting) -> Result<String, Refusal> {
-        place(instance.id, instance.component, in: waiting.specification, only: instance.pin, excluding: instance.present)
+        place(
+            instance.id, instance.component, in: waiting.specification, only: instance.pin, excluding: instance.present)
     }
 }
 
 extension PoolSupply {
     fileprivate var rank: (Int, Int64, Int64, Int) {
-        (status.problem == nil ? 0 : 1, pool.capacity.millicores, pool.capacity.memoryBytes, pool.template.mayVote ? 1 : 0)
+        (
+            status.problem == nil ? 0 : 1, pool.capacity.millicores, pool.capacity.memoryBytes,
+            pool.template.mayVote ? 1 : 0
+        )
     }
 }

@@ -20,7 +20,9 @@ struct Waiting {
 
     /// Returns nil if no machine would help the assembly.
     init?(_ name: String, in dryRun: DryRun) {
-        guard let assembly = dryRun.view.assemblies[name], let stored = assembly.specification?.value else { return nil }
+        guard let assembly = dryRun.view.assemblies[name], let stored = assembly.specification?.value else {
+            return nil
+        }
         let findings = dryRun.findings(of: name)
         guard findings.placementRefusals.values.contains(where: \.cause.isLackOfNode) else { return nil }
         specification = stored.steered(by: assembly.currentSteering)
@@ -50,7 +52,8 @@ struct Waiting {
 
     /// Whether a node's own room alone decides if it takes the instance.
     func isIndependent(_ instance: Instance) -> Bool {
-        !hasPlaceRules && instance.pin == nil && instance.present.isEmpty && instance.component.requirements.machine == nil
+        !hasPlaceRules && instance.pin == nil && instance.present.isEmpty
+            && instance.component.requirements.machine == nil
     }
 
     /// Drops the new instances that pass the organisation's quota, and adds the others to `used`.
@@ -88,7 +91,9 @@ struct Waiting {
         guard let record, record.state == .running, record.rollout == nil, wanted.moves?.isEmpty != false,
             record.revision ?? 1 == specification.revisionNumber
         else { return true }
-        return specification.steered(by: assembly.currentSteering).instances.contains { assembly.assignments[$0] == nil }
+        return specification.steered(by: assembly.currentSteering).instances.contains {
+            assembly.assignments[$0] == nil
+        }
     }
 }
 

@@ -45,7 +45,9 @@ extension Round {
 
     /// Removes the machines above the maximum: the empty ones at once, and the others one at a time.
     private mutating func shed(_ draft: inout Draft, above maximum: Int, replaced: Set<String>) {
-        let counted = draft.machines.indices.filter { draft.machines[$0].counts && !replaced.contains(draft.machines[$0].name) }
+        let counted = draft.machines.indices.filter {
+            draft.machines[$0].counts && !replaced.contains(draft.machines[$0].name)
+        }
         var excess = counted.count - max(0, maximum)
         guard excess > 0 else { return }
         var isMoving = draft.machines.contains { $0.state == .draining && cluster[$0.name].instance != nil }
@@ -98,9 +100,11 @@ extension Round {
             let machine = draft.machines[index]
             return machine.state == .ready && machine.failure == nil && cluster[machine.name].isAlive
         }
-        let occupied = Set(draft.machines.filter { $0.counts && cluster[$0.name].instance != nil }.compactMap(\.reservation))
+        let occupied = Set(
+            draft.machines.filter { $0.counts && cluster[$0.name].instance != nil }.compactMap(\.reservation))
         var spare = working.count { draft.machines[$0].reservation == nil } - replaced.count - pool.minimum
-        let stranded = Set(draft.machines.filter { $0.leaving == .failed && cluster[$0.name].instance != nil }.map(\.name))
+        let stranded = Set(
+            draft.machines.filter { $0.leaving == .failed && cluster[$0.name].instance != nil }.map(\.name))
         var due: [Int] = []
         for index in working {
             let machine = draft.machines[index]
@@ -110,7 +114,11 @@ extension Round {
             var wait = milliseconds(pool.idleSeconds)
             if let reservation = machine.reservation {
                 // Nothing else can use it, and a later launch of the same name may be another organisation's.
-                if !cluster.reservations.contains(reservation) { wait = 0 } else if !occupied.contains(reservation) { isIdle = false }
+                if !cluster.reservations.contains(reservation) {
+                    wait = 0
+                } else if !occupied.contains(reservation) {
+                    isIdle = false
+                }
             }
             let since = isIdle ? memory.machines[machine.name]?.idleSince ?? now : nil
             memory.machines[machine.name]?.idleSince = since
@@ -140,7 +148,8 @@ extension Round {
         var allowed = Int.max
         if known.problem != nil { allowed = present.contains { $0.state == .requested } ? 0 : 1 }
 
-        let succeeded = Set(present.filter { $0.counts && $0.purpose.kind == .replacement }.compactMap(\.purpose.subject))
+        let succeeded = Set(
+            present.filter { $0.counts && $0.purpose.kind == .replacement }.compactMap(\.purpose.subject))
         var failed = present.filter { $0.failure.map { $0.kind != .refused } == true && !succeeded.contains($0.name) }
         let shared = present.count {
             $0.reservation == nil && ($0.counts || ($0.state == .unclaimed && cluster[$0.name].isAlive))

@@ -47,7 +47,9 @@ extension Round {
         guard let pool = draft.pool, let known = memory.pools[draft.name] else { return }
         var failures = draft.status.failures
         if draft.status.brakedAt == nil {
-            failures.removeAll { $0.kind != .neverJoined && wall.milliseconds - $0.time.milliseconds > Limit.deathsListed }
+            failures.removeAll {
+                $0.kind != .neverJoined && wall.milliseconds - $0.time.milliseconds > Limit.deathsListed
+            }
         }
         failures = failures.suffix(Limit.failuresKept)
         // Machines that die together are one accident. A death counts if the machine was made after another failure.
@@ -58,7 +60,9 @@ extension Round {
         draft.status.fullZones = known.fullUntil.isEmpty ? nil : known.fullUntil.keys.sorted()
 
         // The shape outlasts the machines. Otherwise an instance that is just too large would bring one after another.
-        let joined = draft.machines.filter { $0.state == .ready && !$0.isOutdated(in: pool) && $0.purpose.kind != .found }
+        let joined = draft.machines.filter {
+            $0.state == .ready && !$0.isOutdated(in: pool) && $0.purpose.kind != .found
+        }
         if let newest = joined.max(by: { $0.since < $1.since }), let node = cluster[newest.name].record {
             draft.status.node = NodeShape(of: node, madeFrom: pool.template)
         }

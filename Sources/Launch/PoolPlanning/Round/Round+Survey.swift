@@ -79,7 +79,9 @@ extension Round {
         }
         let order = isOrderedAway(machine) ? records.orders[machine.name] : nil
         let volumes = node.volumes.subtracting(order?.lostVolumes ?? [])
-        if !volumes.isEmpty { return PoolReason(.volumes, machine: machine.name, names: Array(volumes.sorted().prefix(8))) }
+        if !volumes.isEmpty {
+            return PoolReason(.volumes, machine: machine.name, names: Array(volumes.sorted().prefix(8)))
+        }
         if order != nil { return nil }
         if machine.purpose.kind == .founder { return PoolReason(.founder, machine: machine.name) }
         if isGone { return nil }

@@ -104,7 +104,8 @@ struct Round {
                 else { continue }
                 let pool = machine.pool.flatMap { Names.complaint(about: $0) == nil ? $0 : nil } ?? "unknown"
                 var record = PoolMachine(
-                    name: name, pool: pool, cloud: cloud, zone: machine.zone, template: MachineTemplate(size: "", image: ""),
+                    name: name, pool: pool, cloud: cloud, zone: machine.zone,
+                    template: MachineTemplate(size: "", image: ""),
                     purpose: .init(.found), state: .unclaimed, at: wall)
                 record.id = machine.id
                 found[name] = record
@@ -200,6 +201,7 @@ struct Round {
         }
         known.isCalling = true
         let revision = memory.clouds[machine.cloud]?.revision ?? 0
-        plan.calls.append(PoolCall(cloud: machine.cloud, machine: machine.name, action: action, began: now, revision: revision))
+        plan.calls.append(
+            PoolCall(cloud: machine.cloud, machine: machine.name, action: action, began: now, revision: revision))
     }
 }

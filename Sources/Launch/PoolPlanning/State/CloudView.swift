@@ -17,7 +17,9 @@ package struct CloudView: Sendable {
     package init() {}
 
     /// Returns the bytes that replace a key's value, with the fields that only a newer release knows.
-    package func rewritten(_ key: String, as value: some Record) -> [UInt8] { value.json(keepingUnknownFieldsOf: stored[key]) }
+    package func rewritten(_ key: String, as value: some Record) -> [UInt8] {
+        value.json(keepingUnknownFieldsOf: stored[key])
+    }
 
     /// Applies a change of a key; nil deletes it. Keys of other records are ignored.
     ///

@@ -61,13 +61,18 @@ struct CloudMemory: Sendable {
         mutating func take(_ habits: CloudHabits, at now: Int64) -> Bool {
             let interval = 60_000 / Int64(max(1, habits.changesPerMinute)) + 1
             let next = max(fullAt, now) + interval
-            guard now >= pausedUntil, next - now <= interval * Int64(min(max(1, habits.burst), 1_000)) else { return false }
+            guard now >= pausedUntil, next - now <= interval * Int64(min(max(1, habits.burst), 1_000)) else {
+                return false
+            }
             fullAt = next
             return true
         }
 
         mutating func note(hasFailed: Bool, at now: Int64) {
-            guard hasFailed else { return failures = 0 }
+            guard hasFailed else {
+                failures = 0
+                return
+            }
             // The calls that were in flight together count as one failure.
             guard now >= pausedUntil else { return }
             pausedUntil = now + doubled(1_000, failures, upTo: 60_000)
@@ -100,6 +105,8 @@ struct PoolMemory: Sendable {
     var fullUntil: [String: Int64] = [:]
 }
 
-func doubled(_ first: Int64, _ times: Int, upTo longest: Int64) -> Int64 { min(longest, first << Int64(min(times, 20))) }
+func doubled(_ first: Int64, _ times: Int, upTo longest: Int64) -> Int64 {
+    min(longest, first << Int64(min(times, 20)))
+}
 
 func milliseconds(_ seconds: Int) -> Int64 { Int64(min(max(0, seconds), 1 << 40)) * 1_000 }
