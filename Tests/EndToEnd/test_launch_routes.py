@@ -130,7 +130,7 @@ def every_call(world: World, client: Client, name: str, changes: bool) -> Iterat
             if changes == (method == "get" or last in ("check", "policy-test", "stream")):
                 continue
             identifier = request["id"] if "requests" in template else f"{name}.web.0"
-            path = template.format(name=name, node=node, id=identifier, policy="mend", queue="jobs")
+            path = template.format(name=name, node=node, id=identifier, policy="mend", queue="jobs", workflow="backup")
             known = {each["name"] for each in operation.get("parameters", []) if each["in"] == "query"}
             filters = [{key: name} for key in known & {"assembly", "name"}] + [{"probe": 1}] * ("probe" in known)
             usual = {"follow": "false"} if "follow" in known else {}
