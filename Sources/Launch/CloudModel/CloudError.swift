@@ -41,10 +41,7 @@ package struct CloudError: Error, Record, CustomStringConvertible {
     package init(_ kind: Kind, _ subject: String? = nil, detail: String = "", advice: String? = nil) {
         self.kind = kind
         self.subject = subject
-        // The text comes from outside, and goes to terminals and into the store.
-        let scalars = detail.unicodeScalars.prefix(Self.longestDetail)
-        self.detail = String(
-            String.UnicodeScalarView(scalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
+        self.detail = detail.printable(limit: Self.longestDetail)
         self.advice = advice
     }
 
@@ -73,5 +70,13 @@ package struct CloudError: Error, Record, CustomStringConvertible {
         case .noAnswer: ("the cloud has not answered, and may have done it", "try again later")
         case .refused: ("the cloud has refused\(named)", "correct the cause, and try again")
         }
+    }
+}
+
+extension StringProtocol {
+    /// Cuts a text from outside and blanks its control characters, because it goes to terminals and into the store.
+    package func printable(limit: Int) -> String {
+        let scalars = unicodeScalars.prefix(limit).map { $0.properties.generalCategory == .control ? " " : $0 }
+        return String(String.UnicodeScalarView(scalars))
     }
 }

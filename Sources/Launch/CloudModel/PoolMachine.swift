@@ -63,8 +63,6 @@ package struct PoolMachine: Record {
     package var id: String?
     package var address: String?
     package var publicAddress: String?
-    /// The id of its join URL in a secure cluster.
-    package var ticket: String?
     package var leaving: Leaving?
     /// A machine that has failed counts no longer, even if it is kept.
     package var failure: MachineFailure?

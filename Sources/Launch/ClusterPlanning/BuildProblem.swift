@@ -36,7 +36,7 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
     package init(_ kind: Kind, machine: String? = nil, detail: String = "", error: CloudError? = nil) {
         self.kind = kind
         self.machine = machine
-        self.detail = Self.printable(detail, limit: 2 * Self.longestLine)
+        self.detail = detail.printable(limit: 2 * Self.longestLine)
         self.error = error
     }
 
@@ -58,7 +58,7 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
                 .allSatisfy { $0.utf8.count < 64 }
         }
         var problem = self
-        problem.output = lines.suffix(Self.mostLines).map { Self.printable(String($0), limit: Self.longestLine) }
+        problem.output = lines.suffix(Self.mostLines).map { $0.printable(limit: Self.longestLine) }
         return problem
     }
 
@@ -93,10 +93,5 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
         case .gateway: "the login has failed\(said); check that routes and firewalls let you reach port 443"
         case .notDeleted: "the cloud has not deleted \(detail); look at them in its console"
         }
-    }
-
-    private static func printable(_ text: String, limit: Int) -> String {
-        let scalars = text.unicodeScalars.prefix(limit).map { $0.properties.generalCategory == .control ? " " : $0 }
-        return String(String.UnicodeScalarView(scalars))
     }
 }

@@ -133,7 +133,7 @@ extension AssemblyPlanning {
     mutating func countAsUnplaced(_ instance: InstanceID, _ reason: Cause, _ turn: Turn) {
         guard goal.isUpdating, turn.awaited == nil else { return }
         progress.isTimed = true
-        let mayGetMachine = nodes.awaitsMachines && reason.first(.noNodeFits) != nil
+        let mayGetMachine = nodes.awaitsMachines && reason.isForLackOfNode
         let limit = max(turn.rule.healthyWithinMilliseconds, mayGetMachine ? Self.longestMachineWaitMilliseconds : 0)
         if draft.clocks.hasHeld(.unplaced(instance, revision: goal.number), for: limit), progress.failure == nil {
             progress.failure = Cause(.noPlaceInTime, instance: instance, milliseconds: limit, because: [reason])

@@ -24,10 +24,10 @@ struct Waiting {
             return nil
         }
         let findings = dryRun.findings(of: name)
-        guard findings.placementRefusals.values.contains(where: \.cause.isLackOfNode) else { return nil }
+        guard findings.placementRefusals.values.contains(where: \.cause.isForLackOfNode) else { return nil }
         specification = stored.steered(by: assembly.currentSteering)
         isLaunch = assembly.assignments.isEmpty && assembly.currentRecord?.lastRevisionThatRan == nil
-        if isLaunch, !findings.refusals.values.allSatisfy(\.isLackOfNode) { return nil }
+        if isLaunch, !findings.refusals.values.allSatisfy(\.isForLackOfNode) { return nil }
 
         var moving: [Instance] = []
         var new: [Instance] = []
@@ -36,9 +36,9 @@ struct Waiting {
                 let id = InstanceID(assembly: name, component: component.name, index: index)
                 let refusal = findings.refusals[id] ?? findings.blockers[id]
                 if let nodes = assembly.assignments[id]?.keys {
-                    guard refusal?.isLackOfNode == true else { continue }
+                    guard refusal?.isForLackOfNode == true else { continue }
                     moving.append(Instance(id: id, component: component, present: Set(nodes)))
-                } else if assembly.wanted?.value?.state == .running, refusal?.isLackOfNode != false {
+                } else if assembly.wanted?.value?.state == .running, refusal?.isForLackOfNode != false {
                     // A refusal for lack of a node shows that an order has freed the instance from its volumes.
                     let pin = refusal == nil ? assembly.volumes(of: id, component).max { $0 < $1 }?.node : nil
                     new.append(Instance(id: id, component: component, pin: pin))
@@ -95,9 +95,4 @@ struct Waiting {
             assembly.assignments[$0] == nil
         }
     }
-}
-
-extension Cause {
-    /// Whether another node could remove this cause.
-    fileprivate var isLackOfNode: Bool { kind == .noNodeFits || causes?.contains(where: \.isLackOfNode) == true }
 }
