@@ -1,8 +1,8 @@
 # make run, make test: see README.md.
 
 SWIFT ?= swift
-SEEDS ?= $(if $(GULP_LONG),500,200)
-FRESH_SEEDS ?= $(if $(GULP_LONG),100,50)
+SEEDS ?= $(if $(GULP_LONG),500,120)
+FRESH_SEEDS ?= $(if $(GULP_LONG),100,30)
 FUZZ_SECONDS ?= 60
 WORKERS ?= 5
 PYTHON = .venv/bin/python
@@ -24,7 +24,7 @@ MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-build-unit test-lint test-layout test-unit test-unit-computing test-unit-waiting test-unit-debug \
-	test-simulate test-planted test-crash-points test-end-to-end test-secure test-conformance test-counts test-counts-optimised fuzz \
+	test-simulate test-planted test-crash-points test-end-to-end test-slow test-secure test-conformance test-counts test-counts-optimised fuzz \
 	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test format \
 	bench-analytics bench-catch-up bench-fleet bench-gateway bench-policies lint clean
 
@@ -97,7 +97,11 @@ test-counts-optimised: deps-test
 
 # These tests mostly wait, so several files run side by side. ONLY=test_locks.py or ONLY=FILE::TEST runs a few.
 test-end-to-end: release deps-test
-	$(PYTHON) -m pytest $(if $(ONLY),'Tests/EndToEnd/$(ONLY)',Tests/EndToEnd -n $(WORKERS) --dist loadfile $(if $(GULP_LONG),,-m 'not long'))
+	$(PYTHON) -m pytest $(if $(ONLY),'Tests/EndToEnd/$(ONLY)',Tests/EndToEnd -n $(WORKERS) --dist loadfile $(if $(GULP_LONG),,-m 'not long and not slow'))
+
+# The end-to-end tests that `make test` leaves out only because of their time: see Tests/EndToEnd/slow.txt.
+test-slow: release deps-test
+	$(PYTHON) -m pytest Tests/EndToEnd -n $(WORKERS) --dist loadfile -m slow
 
 # The launches of the end-to-end tests and the faults of chaos, on secure clusters: see Tests/EndToEnd/secure_mode.py.
 test-secure: release release-chaos deps-test
@@ -111,6 +115,7 @@ test-conformance: release deps-test
 # The Debian packages on hosts of their own, without a toolchain: see Tests/Packages. Needs root.
 test-packages: release-run
 	@bash cluster/install-deps.sh packages
+	$(if $(GULP_LONG),@bash cluster/install-deps.sh long)
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_LONG=$(GULP_LONG) \
 		$(GULP_RELEASED_PROGRAMS:%=GULP_RELEASED_PROGRAMS=%) $(PYTHON) -m pytest -p no:cacheprovider Tests/Packages
 

@@ -35,6 +35,7 @@ from launch_harness import find_programs
 from secure_mode import IS_SECURE, reason_to_skip
 
 TEST_SECONDS = 300
+SLOW = {line for line in Path(__file__).with_name("slow.txt").read_text().splitlines() if not line.startswith("#")}
 
 
 def pytest_addoption(parser):
@@ -47,6 +48,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "gulpd_only(reason): asks for what etcd does differently")
     config.addinivalue_line("markers", "needs_root(reason): runs as root, and is skipped where pytest does not")
     config.addinivalue_line("markers", "long: left out of `make test`; `make test-long` runs it")
+    config.addinivalue_line("markers", "slow: listed in slow.txt")
     # No test may reach the cluster that the developer is logged in to.
     for name in ("MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY", "MEGAM_CACERT", "GULP_CREDENTIALS"):
         os.environ.pop(name, None)
@@ -88,8 +90,11 @@ def pytest_runtest_protocol(item):
         return (yield)
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
     for item in items:
+        if SLOW & {f"{item.path.name}::{name}" for name in (item.name, item.originalname)}:
+            item.add_marker(pytest.mark.slow)
         mark = item.get_closest_marker("needs_root")
         if mark and not is_root():
             item.add_marker(pytest.mark.skip(reason=f"needs root: {mark.args[0]}"))

@@ -61,6 +61,7 @@ def cluster_id(host: Host) -> int | None:
     return found and int(found[1])
 
 
+@pytest.mark.long
 def test_a_host_joins_by_a_members_address_and_never_stays_silently_in_another_cluster(network: Network, layers: list[Path]) -> None:
     first, second, late = network.boot(3, layers)
     url = found_cluster(first)
@@ -86,6 +87,7 @@ def test_a_host_joins_by_a_members_address_and_never_stays_silently_in_another_c
     wait_until(lambda: cluster_id(late) == cluster_id(second), "the proxy does not follow when its own cluster is gone")
 
 
+@pytest.mark.long
 def test_a_restored_directory_starts_under_a_host_name_without_a_url(network: Network, layers: list[Path]) -> None:
     old, new = network.boot(2, layers)
     url = new_url(old, 1)
