@@ -115,7 +115,6 @@ test-conformance: release deps-test
 # The Debian packages on hosts of their own, without a toolchain: see Tests/Packages. Needs root.
 test-packages: release-run
 	@bash cluster/install-deps.sh packages
-	$(if $(GULP_LONG),@bash cluster/install-deps.sh long)
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_LONG=$(GULP_LONG) \
 		$(GULP_RELEASED_PROGRAMS:%=GULP_RELEASED_PROGRAMS=%) $(PYTHON) -m pytest -p no:cacheprovider Tests/Packages
 
