@@ -33,7 +33,7 @@ extension TrustAuthority {
         switch caller.identity {
         case .component: []
         case .machine(let machine) where machine.role == .worker: []
-        case .program(.engine, _): [.node, .assembly, .events, .secret, .requests, .cloud]
+        case .program(.engine, _): [.node, .assembly, .events, .secret, .requests, .cloud, .certificates]
         case .program(.analytics, _): [.assembly, .secret, .analytics]
         case .program(.gateway, _): Set(Scope.Kind.allCases)
         default: caller.isRoot ? Set(Scope.Kind.allCases) : []

@@ -5,7 +5,7 @@ import EtcdClient
 package struct Scope: Hashable, Sendable, Codable {
     /// The raw values are part of the derivation, so they never change.
     package enum Kind: String, Sendable, Codable, CaseIterable {
-        /// A node's assignments, preflights and reports.
+        /// A node's assignments, preflights and reports, and a door's certificates.
         case node
         /// An assembly's specification, revisions, files, state, former secrets and CAMP origin.
         case assembly
@@ -24,6 +24,8 @@ package struct Scope: Hashable, Sendable, Codable {
         case catalogue
         /// The clouds' credentials, and the records of the clusters that this one has created.
         case cloud
+        /// The private keys of routes, of their authority and of the ACME account.
+        case certificates
     }
 
     /// No valid name is this long. A longer one is cut, which keeps the calls for keys small.
@@ -47,7 +49,8 @@ package struct Scope: Hashable, Sendable, Codable {
         guard parts.count >= 3 else { return nil }
         let rest = parts.count == 4 ? parts[3] : ""
         switch (parts[0], parts[1], parts[2]) {
-        case ("megam", "agents", let node) where rest.hasPrefix("assignments/") || rest.hasPrefix("preflights/"):
+        case ("megam", "agents", let node) where rest.hasPrefix("assignments/") || rest.hasPrefix("preflights/"),
+            ("megam", "agents", let node) where rest.hasPrefix("certificates/"):
             self.init(.node, node)
         case ("megam", "reports", let node): self.init(.node, node)
         case ("megam", "assemblies", let assembly) where rest.hasPrefix("events/"): self.init(.events, assembly)
@@ -60,6 +63,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "requests", _): self.init(.requests)
         case ("megam", "analytics", _): self.init(.analytics)
         case ("megam", "cloud", "credentials"), ("megam", "cloud", "clusters"): self.init(.cloud)
+        case ("megam", "hosts", "keys"): self.init(.certificates)
         case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
         default: return nil
         }
@@ -81,7 +85,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case .requests: [.prefix("/megam/requests/")]
         case .plans: [.prefix("/camp/plans/"), .prefix("/camp/contents/")]
         case .analytics: [.prefix("/megam/analytics/")]
-        case .catalogue, .cloud: nil
+        case .catalogue, .cloud, .certificates: nil
         }
     }
 

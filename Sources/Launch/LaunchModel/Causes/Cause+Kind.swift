@@ -222,6 +222,22 @@ extension Cause {
         case blocked
         case givenUp = "given-up"
 
+        // Host names and their certificates. `name` is the host.
+        case hostTaken = "host-taken"
+        case routeTaken = "route-taken"
+        case certificatePending = "certificate-pending"
+        case certificateNeedsDoor = "certificate-needs-door"
+        case certificateFailed = "certificate-failed"
+        case certificateMissing = "certificate-missing"
+        case certificateExpiring = "certificate-expiring"
+        case certificateExpired = "certificate-expired"
+        case challengeFailed = "challenge-failed"
+        case acmeNotSetUp = "acme-not-set-up"
+        case acmeUnreachable = "acme-unreachable"
+        case acmeRefused = "acme-refused"
+        case acmeRateLimited = "acme-rate-limited"
+        case acmeInterrupted = "acme-interrupted"
+
         // Policies. `detail` has the decision with its measurements. Scaling goes from `total` instances to `count`.
         case policyBlocked = "policy-blocked"
         case policyDecision = "policy-decision"

@@ -74,6 +74,12 @@ extension Cause {
         case .instanceQuota: freeOrRaise("instances")
         case .machineQuota: freeOrRaise("machines")
         case .resourceUndeclared: [NextStep(.declareResource, name: field)]
+        case .hostTaken: [NextStep(.changeRoute), NextStep(.releaseHost, name: name)]
+        case .routeTaken: [NextStep(.changeRoute)]
+        case .certificateFailed: first(.acmeRateLimited) == nil ? [NextStep(.renewCertificate, name: name)] : []
+        case .certificateMissing, .certificateExpiring, .certificateExpired: [NextStep(.addCertificate)]
+        case .challengeFailed: [NextStep(.pointHost, name: name)]
+        case .acmeNotSetUp: [NextStep(.setUpAcme)]
         case .unreadableRules: [NextStep(.resetRules, organisation: organisation)]
         default: []
         }

@@ -254,6 +254,23 @@ extension Cause {
         case .blocked: "\(who): \(reason)"
         case .givenUp: "given up after \(number) attempts\(because)"
 
+        // Host names and their certificates
+        case .hostTaken: "the host name \(named) belongs to another organisation"
+        case .routeTaken:
+            "\(port.map { "TCP port \($0)" } ?? named) is a route of \(names == nil ? "another assembly" : list) already"
+        case .certificatePending: "\(named) waits for its certificate from the ACME service\(because)"
+        case .certificateNeedsDoor: "no door is up to answer the challenge"
+        case .certificateFailed: "the order of a certificate for \(named) has failed, next try at \(when)\(because)"
+        case .certificateMissing: "\(owner) has no valid certificate of its own for \(named)"
+        case .certificateExpiring: "the certificate of \(named) expires at \(when)"
+        case .certificateExpired: "the certificate of \(named) expired at \(when)"
+        case .challengeFailed: "the ACME service could not verify the host name\(details)"
+        case .acmeNotSetUp: "no ACME service is set up"
+        case .acmeUnreachable: "the ACME service cannot be reached\(details)"
+        case .acmeRefused: "the ACME service refuses\(details)"
+        case .acmeRateLimited: "a rate limit of the ACME service is reached\(details)"
+        case .acmeInterrupted: "the engine stopped before the ACME service had answered"
+
         // Policies
         case .policyBlocked: "\(rule)\(details)"
         case .policyDecision, .policyScales, .policyRestarts, .policyReplaces, .policyGivesUp, .policyHealed,
