@@ -6,6 +6,7 @@ import Yams
 extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
+        "routes",
     ]
 
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
@@ -16,6 +17,7 @@ extension FileReader {
         component.secrets = try named(fields["secrets"], secret)
         component.ports = try named(fields["ports"], port)
         component.binds = try named(fields["binds"], binding)
+        if let field = fields["routes"] { component.routes = try routes(field) }
         if let field = fields["update"] { component.update = try updateRule(field, ofJob: component.isJob == true) }
         if let field = fields["files"] {
             let path = try text(field)

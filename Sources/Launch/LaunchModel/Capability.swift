@@ -34,8 +34,13 @@ public struct Capability: Hashable, Sendable {
     public static let workflows = Capability(name: "workflows", program: .agent)
     /// The engine keeps ``AssemblySpecification/workflows`` when it rolls back.
     public static let workflowsInEngine = Capability(name: "workflows", program: .engine)
+    /// The engine publishes routes, and waits for the doors.
+    public static let routes = Capability(name: "routes", program: .engine)
+    /// The agent runs a door. Only an agent with the door's label lists this.
+    public static let doors = Capability(name: "doors", program: .agent)
 
     private static let all = [
+        routes,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools,
         scriptInputs, scriptInputsInEngine,
@@ -62,6 +67,7 @@ extension ComponentSpecification {
         if scriptInputs != nil {
             needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
         }
+        if routes != nil { needed.append(("routes", .routes)) }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
         if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }
         return needed

@@ -20,14 +20,20 @@ enum PlatformRights {
     /// - Parameters:
     ///   - running: the assemblies with an assignment on the node.
     ///   - trying: the assemblies with a preflight on the node.
-    static func worker(_ node: AuthName, running: [AuthName], trying: [AuthName]) -> Rights {
+    ///   - isDoor: the machine was admitted with the label `door=true`.
+    static func worker(_ node: AuthName, running: [AuthName], trying: [AuthName], isDoor: Bool) -> Rights {
         let own = "/megam/agents/\(node)/"
         // Bundles are copied between agents, so each reads the addresses of the others.
         var read = common + [prefix(own), prefix("/megam/nodes/"), key(cluster), key("/gulp/retired/\(node)")]
+        read.append(prefix("/megam/names/"))
         var write = [key("/megam/nodes/\(node)"), key(own + "alive"), key(own + "refusal")]
         // The machine reports its progress there while an open cluster becomes secure.
         write.append(key("/gulp/trust/public/securing/machines/\(node)"))
         write += ["reports", "kept", "volumes"].map { prefix("/megam/\($0)/\(node)/") }
+        if isDoor {
+            read.append(prefix("/megam/routes/"))
+            write.append(key("/megam/doors/\(node)"))
+        }
         for assembly in running {
             read.append(prefix("/app/\(assembly)/"))
             read.append(prefix("/megam/assemblies/\(assembly)/events/"))

@@ -22,6 +22,7 @@ public struct Roster: Sendable {
         /// The value of the machine's record, and the fingerprint in it.
         var record: [UInt8]?
         var keyID: AuthName?
+        var isDoor = false
         var assignments: [AuthName: Assignment] = [:]
         /// The assembly of each instance that has a preflight here.
         var preflights: [AuthName: AuthName] = [:]
@@ -64,9 +65,12 @@ public struct Roster: Sendable {
             let record = try value()
             let former = nodes[node]?.keyID
             let keyID = Self.keyID(in: record)
+            let (wasDoor, isDoor) = (nodes[node]?.isDoor == true, Self.hasDoorLabel(record))
             nodes[node, default: Node()].record = record
+            nodes[node]?.isDoor = isDoor
             nodes[node]?.keyID = keyID
-            if keyID != former { unsettled.insert(node) }
+            if keyID != former || isDoor != wasDoor { unsettled.insert(node) }
+            if wasDoor, !isDoor { return .loss }
             return former == nil || former == keyID ? .gain : .loss
         case .assignment(let node, let instance, let assembly):
             guard nodes[node]?.assignments[instance]?.createRevision != createRevision else { return [] }
@@ -119,7 +123,9 @@ public struct Roster: Sendable {
             }
             node.assemblies = Array(running) + trying
             node.workerRights =
-                node.keyID == nil ? .none : PlatformRights.worker(name, running: Array(running), trying: Array(trying))
+                node.keyID == nil
+                ? .none
+                : PlatformRights.worker(name, running: Array(running), trying: Array(trying), isDoor: node.isDoor)
             nodes[name] = node
         }
     }
@@ -131,5 +137,12 @@ public struct Roster: Sendable {
     private static func keyID(in record: [UInt8]) -> AuthName? {
         guard let start = record.indices.first(where: { record[$0...].starts(with: keyIDMark) }) else { return nil }
         return AuthName(validating: record[(start + keyIDMark.count)...].prefix { $0 != UInt8(ascii: "\"") })
+    }
+
+    private static let doorMarks = [#"{"door":"true""#, #","door":"true""#].map { Array($0.utf8) }
+
+    /// Only the labels of a record have keys that somebody chooses, and no string can contain a mark.
+    private static func hasDoorLabel(_ record: [UInt8]) -> Bool {
+        doorMarks.contains { mark in record.indices.contains { record[$0...].starts(with: mark) } }
     }
 }

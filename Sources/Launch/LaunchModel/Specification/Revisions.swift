@@ -82,6 +82,7 @@ extension ComponentSpecification {
         other.count = count
         other.update = update
         other.isJob = isJob
+        other.routes = routes
         other.dependsOn = dependsOn
         return other == self
     }

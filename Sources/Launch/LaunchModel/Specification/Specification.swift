@@ -81,6 +81,8 @@ public struct ComponentSpecification: Record {
     public var secrets: [SecretReference]?
     public var ports: [PortSpecification]?
     public var binds: [Binding]?
+    /// The addresses of its ports at the doors. A change of them restarts nothing.
+    public var routes: [RouteSpecification]?
     /// nil for the defaults.
     public var update: UpdateRule?
     /// The process is the agent's own gulpd, which follows a plan among the files. See ``LifecycleContract``.

@@ -60,6 +60,7 @@ extension AssemblySpecification {
                 "the components wait for each other: \((cycle + [cycle[0]]).joined(separator: " → ")); remove one of these"
             )
         }
+        do { try checkRoutes() } catch { return error }
         do { try checkPolicies() } catch { return error }
         return nil
     }

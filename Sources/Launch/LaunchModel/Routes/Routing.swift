@@ -1,0 +1,99 @@
+/// The keys of the front door. docs/routes.md describes it.
+extension Keys {
+    /// Prefix of all assemblies' routes.
+    public static let routes = "/megam/routes/"
+    /// ``PublishedRoutes``, by the leading engine.
+    public static func routes(_ assembly: String) -> String { routes + assembly }
+
+    /// Prefix of the doors' reports.
+    public static let doors = "/megam/doors/"
+    /// ``DoorStatus``, under the lease of the door's agent.
+    public static func door(_ node: String) -> String { doors + node }
+}
+
+/// An assembly's routes and the runs that serve them, as the engine publishes them for the doors.
+public struct PublishedRoutes: Record {
+    /// A healthy run.
+    public struct Server: Record {
+        public var instance: InstanceID
+        /// The token of its assignment.
+        public var token: Int64
+        /// The address of its node.
+        public var host: String
+        public var port: Int
+
+        public init(instance: InstanceID, token: Int64, host: String, port: Int) {
+            self.instance = instance
+            self.token = token
+            self.host = host
+            self.port = port
+        }
+    }
+
+    /// The routes that lead to one port of a component.
+    public struct Target: Record {
+        public var component: String
+        /// The port's name.
+        public var port: String
+        public var routes: [RouteSpecification]
+        public var servers: [Server]
+
+        public init(component: String, port: String, routes: [RouteSpecification], servers: [Server] = []) {
+            self.component = component
+            self.port = port
+            self.routes = routes
+            self.servers = servers
+        }
+    }
+
+    /// The revision that created the assembly's specification. If two assemblies claim an address, the older one gets it.
+    public var launch: Int64
+    public var organisation: String
+    public var targets: [Target]
+
+    public init(launch: Int64, organisation: String, targets: [Target]) {
+        self.launch = launch
+        self.organisation = organisation
+        self.targets = targets
+    }
+}
+
+/// A door's report on what it serves.
+public struct DoorStatus: Record {
+    /// The door serves the keys under ``Keys/routes`` as they were at this revision, and has saved them.
+    public var revision: Int64
+    /// Whether its HAProxy runs. The engine does not wait for a door that serves nothing.
+    public var isServing: Bool
+    public var httpPort: Int
+    public var httpsPort: Int
+    /// The thumbprint with which it answers ACME's challenges.
+    public var thumbprint: String?
+    /// The first things that the door cannot serve; nil if there are none. A route's cause has its assembly in `names`.
+    public var problems: [Cause]?
+
+    public init(revision: Int64, isServing: Bool, httpPort: Int, httpsPort: Int, problems: [Cause]? = nil) {
+        self.revision = revision
+        self.isServing = isServing
+        self.httpPort = httpPort
+        self.httpsPort = httpsPort
+        self.problems = problems
+    }
+}
+
+extension NodeRecord {
+    /// The label that marks a node as a door, with the value `true`.
+    public static let doorLabel = "door"
+
+    /// Whether the node carries routes. In a secure cluster, ask the record that has the authority's labels.
+    public var isDoor: Bool { labels[Self.doorLabel] == "true" && has(.doors) }
+}
+
+/// The figures that the doors measure for each instance behind a route.
+public enum RouteMetric: String, Sendable, CaseIterable {
+    /// Requests a second; for a TCP route, connections.
+    case requests = "route-requests"
+    /// Failed requests a second: answers from 500 up, and broken connections.
+    case errors = "route-errors"
+    /// The mean time until the instance begins to answer, in milliseconds.
+    case latency = "route-latency"
+}
