@@ -321,6 +321,8 @@ addWing(
             ]),
         .target(name: "EventStream", dependencies: ["Sealing", "EtcdClient", "LaunchModel", "MessageQueues"]),
         .target(name: "LaunchModel"),
+        .target(name: "Timetable", dependencies: ["LaunchModel"]),
+        .testTarget(name: "TimetableTests", dependencies: ["LaunchModel", "SeededRandom", "Timetable"]),
         .target(name: "StoredSecrets", dependencies: ["LaunchModel", "SecretHiding"]),
         .testTarget(name: "StoredSecretsTests", dependencies: ["LaunchModel", "SeededRandom", "StoredSecrets"]),
         .target(name: "SecretHiding", dependencies: ["LaunchModel", logging]),
@@ -331,7 +333,8 @@ addWing(
         .target(
             name: "AssemblyFile",
             dependencies: [
-                "GoValues", "LaunchModel", "NearestName", "SizeText", "StoredSecrets", "TextFile", "TimeText", yams,
+                "GoValues", "LaunchModel", "NearestName", "SizeText", "StoredSecrets", "TextFile", "TimeText",
+                "Timetable", yams,
             ]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(

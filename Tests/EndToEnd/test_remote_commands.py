@@ -159,7 +159,7 @@ def test_readings_and_refusals_are_the_same_both_ways(site: Site, direct: Laptop
             launch shop.yaml --name {name}; update shop.yaml --name nil; rollback {name} --to 9; requests zz;
             start {name} --again wep; policy rm {name} nil; nodes forget n1; nodes adopt n1; nodes retire n9; drain n9; move {name}.db.0;
             volumes rm {name}.db.0:data; queues {name} nil; update --cancel {name}""",
-        2: f"""launch lost/shop.yaml --name x; plan shop.yaml --name {name} --reset-input nil; scale {name} web=0;
+        2: f"""launch lost/shop.yaml --name x; plan shop.yaml --name {name} --reset-input nil; scale {name} web=-1;
             policy set {name} shop.yaml; logs {name}.web.0.0; volumes rm nil""",
     }
     for code, lines in refusals.items():

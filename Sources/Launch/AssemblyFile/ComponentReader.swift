@@ -24,7 +24,7 @@ extension FileReader {
                 known: [
                     "kind", "command", "arguments", "env", "working-directory", "user", "count", "restart",
                     "requirements", "depends-on", "on-disconnect", "ready-after", "stop-grace",
-                    "stop-signal",
+                    "stop-signal", "schedule",
                 ] + Self.partNames)
         let hasImage = fields["image"]?.isNull == false
         let written = try choice(fields["kind"], WrittenKind.self)
@@ -69,6 +69,7 @@ extension FileReader {
             component.stopSignal = "SIGTERM"
         }
         if written == .job { component.isJob = true }
+        component.schedule = try jobSchedule(fields["schedule"])
         try readParts(fields, into: &component)
         return component
     }

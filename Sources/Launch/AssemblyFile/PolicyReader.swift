@@ -75,7 +75,7 @@ extension FileReader {
         }
         var rule = ScaleRule(
             metric: try optionalText(fields["metric"]),
-            minimum: try quantity(fields["minimum"], Quantity.wholeNumber) ?? 1, maximum: maximum)
+            minimum: try quantity(fields["minimum"], Quantity.wholeNumber) ?? min(1, max(0, maximum)), maximum: maximum)
         if let target = fields["target"], let text = try optionalText(target) {
             rule.isPercent = text.hasSuffix("%") ? true : nil
             guard let number = Double(Self.withoutPercent(text)) ?? rule.amount(withUnit: text), number.isFinite else {
@@ -98,13 +98,14 @@ extension FileReader {
     private func schedule(_ field: Field) throws(AssemblyFileError) -> ScaleRule.Schedule {
         let fields = try fields(
             of: field.node, path: field.path, known: ["from", "until", "days", "time-zone", "minimum", "maximum"])
+        let maximum = try quantity(fields["maximum"], Quantity.wholeNumber)
         guard let from = try optionalText(fields["from"]), let until = try optionalText(fields["until"]),
-            let minimum = try quantity(fields["minimum"], Quantity.wholeNumber)
+            let minimum = try quantity(fields["minimum"], Quantity.wholeNumber) ?? (maximum == 0 ? 0 : nil)
         else { throw complaint(at: field.mark, field.path, "needs `from`, `until` and `minimum`") }
         var schedule = ScaleRule.Schedule(from: from, until: until, minimum: minimum)
         schedule.days = try fields["days"].map(oneOrSeveral)
         schedule.timeZone = try optionalText(fields["time-zone"])
-        schedule.maximum = try quantity(fields["maximum"], Quantity.wholeNumber)
+        schedule.maximum = maximum
         do { return try schedule.normalised() } catch {
             throw complaint(at: fields[error.field]?.mark, "\(field.path).\(error.field)", error.text)
         }

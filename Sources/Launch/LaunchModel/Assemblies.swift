@@ -75,6 +75,8 @@ public struct AssemblyRecord: Record {
     public var blockers: [String: Cause]?
     /// The sequence number of the last ``Steering/Decision`` that was copied to the events.
     public var lastDecision: Int?
+    /// The records of the scheduled jobs, by component.
+    public var schedules: [String: ScheduleRecord]?
     public var notes: Notes?
 
     public init(

@@ -38,8 +38,13 @@ public struct Capability: Hashable, Sendable {
     public static let routes = Capability(name: "routes", program: .engine)
     /// The agent runs a door. Only an agent with the door's label lists this.
     public static let doors = Capability(name: "doors", program: .agent)
+    /// The engine knows a count of 0, `megam restart` and `schedule`.
+    public static let schedulesInEngine = Capability(name: "schedules", program: .engine)
+    /// The agent heeds ``Assignment/scheduled``.
+    public static let schedules = Capability(name: "schedules", program: .agent)
 
     private static let all = [
+        schedules, schedulesInEngine,
         routes,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools,
@@ -70,6 +75,7 @@ extension ComponentSpecification {
         if routes != nil { needed.append(("routes", .routes)) }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
         if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }
+        if schedule != nil { needed += [("schedule", .schedulesInEngine), ("schedule", .schedules)] }
         return needed
     }
 }

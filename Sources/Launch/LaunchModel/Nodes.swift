@@ -78,6 +78,8 @@ public struct Assignment: Record {
     /// The permissions of that organisation; nil in an open cluster. The engine keeps them up to date. A change
     /// restarts nothing, and counts from the next start. An agent of a secure cluster reads nil as none.
     public var permissions: Permissions?
+    /// Set if the assignment is one run of a scheduled job.
+    public var scheduled: ScheduledStart?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {

@@ -86,16 +86,17 @@ public struct Steering: Record {
 
 extension AssemblySpecification {
     /// Returns the specification with the counts that hold now. A component with a scaling rule has the count that
-    /// scaling has chosen, and until then its own, within the rule's bounds.
+    /// scaling has chosen, and until then its own, within the rule's bounds. A scheduled job has the count 0.
     public func steered(by steering: Steering?) -> AssemblySpecification {
         var steered = self
+        for index in components.indices where components[index].schedule != nil { steered.components[index].count = 0 }
         for policy in policies ?? [] {
             guard let rule = policy.scale,
                 let index = components.firstIndex(where: { $0.name == policy.components.first })
             else { continue }
             let own = min(max(components[index].count, rule.minimum), rule.maximum)
             let count = steering?.counts[components[index].name] ?? own
-            steered.components[index].count = min(max(1, count), Self.maximumInstances)
+            steered.components[index].count = min(max(0, count), Self.maximumInstances)
         }
         return steered
     }

@@ -175,7 +175,7 @@ func aFileThatIsNoneSaysWhereAndWhatToDo(_ text: String, _ start: String, _ advi
     ("command: a\ncount: 0x10", "7:12: components.web.count", "whole number"),
     ("command: a\ncount: 99999999999999999999", "7:12: components.web.count", "whole number"),
     ("command: a\ncount: [1]", "7:12: components.web.count", "single value"),
-    ("command: a\ncount: 0", "7:5: components.web.count", "between 1 and"),
+    ("command: a\ncount: -1", "7:5: components.web.count", "between 0 and"),
     ("command: a\nkind: vm", "7:11: components.web.kind", "one of process, container"),
     ("command: a\nenv: [A]", "7:10: components.web.env", "mapping"),
     ("command: a\nenv: {A: {B: c}}", "7:14: components.web.env.A", "single value"),

@@ -90,7 +90,7 @@ func aKeyOfNobodyIsNoPlace(_ key: String) {
     }
     #expect(sample([]).complaint()?.field == "components")
     #expect(AssemblySpecification(name: "Hello", components: []).complaint()?.field == "name")
-    #expect(web { $0.count = 0 } == "components.web.count: 0 is not between 1 and 1000")
+    #expect(web { $0.count = -1 } == "components.web.count: -1 is not between 0 and 1000")
     #expect(web { $0.command = "" }?.hasPrefix("components.web.command:") == true)
     #expect(web { $0.arguments = ["a\0b"] }?.contains("NUL") == true)
     #expect(web { $0.environment = ["MEGAM_NODE": "x"] }?.contains("set by the agent") == true)

@@ -145,7 +145,7 @@ extension WithStore {
     @Test func aFileSaysWhatItOverrides() async throws {
         try await withStore { store in
             try await store.check("launch FILE", web("b"), writes: 1)
-            for wrong in ["web", "web=x", "web=0", "web=1001", "web=2 web=3"] {
+            for wrong in ["web", "web=x", "web=-1", "web=1001", "web=2 web=3"] {
                 try await store.check("scale a \(wrong)", "", .usage)
             }
             try await store.check("scale a wep=2", "", .failed, says: "did you mean web?")

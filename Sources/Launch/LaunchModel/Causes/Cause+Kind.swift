@@ -13,6 +13,7 @@ extension Cause {
         case location
         case allStarted = "all-started"
         case allRunning = "all-running"
+        case nothingToRun = "nothing-to-run"
         case retrying
         case notAllRunning = "not-all-running"
         case severalStuck = "several-stuck"
@@ -191,6 +192,7 @@ extension Cause {
         // Revisions
         case updated
         case scaled
+        case restartOrdered = "restart-ordered"
         case policiesChanged = "policies-changed"
         case rolledBack = "rolled-back"
         case updateCancelled = "update-cancelled"
@@ -201,6 +203,18 @@ extension Cause {
         case noEarlierRevision = "no-earlier-revision"
         case alreadyGoingBack = "already-going-back"
         case revisionMissing = "revision-missing"
+
+        // Scheduled jobs. `time` is a run's due time, and `detail` its exit code or signal.
+        case runsOnSchedule = "runs-on-schedule"
+        case runFailed = "run-failed"
+        case runTimedOut = "run-timed-out"
+        case runStopped = "run-stopped"
+        case runLost = "run-lost"
+        case runSkipped = "run-skipped"
+        case runMissed = "run-missed"
+        case runUnknown = "run-unknown"
+        case runStays = "run-stays"
+        case unknownTimeZone = "unknown-time-zone"
 
         // Requests
         case noSuchAssembly = "no-such-assembly"

@@ -44,6 +44,7 @@ extension Cause {
         case .notReported: [NextStep(.readAgentLog, node: node)]
         case .crashLoop, .failing, .failsCheck, .jobNotDoneInTime, .recentCrashes: logs + [update]
         case .failed, .hasFailed, .policyGivesUp: logs + [update, NextStep(.start, assembly: instance?.assembly)]
+        case .runFailed, .runTimedOut: logs
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]

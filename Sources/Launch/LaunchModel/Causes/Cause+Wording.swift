@@ -28,6 +28,7 @@ extension Cause {
         case .location: "\(who) on \(node ?? "no node")"
         case .allStarted: number == 1 ? "its instance has been started" : "all \(number) instances have been started"
         case .allRunning: number == 1 ? "its instance is running" : "all \(number) instances are running"
+        case .nothingToRun: "no instance is to run now"
         case .retrying: "what is not running is tried again\(because)"
         case .notAllRunning: "not all instances are running\(because)"
         case .severalStuck: "\(reason); \(number) more of \(Self.instances(whole)) cannot run either"
@@ -219,6 +220,7 @@ extension Cause {
 
         // Revisions
         case .updated: "\(newRevision): an update"
+        case .restartOrdered: "\(newRevision): a restart of \(list)"
         case .scaled: "\(newRevision): counts are changed"
         case .policiesChanged: "\(newRevision): policies are changed"
         case .rolledBack: "\(newRevision): a rollback to \(oldRevision)"
@@ -230,6 +232,19 @@ extension Cause {
         case .noEarlierRevision: "\(reason); no earlier revision has run"
         case .alreadyGoingBack: "\(reason); this is already the rollback"
         case .revisionMissing: "\(reason); it cannot be rolled back, because \(oldRevision) is missing or unreadable"
+
+        // Scheduled jobs
+        case .runsOnSchedule: "it runs on the schedule \(named)"
+        case .runFailed: "\(scheduledRun) has failed on \(place)\(details)"
+        case .runTimedOut: "\(scheduledRun) has passed its schedule.timeout on \(place), and is stopped"
+        case .runStopped: "\(scheduledRun) is stopped before its end"
+        case .runLost: "\(scheduledRun) is lost with \(place), and does not start again"
+        case .runSkipped: "\(scheduledRun) is skipped, because the last run has not ended"
+        case .runMissed: "\(scheduledRun) is missed, because it could not start in time"
+        case .runUnknown: "\(scheduledRun) is not started: the store was restored, so it may have taken place"
+        case .runStays: "\(subject) is in a scheduled run, and is left to finish"
+        case .unknownTimeZone:
+            "\(who) gets no run, because megamd's machine lacks the zone \(named); install tzdata there"
 
         // Requests
         case .noSuchAssembly: "there is no such assembly"
@@ -284,6 +299,7 @@ extension Cause {
     private var who: String { instance?.description ?? "an instance" }
     private var place: String { node ?? "a node" }
     private var subject: String { "\(who) on \(place)" }
+    private var scheduledRun: String { "the run of \(who) for \(when)" }
     private var other: String { holder?.description ?? Self.hiddenHolder }
     private var part: String { component ?? "" }
     private var rule: String { policy ?? "" }

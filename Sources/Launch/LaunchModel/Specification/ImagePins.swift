@@ -19,12 +19,13 @@ extension ContainerSpecification {
 }
 
 extension AssemblySpecification {
-    /// The specification as its file gives it, without the builds that the revision has pinned.
+    /// The specification as its file gives it, without the builds that the revision has pinned and without restarts.
     public var withoutPins: AssemblySpecification {
         var plain = self
         for index in components.indices {
             plain.components[index].container?.digest = nil
             plain.components[index].container?.imageId = nil
+            plain.components[index].restartedByRevision = nil
         }
         return plain
     }

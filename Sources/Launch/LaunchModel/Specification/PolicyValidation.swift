@@ -112,8 +112,11 @@ extension Policy {
 
     private func checkBoundsAndTimes(of rule: ScaleRule) throws(SpecificationComplaint) {
         let most = AssemblySpecification.maximumInstances
-        try require(rule.minimum, in: 1...most, "scale.minimum")
+        try require(rule.minimum, in: 0...most, "scale.minimum")
         try require(rule.maximum, in: rule.minimum...most, "scale.maximum")
+        try require(
+            rule.minimum > 0 || rule.metric == nil || rule.maximum == 0, "scale.minimum",
+            "must be at least 1, because no metric arrives without an instance; a schedule can scale to 0")
         try require(1_000...3_600_000 ~= rule.windowMilliseconds, "scale.window", "must be between 1s and 1h")
         try requireDuration(rule.upCooldownMilliseconds, "scale.up-cooldown")
         try requireDuration(rule.downCooldownMilliseconds, "scale.down-cooldown")
@@ -121,7 +124,10 @@ extension Policy {
         try require(rule.schedules?.count ?? 0 <= 32, "scale.schedules", "a policy has at most 32 of them")
         for (index, schedule) in (rule.schedules ?? []).enumerated() {
             let field = "scale.schedules[\(index)]"
-            try require(schedule.minimum, in: 1...most, "\(field).minimum")
+            try require(schedule.minimum, in: 0...most, "\(field).minimum")
+            try require(
+                schedule.minimum > 0 || schedule.maximum == 0, "\(field).minimum",
+                "must be at least 1; to run no instance, write `maximum: 0`")
             try require(schedule.maximum ?? most, in: schedule.minimum...most, "\(field).maximum")
             do { _ = try TimeSpan(schedule) } catch { try require(false, "\(field).\(error.field)", error.text) }
         }
@@ -170,7 +176,9 @@ extension Policy {
                 "contradicts \(tie.name), by which \(tied.joined(separator: " and ")) share a place; remove one of the two"
             )
             guard components.count == 1, tie.components.contains(components[0]) else { continue }
-            let fewest = tie.components.filter { $0 != components[0] }.compactMap { counts[$0] }.min() ?? 1
+            let fewest =
+                tie.components.filter { $0 != components[0] }.compactMap { counts[$0] }
+                .filter { $0 > 0 }.min() ?? .max
             try require(
                 counts[components[0]] ?? 1 <= fewest, kindName,
                 "contradicts \(tie.name), which leaves \(components[0]) fewer places than instances; use equal counts")

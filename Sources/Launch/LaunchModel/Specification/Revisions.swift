@@ -30,6 +30,8 @@ public struct RevisionNote: Record {
     public var keepsFile: Bool?
     /// This update kept counts or policies that commands had set in place of those of the file.
     public var keepsChanges: Bool?
+    /// This update only restarts these components.
+    public var restarts: [String]?
 
     public init(
         number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil
@@ -51,20 +53,30 @@ extension RevisionNote {
     package var announcement: FailureCause {
         let kind: FailureCause.Kind =
             switch cause {
-            case .launch, .update: .updated
+            case .launch, .update: restarts == nil ? .updated : .restartOrdered
             case .scale: .scaled
             case .policy: .policiesChanged
             case .rollback: .rolledBack
             case .cancel: .updateCancelled
             case .failure: .updateFailed
             }
-        return FailureCause(kind, revision: number, earlierRevision: restores, because: [failureCause])
+        return FailureCause(kind, names: restarts, revision: number, earlierRevision: restores, because: [failureCause])
     }
 }
 
 extension AssemblySpecification {
     /// The number of this revision. A specification of an earlier release is revision 1.
     public var revisionNumber: Int { revision?.number ?? 1 }
+
+    /// Returns the specification with the restarts of another, so that no run is replaced for their sake.
+    public func keepingRestarts(of other: AssemblySpecification) -> AssemblySpecification {
+        let restarts = Dictionary(other.components.map { ($0.name, $0.restartedByRevision) }) { first, _ in first }
+        var kept = self
+        for (index, component) in components.enumerated() {
+            kept.components[index].restartedByRevision = restarts[component.name] ?? nil
+        }
+        return kept
+    }
 }
 
 extension AssemblyRecord {

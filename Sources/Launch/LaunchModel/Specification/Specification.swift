@@ -56,7 +56,7 @@ public struct ComponentSpecification: Record {
     public var workingDirectory: String?
     /// A user's name or number; nil: the agent's own.
     public var user: String?
-    /// How many instances run.
+    /// How many instances run. With 0 none does, and their volumes stay.
     public var count: Int
     public var restart: RestartPolicy
     /// The inputs of a TOSCA host's scripts, if the template has a secret: pieces of one text that only the runner reads.
@@ -93,6 +93,10 @@ public struct ComponentSpecification: Record {
     public var runsWorkflows: Bool?
     /// `kind: job`: an instance is ready only when it has ended with exit code 0. ``kind`` says how it runs.
     public var isJob: Bool?
+    /// The times at which a job runs; nil for a job that runs once for each revision that changes it.
+    public var schedule: JobSchedule?
+    /// The revision of the component's last `megam restart`. No file has it, and later revisions carry it on.
+    public var restartedByRevision: Int?
 
     public init(
         name: String, kind: Kind = .process, command: String, arguments: [String] = [],

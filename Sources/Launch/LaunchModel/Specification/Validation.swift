@@ -61,6 +61,7 @@ extension AssemblySpecification {
             )
         }
         do { try checkRoutes() } catch { return error }
+        do { try checkSchedules() } catch { return error }
         do { try checkPolicies() } catch { return error }
         return nil
     }
@@ -120,8 +121,8 @@ extension ComponentSpecification {
             return of("working-directory", "\"\(workingDirectory)\" must be an absolute path")
         }
         if let user, user.isEmpty || user.hasNul { return of("user", "must be the name or number of a user") }
-        if !(1...AssemblySpecification.maximumInstances).contains(count) {
-            return of("count", "\(count) is not between 1 and \(AssemblySpecification.maximumInstances)")
+        if !(0...AssemblySpecification.maximumInstances).contains(count) {
+            return of("count", "\(count) is not between 0 and \(AssemblySpecification.maximumInstances)")
         }
         if !(0...1_000_000).contains(restart.attempts) {
             return of("restart.attempts", "\(restart.attempts) is not between 0 and 1000000")
