@@ -478,6 +478,7 @@ addWing(
             name: "Telemetry",
             dependencies: ["AgentAPI", "ByteCoding", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
         .testTarget(name: "TelemetryTests", dependencies: ["SeededRandom", "Telemetry"]),
+        .target(name: "DoorCore", dependencies: ["Digests", "HostPort", "LaunchModel"]),
         .target(name: "CGuard"),
         .target(
             name: "LifecycleRunner",

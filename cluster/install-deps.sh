@@ -20,6 +20,8 @@ packages=(git ca-certificates pkg-config libarchive-dev libcrypt-dev librocksdb-
 packages+=(libargon2-dev libpq-dev libsqlite3-dev)
 # The samples start an nginx and a PostgreSQL of their own.
 packages+=(nginx postgresql-15 python3-psycopg2)
+# The door of `make run`.
+packages+=(haproxy)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl openssh-client nghttp2-client protobuf-compiler python3-venv zsh fish iproute2 nftables sqlite3)
@@ -29,9 +31,11 @@ test_packages+=(podman runc containernetworking-plugins iptables docker-registry
 test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescript ganglia-monitor gmetad)
 # The operations of TOSCA templates may be playbooks.
 test_packages+=(ansible-core)
+# An ACME service for the certificates of routes, and the time zones of schedules.
+test_packages+=(pebble tzdata)
 # The keys of Debian 13's archive, which has a newer etcd.
 test_packages+=(debian-archive-keyring)
-long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn)
+long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn wrk)
 # libvirtd without its service, an emulator, and the tools that make a disk image.
 long_test_packages+=(libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils)
 long_test_packages+=(syslinux syslinux-common mtools fdisk e2fsprogs)
@@ -102,8 +106,8 @@ install_packages() {
         as_root systemctl --quiet unmask --runtime nginx
         as_root systemctl --quiet disable nginx
     fi
-    # These packages start a service on all addresses. The tests start their own on loopback.
-    for package in etcd-discovery docker-registry ganglia-monitor gmetad; do
+    # These packages start a service, most of them on all addresses. The tests start their own on loopback.
+    for package in etcd-discovery docker-registry ganglia-monitor gmetad haproxy; do
         if [[ " ${missing[*]} " = *" $package "* ]] && [ -d /run/systemd/system ]; then
             as_root systemctl --quiet disable --now $package || true
         fi

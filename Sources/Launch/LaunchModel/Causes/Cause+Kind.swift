@@ -185,6 +185,7 @@ extension Cause {
         case cannotRunAsUser = "cannot-run-as-user"
         case oldAgent = "old-agent"
         case noContainerEngine = "no-container-engine"
+        case servesNoNames = "serves-no-names"
         case notEnoughCpu = "not-enough-cpu"
         case notEnoughMemory = "not-enough-memory"
         case portTaken = "port-taken"
@@ -235,6 +236,17 @@ extension Cause {
         case staying
         case blocked
         case givenUp = "given-up"
+
+        // Doors. A wait names them in `names`; a route's cause has its address in `name` and its assembly in `names`.
+        case waitsForDoors = "waits-for-doors"
+        case doorsPassedOver = "doors-passed-over"
+        case noDoor = "no-door"
+        case doorFailed = "door-failed"
+        case routeRefused = "route-refused"
+        case serverRefused = "server-refused"
+        case certificateRefused = "certificate-refused"
+        case doorPortClosed = "door-port-closed"
+        case doorPortTaken = "door-port-taken"
 
         // Host names and their certificates. `name` is the host.
         case hostTaken = "host-taken"

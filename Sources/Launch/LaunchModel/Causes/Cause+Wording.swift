@@ -213,6 +213,7 @@ extension Cause {
         case .notOwnMachine: "\(be) not its own machine"
         case .cannotRunAsUser: "cannot run it as user \(detail ?? "")"
         case .oldAgent: "\(have) an older gulpd"
+        case .servesNoNames: "cannot give it names, for which gulpd needs root and nftables"
         case .noContainerEngine: "\(have) no container engine"
         case .notEnoughCpu: "\(haveAtMost) \(free ?? 0) of \(capacity ?? 0) millicores free"
         case .notEnoughMemory: "\(haveAtMost) \((free ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB of memory free"
@@ -268,6 +269,17 @@ extension Cause {
                 + (number > facts.count ? "; and more" : "")
         case .blocked: "\(who): \(reason)"
         case .givenUp: "given up after \(number) attempts\(because)"
+
+        // Doors
+        case .waitsForDoors: "\(subject) runs on until the door on \(list) has dropped it, for at most \(duration)"
+        case .doorsPassedOver: "\(subject) ends although the door on \(list) has not dropped it within \(duration)"
+        case .noDoor: "no door is up to serve its routes; give a node the label door=true (gulp-join --door)"
+        case .doorFailed: "the door on \(place) has failed\(details)"
+        case .routeRefused: "the door on \(place) does not serve \(named) of \(list)\(because)"
+        case .serverRefused: "the door on \(place) cannot use the address of the node of \(who)\(details)"
+        case .certificateRefused: "the door on \(place) refuses the certificate of \(named)\(details)"
+        case .doorPortClosed: "port \(port ?? 0) is not open to routes; choose another, or set --agent-door-tcp-ports"
+        case .doorPortTaken: "it cannot listen at port \(port ?? 0)\(details)"
 
         // Host names and their certificates
         case .hostTaken: "the host name \(named) belongs to another organisation"

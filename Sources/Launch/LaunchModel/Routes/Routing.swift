@@ -97,3 +97,25 @@ public enum RouteMetric: String, Sendable, CaseIterable {
     /// The mean time until the instance begins to answer, in milliseconds.
     case latency = "route-latency"
 }
+
+/// The traffic that one door has passed to a run in the last second.
+package struct RouteTraffic: Hashable, Sendable {
+    package var token: Int64
+    package var requests = 0.0
+    package var errors = 0.0
+    package var latency = 0.0
+
+    package init(token: Int64) { self.token = token }
+
+    /// In the order of ``RouteMetric``'s cases.
+    package var values: [Double] { [requests, errors, latency] }
+
+    /// A door's feedback has these figures under `INSTANCE.door`. That is no instance's name, so no reader takes the door
+    /// for the instance's node.
+    package static let subjectSuffix = ".door"
+}
+
+extension RouteMetric {
+    /// Returns an instance's figure from those of several doors.
+    package func combine(_ values: [Double]) -> Double { self == .latency ? values.max() ?? 0 : values.reduce(0, +) }
+}

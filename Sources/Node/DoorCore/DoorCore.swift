@@ -1,0 +1,74 @@
+// # DoorCore: what a door's HAProxy serves, and how it gets there
+//
+// ```
+//   the store ──▶ Wishes ──┐                 ┌──▶ files: HAProxy starts from them, also without gulpd
+//                          ├──▶ next Layout ─┤
+//          the last Layout ┘                 └──▶ commands: a running HAProxy follows without a reload
+// ```
+//
+// The module is pure. `Door` watches the store and performs what is decided here.
+//
+// **Promises.**
+// - No text of a user becomes syntax. Backends are numbered, and hosts, paths, addresses and certificates are checked again
+//   here, because anybody may have written to an open store.
+// - A route or a server that cannot be served is left out with a cause, and all others are served.
+// - Only a change of the TCP ports, of ACME's thumbprint or of the number of spare backends needs a reload.
+import HostPort
+import LaunchModel
+
+/// The settings of a door, which hold while gulpd runs.
+package struct DoorSettings: Hashable, Sendable {
+    /// Its host is an IP address. TCP routes listen there too.
+    package var http: HostAndPort
+    package var https: HostAndPort
+    /// The ports that TCP routes may take.
+    package var tcpPorts: [ClosedRange<Int>]
+    /// The user as whom HAProxy serves; nil for that of gulpd.
+    package var user: String?
+    /// No server may have such an address. A worker names its own, and must not lead the door to a metadata service.
+    package var closedNetworks: [IPNetwork] = []
+
+    package init(http: HostAndPort, https: HostAndPort, tcpPorts: [ClosedRange<Int>]) {
+        self.http = http
+        self.https = https
+        self.tcpPorts = tcpPorts
+    }
+
+    package func allows(tcpPort port: Int) -> Bool {
+        port != http.port && port != https.port && tcpPorts.contains { $0.contains(port) }
+    }
+}
+
+/// The store's keys that a door serves.
+package struct Wishes: Sendable {
+    /// By assembly.
+    package var routes: [String: PublishedRoutes] = [:]
+    /// By host.
+    package var certificates: [String: CertificateFile] = [:]
+    package var thumbprint: String?
+    /// ``routes`` has all changes up to this revision.
+    package var revision: Int64 = 0
+
+    package init() {}
+
+    package var tcpPorts: Set<Int> { Set(targets.flatMap(\.routes).compactMap(\.tcp)) }
+
+    /// The addresses of the servers' nodes that are names.
+    package var nodeNames: Set<String> {
+        Set(targets.flatMap(\.servers).map(\.host)).filter { !IPNetwork.isAddress($0) }
+    }
+
+    private var targets: [PublishedRoutes.Target] { routes.values.flatMap(\.targets) }
+}
+
+/// The facts about the machine that the door has found out.
+package struct Findings: Hashable, Sendable {
+    /// Why the door cannot listen at a port.
+    package var takenPorts: [Int: String] = [:]
+    /// The IP addresses of ``Wishes/nodeNames``.
+    package var addresses: [String: String] = [:]
+    /// Why HAProxy has refused a certificate, by its path.
+    package var refusedCertificates: [String: String] = [:]
+
+    package init() {}
+}

@@ -1,0 +1,83 @@
+/// A command for HAProxy's socket.
+package struct Command: Hashable, Sendable {
+    package let text: String
+    /// The answer has one of these words if the command has had its effect. Without any, it is empty then.
+    let signs: [String]
+
+    init(_ text: String, signs: String...) {
+        self.text = text
+        self.signs = signs
+    }
+
+    package func hasSucceeded(_ answer: String) -> Bool {
+        signs.isEmpty ? answer.allSatisfy(\.isWhitespace) : signs.contains { answer.contains($0) }
+    }
+
+    /// Returns the commands that make HAProxy show a certificate. A cut-off attempt may have left its name behind.
+    package static func installing(_ path: String, pem: String, for host: String) -> [Command] {
+        [
+            Command("new ssl cert \(path)", signs: "New empty", "already exists"),
+            Command("set ssl cert \(path) <<\n\(pem)", signs: "Transaction created", "Transaction updated"),
+            Command("commit ssl cert \(path)", signs: "Success!"),
+            Command("add ssl crt-list \(Layout.certificateList) <<\n\(path) \(host)\n", signs: "Success!", "already"),
+        ]
+    }
+
+    /// Returns the commands that clear a refused certificate away. An open transaction would block all others.
+    package static func abandoning(_ path: String) -> [Command] {
+        [Command("abort ssl cert \(path)"), Command("del ssl cert \(path)")]
+    }
+
+    /// HAProxy refuses this while the server has connections.
+    package static func deleting(server: String) -> Command {
+        Command("del server \(server)", signs: "Server deleted", "No such server")
+    }
+}
+
+/// Finds the way from one layout to the next.
+extension Layout {
+    package func needsReload(after old: Layout) -> Bool {
+        slotCount != old.slotCount || tcpPorts != old.tcpPorts || thumbprint != old.thumbprint
+    }
+
+    /// Returns the servers that `other` lacks, as `BACKEND/SERVER`.
+    package func servers(missingIn other: Layout) -> [String] {
+        differences(to: other).map(\.name)
+    }
+
+    /// Returns the commands that bring a process with the old layout as close to this one as its backends allow.
+    ///
+    /// Servers come before their routes and go after them, so no request finds a backend empty that should not be. The
+    /// caller installs certificates beforehand, because HAProxy may refuse one.
+    package func commands(after old: Layout) -> [Command] {
+        let known = Set((0..<old.slotCount).map { "h\($0)" } + old.tcpPorts.map { "t\($0)" } + [Self.redirect])
+        var commands: [Command] = []
+        for (backend, name, address) in differences(to: old) where known.contains(backend) {
+            // A server that was dropped stays, disabled, while it has connections.
+            commands.append(Command("add server \(name) \(address)", signs: "New server registered", "Already exists"))
+            commands.append(Command("enable server \(name)"))
+        }
+        for (map, before, after) in [(Self.httpsMap, old.https, https), (Self.httpMap, old.http, http)] {
+            for (key, backend) in after.filter({ before[$0] != $1 && known.contains($1) }).sorted(by: <) {
+                commands.append(Command("\(before[key] == nil ? "add" : "set") map \(map) \(key) \(backend)"))
+            }
+            commands += before.keys.filter { after[$0] == nil }.sorted().map { Command("del map \(map) \($0)") }
+        }
+        commands += old.servers(missingIn: self).map { Command("disable server \($0)") }
+        for path in old.certificates.filter({ certificates[$0] != $1 }).values.sorted() {
+            commands.append(Command("del ssl crt-list \(Self.certificateList) \(path)", signs: "deleted"))
+            commands.append(Command("del ssl cert \(path)", signs: "deleted"))
+        }
+        return commands
+    }
+
+    private func differences(to other: Layout) -> [(backend: String, name: String, address: String)] {
+        var found: [(backend: String, name: String, address: String)] = []
+        for (backend, own) in servers {
+            for (name, server) in own where other.servers[backend]?[name] == nil {
+                found.append((backend, "\(backend)/\(name)", server.address))
+            }
+        }
+        return found.sorted { $0.name < $1.name }
+    }
+}

@@ -1,0 +1,151 @@
+import HostPort
+import LaunchModel
+
+/// Everything that a door's HAProxy serves. Its files and commands follow from this value alone.
+///
+/// HAProxy adds servers while it runs, but no backends. So it starts with spare ones, `h0` to `hN`, and a component's port
+/// takes one of these slots for as long as it has routes. A TCP route has the backend `tPORT`.
+package struct Layout: Record {
+    package struct Server: Record {
+        package var instance: InstanceID
+        package var token: Int64
+        /// `IP:PORT`.
+        package var address: String
+    }
+
+    /// The number of backends for HTTP.
+    package private(set) var slotCount = Self.fewestSlots
+    /// By `ASSEMBLY.COMPONENT.PORT`.
+    package private(set) var slots: [String: Int] = [:]
+    /// By the names of backend and server. A backend without servers is missing.
+    package private(set) var servers: [String: [String: Server]] = [:]
+    package private(set) var tcpPorts: [Int] = []
+    /// The backends by `HOST/PATH/`, for requests with TLS and without.
+    package private(set) var https: [String: String] = [:]
+    package private(set) var http: [String: String] = [:]
+    /// The paths of the certificates, by host.
+    package private(set) var certificates: [String: String] = [:]
+    package private(set) var thumbprint: String?
+
+    static let fewestSlots = 64
+    static let redirect = "redirect"
+
+    /// Makes a layout that serves nothing.
+    package init() {}
+
+    /// Returns the layout that serves the wishes, and the causes of all that it leaves out.
+    package func following(_ wishes: Wishes, _ findings: Findings, _ settings: DoorSettings) -> (Layout, [Cause]) {
+        var next = Layout()
+        var problems: [Cause] = []
+        next.addCertificates(wishes, findings, keeping: certificates, &problems)
+        next.thumbprint = wishes.thumbprint.flatMap { Self.isThumbprint($0) ? $0 : nil }
+
+        var claims = Claims(settings: settings, findings: findings)
+        // A slot that this change frees is not taken again by it, so no request reaches the wrong assembly meanwhile.
+        let taken = Set(slots.values)
+        var free = (0...).lazy.filter { !taken.contains($0) }.makeIterator()
+        for (assembly, published) in wishes.routes.sorted(by: { ($0.value.launch, $0.key) < ($1.value.launch, $1.key) })
+        {
+            for target in published.targets {
+                let name = "\(assembly).\(target.component).\(target.port)"
+                let servers = Self.servers(of: target, findings, settings, &problems)
+                for route in target.routes {
+                    if let reason = claims.claim(route, for: published.organisation) {
+                        problems.append(
+                            Cause(.routeRefused, name: route.address.shortened, names: [assembly], because: [reason]))
+                    } else if let port = route.tcp {
+                        next.tcpPorts.append(port)
+                        next.servers["t\(port)"] = servers
+                    } else if let slot = next.slots[name] ?? slots[name] ?? free.next() {
+                        next.slots[name] = slot
+                        next.servers["h\(slot)"] = servers
+                        next.add(route, leadingTo: "h\(slot)")
+                    }
+                }
+            }
+        }
+        next.tcpPorts.sort()
+        let needed = (next.slots.values.max() ?? 0) + 1
+        next.slotCount = needed <= slotCount ? slotCount : 2 * needed
+        return (next, problems)
+    }
+
+    /// Removes TCP routes, because HAProxy does not start if it cannot listen at one of its ports.
+    package mutating func remove(tcpPorts ports: some Sequence<Int>) {
+        for port in ports {
+            tcpPorts.removeAll { $0 == port }
+            servers["t\(port)"] = nil
+        }
+    }
+
+    private mutating func add(_ route: RouteSpecification, leadingTo backend: String) {
+        let redirects = route.tls != .off && route.redirects != false && certificates[route.host ?? ""] != nil
+        // A request is looked up with a slash at its end too, so /api does not take /apis.
+        https[route.address + "/"] = backend
+        http[route.address + "/"] = redirects ? Self.redirect : backend
+    }
+
+    /// A host keeps its certificate if the next one is refused.
+    private mutating func addCertificates(
+        _ wishes: Wishes, _ findings: Findings, keeping old: [String: String], _ problems: inout [Cause]
+    ) {
+        for (host, file) in wishes.certificates.sorted(by: { $0.key < $1.key })
+        where RouteSpecification.complaint(aboutHost: host) == nil {
+            let refusal =
+                file.pem == nil
+                ? "it must be plain PEM of at most \(CertificateFile.maximumBytes) bytes"
+                : findings.refusedCertificates[file.path]
+            certificates[host] = refusal == nil ? file.path : old[host]
+            if let refusal { problems.append(Cause(.certificateRefused, name: host, detail: refusal)) }
+        }
+    }
+
+    private static func isThumbprint(_ text: String) -> Bool {
+        (1...128).contains(text.utf8.count) && text.utf8.allSatisfy { $0.isLetterOrDigit || "-_".utf8.contains($0) }
+    }
+
+    private static func servers(
+        of target: PublishedRoutes.Target, _ findings: Findings, _ settings: DoorSettings, _ problems: inout [Cause]
+    ) -> [String: Server]? {
+        var servers: [String: Server] = [:]
+        for server in target.servers {
+            let host = findings.addresses[server.host] ?? server.host
+            let isAddress = host.utf8.allSatisfy { $0.isLetterOrDigit || ".:".utf8.contains($0) }
+            guard isAddress, IPNetwork.isAddress(host), (1...65_535).contains(server.port),
+                !settings.closedNetworks.contains(where: { $0.contains(host) })
+            else {
+                problems.append(
+                    Cause(.serverRefused, instance: server.instance, port: server.port, detail: server.host))
+                continue
+            }
+            // The name has the address, so a server that moves is another one.
+            servers["\(server.instance)_\(server.token)_\(host):\(server.port)"] = Server(
+                instance: server.instance, token: server.token,
+                address: HostAndPort(host: host, port: server.port).description)
+        }
+        return servers.isEmpty ? nil : servers
+    }
+}
+
+/// Gives each address to the first route that asks for it, and each host to that route's organisation.
+private struct Claims {
+    let settings: DoorSettings
+    let findings: Findings
+    var addresses: Set<String> = []
+    var organisations: [String: String] = [:]
+
+    /// Returns why the route does not get its address, if it does not.
+    mutating func claim(_ route: RouteSpecification, for organisation: String) -> Cause? {
+        if let complaint = route.complaint { return Cause(.invalidSpecification, detail: complaint) }
+        if let port = route.tcp {
+            guard settings.allows(tcpPort: port) else { return Cause(.doorPortClosed, port: port) }
+            if let reason = findings.takenPorts[port] { return Cause(.doorPortTaken, port: port, detail: reason) }
+        } else if let host = route.host {
+            guard organisations[host, default: organisation] == organisation else {
+                return Cause(.hostTaken, name: host)
+            }
+            organisations[host] = organisation
+        }
+        return addresses.insert(route.address).inserted ? nil : Cause(.routeTaken, name: route.address, port: route.tcp)
+    }
+}
