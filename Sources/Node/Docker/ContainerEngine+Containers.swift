@@ -9,6 +9,8 @@ package struct ContainerState: Decodable, Sendable {
     package var exitCode: Int32?
     var status: String?
     var oOMKilled: Bool?
+    /// The container's IPv4 address, if it has a network of its own.
+    package var address: String?
 
     /// Whether the container has run and ended. A paused one has not, although podman does not call it running.
     package var hasEnded: Bool { ["exited", "stopped", "dead", "removing"].contains(status) }
@@ -45,9 +47,17 @@ extension ContainerEngine {
 
     /// Returns nil if there is no such container.
     package func state(of id: String) async throws -> ContainerState? {
-        struct Container: Decodable { var state: ContainerState }
+        struct Network: Decodable { var iPAddress: String? }
+        struct Networks: Decodable { var networks: [String: Network]? }
+        struct Container: Decodable {
+            var state: ContainerState
+            var networkSettings: Networks?
+        }
         return try await unlessMissing {
-            try await decode(Container.self, from: Request(path: "/containers/\(id)/json")).state
+            var container = try await decode(Container.self, from: Request(path: "/containers/\(id)/json"))
+            let addresses = container.networkSettings?.networks?.values.compactMap(\.iPAddress)
+            container.state.address = addresses?.filter { !$0.isEmpty }.min()
+            return container.state
         }
     }
 
@@ -79,6 +89,30 @@ extension ContainerEngine {
     /// Returns a tar archive of one of the container's files.
     package func archive(of path: String, in id: String) async throws -> Data {
         try await send(Request(path: "/containers/\(id)/archive", query: ["path": path], patience: .minutes(1)))
+    }
+
+    /// Returns a tar archive of a folder; nil if there is none. It stops reading as soon as the limit is passed.
+    package func archive(ofFolder path: String, in id: String, limitBytes: Int) async throws -> [UInt8]? {
+        struct TooLarge: Error {}
+        var archive: [UInt8] = []
+        return try await unlessMissing {
+            do {
+                try await stream(Request(path: "/containers/\(id)/archive", query: ["path": path], patience: .minutes(5))) {
+                    if case .body(let bytes) = $0 { archive += bytes.readableBytesView }
+                    if archive.count > limitBytes { throw TooLarge() }
+                }
+            } catch is TooLarge {}
+            return archive
+        }
+    }
+
+    /// Unpacks a tar archive in a folder of the container. The files keep their owners.
+    package func unpack(_ archive: [UInt8], at path: String, in id: String) async throws {
+        var request = Request(
+            method: .PUT, path: "/containers/\(id)/archive", query: ["path": path, "copyUIDGID": "false"],
+            patience: .minutes(10))
+        request.archive = archive
+        try await send(request)
     }
 
     /// Passes on the container's output from the call of `attached` until the container or the connection ends.

@@ -7,6 +7,8 @@ package struct ImageSettings: Decodable, Sendable {
     package var stopSignal: String?
     /// The keys are the paths at which the image expects volumes.
     package var volumes: [String: [String: String]?]?
+    /// The keys are the ports that the image listens on, such as `5432/tcp`.
+    package var exposedPorts: [String: [String: String]?]?
 }
 
 /// An image that the engine has.

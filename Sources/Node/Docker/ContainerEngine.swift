@@ -14,6 +14,8 @@ package final class ContainerEngine: Sendable {
         var body: (any Encodable)?
         var patience = TimeAmount.seconds(10)
         var bodyMayIdle = false
+        /// A tar archive to send in place of ``body``.
+        var archive: [UInt8]?
     }
 
     /// The most bytes of an answer that is read whole.
@@ -95,12 +97,13 @@ package final class ContainerEngine: Sendable {
     }
 
     private func exchange(_ request: Request, receive: (WebClient.Piece) throws -> Void) async throws {
-        let body = try request.body.map { Array(try JSONEncoder.engine.encode($0)) } ?? []
+        let body = try request.body.map { Array(try JSONEncoder.engine.encode($0)) } ?? request.archive ?? []
         let query = request.query.map { "\($0)=\(Self.escape($1))" }.joined(separator: "&")
         var head = HTTPRequestHead(
             version: .http1_1, method: request.method,
             uri: Self.escape(request.path) + (query.isEmpty ? "" : "?\(query)"),
             headers: ["Host": "localhost", "Content-Type": "application/json", "Content-Length": "\(body.count)"])
+        if request.archive != nil { head.headers.replaceOrAdd(name: "Content-Type", value: "application/x-tar") }
         head.headers.add(contentsOf: request.headers)
         var (status, complaint) = (0, Data())
         do {

@@ -16,6 +16,10 @@ package struct ContainerSettings: Codable, Sendable {
         /// The capabilities to take away; nil for none.
         package var capDrop: [String]?
         package var securityOpt: [String]?
+        /// The size of /dev/shm; nil for the engine's default.
+        package var shmSize: Int64?
+        /// More lines for /etc/hosts, each as `NAME:ADDRESS`.
+        package var extraHosts: [String]?
         var memorySwap: Int64 = 0
         var cpuPeriod: Int64 = 0
         var cpuQuota: Int64 = 0
@@ -44,10 +48,11 @@ package struct ContainerSettings: Codable, Sendable {
         hostConfig.mounts.append(Mount(source: source, target: target, readOnly: readOnly))
     }
 
-    /// Forwards a TCP port of the machine to the container. An empty address stands for all.
-    package mutating func publish(_ inside: Int, at address: String, port: Int) {
-        exposedPorts["\(inside)/tcp"] = [:]
-        hostConfig.portBindings["\(inside)/tcp", default: []].append(["HostIp": address, "HostPort": "\(port)"])
+    /// Forwards a port of the machine to the container. An empty address stands for all.
+    package mutating func publish(_ inside: Int, at address: String, port: Int, isUDP: Bool = false) {
+        let name = "\(inside)/\(isUDP ? "udp" : "tcp")"
+        exposedPorts[name] = [:]
+        hostConfig.portBindings[name, default: []].append(["HostIp": address, "HostPort": "\(port)"])
     }
 
     /// Connects the container to the engine's bridge with this MAC address.
