@@ -49,7 +49,8 @@ public enum AssemblyFile {
     ) throws(AssemblyFileError) -> AssemblySpecification {
         let root = try YAMLDocument.compose(bytes, file: file)
         let reader = FileReader(file: file, packFiles: packFiles)
-        let fields = try reader.fields(of: root, path: "", known: ["name", "inputs", "components", "policies"])
+        let fields = try reader.fields(
+            of: root, path: "", known: ["name", "inputs", "components", "policies", "names", "env"])
         try reader.readInputs(fields["inputs"], given: inputs, whole: root)
         let written = try fields["name"].flatMap { field throws(AssemblyFileError) in
             field.isNull ? nil : try reader.literalText(field)
@@ -67,6 +68,7 @@ public enum AssemblyFile {
         }
         var specification = AssemblySpecification(
             name: name, inputs: reader.inputs, components: try reader.components(components))
+        try reader.share(fields, among: &specification.components)
         specification.declaredSecrets = reader.declaredSecrets.isEmpty ? nil : reader.declaredSecrets
         specification.policies = try reader.policies(fields["policies"], of: specification)
         if let complaint = specification.complaint(named: name) { throw reader.located(complaint) }

@@ -53,7 +53,7 @@ extension FileReader {
         }
         var component = ComponentSpecification(
             name: name, kind: kind, command: words[0],
-            arguments: Array(words.dropFirst()), environment: try texts(fields["env"]),
+            arguments: Array(words.dropFirst()),
             workingDirectory: try optionalText(fields["working-directory"]), user: try optionalText(fields["user"]),
             count: try quantity(fields["count"], Quantity.wholeNumber) ?? plain.count,
             restart: try restart(fields["restart"], default: written == .job ? .never : .always),

@@ -2,10 +2,13 @@ import LaunchModel
 import StoredSecrets
 import Yams
 
+private enum PortProtocol: String, CaseIterable { case tcp, udp }
+
 /// Reads the optional parts of a component: its container, health check, volumes, files, secrets, ports and bindings.
 extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
+        "aliases", "expose", "shm-size", "mounts",
         "routes",
     ]
 
@@ -17,6 +20,7 @@ extension FileReader {
         component.secrets = try named(fields["secrets"], secret)
         component.ports = try named(fields["ports"], port)
         component.binds = try named(fields["binds"], binding)
+        try readNames(fields, into: &component)
         if let field = fields["routes"] { component.routes = try routes(field) }
         if let field = fields["update"] { component.update = try updateRule(field, ofJob: component.isJob == true) }
         if let field = fields["files"] {
@@ -46,12 +50,15 @@ extension FileReader {
 
     private func container(_ fields: [String: Field]) throws(AssemblyFileError) -> ContainerSpecification? {
         guard let image = try optionalText(fields["image"]) else {
-            guard let field = fields["network"] ?? fields["pull"] ?? fields["limits"] else { return nil }
+            let own = ["network", "pull", "limits", "expose", "shm-size", "mounts"]
+            guard let field = own.compactMap({ fields[$0] }).first else { return nil }
             throw complaint(at: field.mark, field.path, "only a container has this field; add `image`, or remove it")
         }
         var container = ContainerSpecification(image: image)
         container.network = try choice(fields["network"]) ?? container.network
         container.pull = try choice(fields["pull"]) ?? container.pull
+        container.sharedMemoryBytes = try quantity(fields["shm-size"], Quantity.bytes)
+        container.mounts = try named(fields["mounts"], mount)
         if let field = fields["limits"] {
             let limits = try self.fields(of: field.node, path: field.path, known: ["cores", "memory"])
             container.limits = Resources(
@@ -90,7 +97,19 @@ extension FileReader {
     }
 
     private func volume(_ name: String, _ field: Field) throws(AssemblyFileError) -> VolumeSpecification {
-        VolumeSpecification(name: name, path: try optionalText(field))
+        guard case .mapping = field.node else { return VolumeSpecification(name: name, path: try optionalText(field)) }
+        let fields = try fields(of: field.node, path: field.path, known: ["path", "from-image"])
+        var volume = VolumeSpecification(name: name, path: try optionalText(fields["path"]))
+        volume.isFilledFromImage = try flag(fields["from-image"])
+        return volume
+    }
+
+    private func mount(_ path: String, _ field: Field) throws(AssemblyFileError) -> MountSpecification {
+        guard case .mapping = field.node else { return MountSpecification(path: path, file: try optionalText(field)) }
+        let fields = try fields(of: field.node, path: field.path, known: ["file", "variable", "writable"])
+        return MountSpecification(
+            path: path, file: try optionalText(fields["file"]), variable: try optionalText(fields["variable"]),
+            isWritable: try flag(fields["writable"]))
     }
 
     private func secret(_ variable: String, _ field: Field) throws(AssemblyFileError) -> SecretReference {
@@ -116,19 +135,22 @@ extension FileReader {
     }
 
     private func port(_ name: String, _ field: Field) throws(AssemblyFileError) -> PortSpecification {
-        guard case .mapping = field.node else { return PortSpecification(name: name, number: try portNumber(field)) }
-        let fields = try fields(of: field.node, path: field.path, known: ["port", "inside"])
-        return PortSpecification(
-            name: name, number: try portNumber(fields["port"]),
-            inside: try quantity(fields["inside"], Quantity.wholeNumber))
-    }
-
-    private func portNumber(_ field: Field?) throws(AssemblyFileError) -> Int? {
-        guard let field, let text = try optionalText(field), text != "auto" else { return nil }
-        guard let number = try? Quantity.wholeNumber(text) else {
-            throw complaint(about: field, "\"\(text)\" is no port; write a number, auto, or {port: 8080, inside: 80}")
+        var fields = ["port": field]
+        if case .mapping = field.node {
+            fields = try self.fields(of: field.node, path: field.path, known: ["port", "inside", "protocol"])
         }
-        return number
+        var port = PortSpecification(name: name, inside: try quantity(fields["inside"], Quantity.wholeNumber))
+        if try choice(fields["protocol"], PortProtocol.self) == .udp { port.isUDP = true }
+        guard let written = fields["port"], let text = try optionalText(written) else { return port }
+        let number = text.hasSuffix("/udp") || text.hasSuffix("/tcp") ? String(text.dropLast(4)) : text
+        if text.hasSuffix("/udp") { port.isUDP = true }
+        guard number != "auto" else { return port }
+        port.number = try? Quantity.wholeNumber(number)
+        guard port.number != nil else {
+            throw complaint(
+                about: written, "\"\(text)\" is no port; write a number, auto, 53/udp, or {port: 8080, inside: 80}")
+        }
+        return port
     }
 
     private func binding(_ component: String, _ field: Field) throws(AssemblyFileError) -> Binding {

@@ -42,13 +42,19 @@ public struct Capability: Hashable, Sendable {
     public static let schedulesInEngine = Capability(name: "schedules", program: .engine)
     /// The agent heeds ``Assignment/scheduled``.
     public static let schedules = Capability(name: "schedules", program: .agent)
+    /// The agent knows `names`, references in `env`, and a container's `shm-size`, `mounts`, UDP and `from-image`.
+    public static let names = Capability(name: "names", program: .agent)
+    /// The engine passes these on to the agents, and publishes ``NameRecord``s.
+    public static let namesInEngine = Capability(name: "names", program: .engine)
+    /// The agent may change the packet filter and mount files. Only such a node gets a component with names.
+    public static let servesNames = Capability(name: "serves-names", program: .agent)
 
     private static let all = [
         schedules, schedulesInEngine,
         routes,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools,
-        scriptInputs, scriptInputsInEngine,
+        scriptInputs, scriptInputsInEngine, names, namesInEngine, servesNames,
     ]
 
     /// The names that a program of this release lists.
@@ -76,6 +82,9 @@ extension ComponentSpecification {
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
         if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }
         if schedule != nil { needed += [("schedule", .schedulesInEngine), ("schedule", .schedules)] }
+        if let field = hasNames == true ? "names" : templatedVariables != nil ? "env" : newerContainerField {
+            needed += [(field, .namesInEngine), (field, .names)]
+        }
         return needed
     }
 }

@@ -38,6 +38,8 @@ extension AssemblyRecord {
 
         /// A digest of each component's published ``Endpoints``.
         public var published: [String: String]?
+        /// A digest of the published ``NameRecord``.
+        public var publishedNames: String?
         /// The time of each run's last end and last failed health check that are in the events.
         public var told: [String: Timestamp]?
         public var unrest: Unrest?

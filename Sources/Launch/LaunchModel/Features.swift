@@ -16,7 +16,7 @@ extension ComponentSpecification {
     public var newerField: String? {
         let fields = [
             ("kind", kind != .process), ("health", health != nil), ("volumes", volumes != nil), ("files", files != nil),
-            ("secrets", secrets != nil), ("ports", ports != nil), ("binds", binds != nil),
+            ("secrets", secrets != nil), ("ports", ports != nil), ("binds", binds != nil), ("names", hasNames == true),
         ]
         return fields.first { $0.1 }?.0
     }

@@ -70,7 +70,7 @@ struct ComponentWarnings {
 
     private mutating func checkUpdate() {
         guard let update = component.update else { return }
-        if component.ports == nil, update.lingerMilliseconds > 0 {
+        if component.ports == nil, component.hasNames != true, update.lingerMilliseconds > 0 {
             warnIfWritten("update.linger", "has no effect without `ports`; declare them, or remove it")
         }
         // For a component that is always restarted, the engine counts such a deadline from `ready-after`.

@@ -33,6 +33,8 @@ public struct VolumeSpecification: Record {
     public var name: String
     /// Where a container sees it; nil for `/volumes/NAME`. A process has none.
     public var path: String?
+    /// A new volume begins with the image's files at ``path``; nil for false.
+    public var isFilledFromImage: Bool?
 
     public init(name: String, path: String? = nil) {
         self.name = name
@@ -40,13 +42,15 @@ public struct VolumeSpecification: Record {
     }
 }
 
-/// A TCP port that each instance listens on. `MEGAM_PORT_NAME` has its number, and `PORT` that of the first.
+/// A port that each instance listens on. `MEGAM_PORT_NAME` has its number, and `PORT` that of the first.
 public struct PortSpecification: Record {
     public var name: String
     /// The number at the node's address; nil if the agent chooses a free one.
     public var number: Int?
-    /// The number inside a container with a network of its own; nil for the same.
+    /// The number inside a container with a network of its own, and at the component's name; nil for the same.
     public var inside: Int?
+    /// nil for TCP.
+    public var isUDP: Bool?
 
     public init(name: String, number: Int? = nil, inside: Int? = nil) {
         self.name = name
@@ -132,6 +136,11 @@ public struct ContainerSpecification: Record {
     public var digest: String?
     /// The id of the pinned build, for an image that no registry has.
     public var imageId: String?
+    /// The size of /dev/shm; nil for the engine's default.
+    public var sharedMemoryBytes: Int64?
+    /// The ports that only other components reach, by name. Those that the image exposes count too.
+    public var exposedPorts: [NetworkPort]?
+    public var mounts: [MountSpecification]?
 
     public init(image: String) { self.image = image }
 }

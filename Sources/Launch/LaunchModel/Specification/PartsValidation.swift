@@ -10,6 +10,9 @@ extension ComponentSpecification {
         try checkVolumes()
         try checkSecrets()
         try checkBindings()
+        try checkContainerParts()
+        try checkNames()
+        try checkTemplates()
         try checkUpdate()
         try require(
             isJob != true || restart.when != .always, "restart",
@@ -21,13 +24,11 @@ extension ComponentSpecification {
         }
     }
 
-    private func require(_ holds: Bool, _ field: String, _ text: @autoclosure () -> String)
-        throws(SpecificationComplaint)
-    {
+    func require(_ holds: Bool, _ field: String, _ text: @autoclosure () -> String) throws(SpecificationComplaint) {
         if !holds { throw SpecificationComplaint(component: name, field: field, text()) }
     }
 
-    private func requireDistinct(_ names: [String], _ field: String) throws(SpecificationComplaint) {
+    func requireDistinct(_ names: [String], _ field: String) throws(SpecificationComplaint) {
         try require(names.count <= Self.maximumParts, field, "a component has at most \(Self.maximumParts) of them")
         var seen: Set<String> = []
         for name in names { try require(seen.insert(name).inserted, field, "\(name) is there twice; remove one") }
@@ -67,7 +68,13 @@ extension ComponentSpecification {
 
     private func checkPorts() throws(SpecificationComplaint) {
         try requireDistinct(ports?.map(\.name) ?? [], "ports")
-        try requireDistinct(fixedPorts.map(String.init), "ports")
+        func text(_ number: Int?, _ port: PortSpecification) -> String? {
+            number.map { port.isUDP == true ? "\($0)/udp" : "\($0)" }
+        }
+        try requireDistinct(ports?.compactMap { text($0.number, $0) } ?? [], "ports")
+        if hasNames == true, container?.network != .bridge {
+            try requireDistinct(ports?.compactMap { text($0.inside ?? $0.number, $0) } ?? [], "ports")
+        }
         for port in ports ?? [] {
             let field = "ports.\(port.name)"
             try require(
@@ -77,8 +84,8 @@ extension ComponentSpecification {
                 try require((1...65_535).contains(number), field, "\(number) is not between 1 and 65535")
             }
             try require(
-                port.inside == nil || container?.network == .bridge, "\(field).inside",
-                "needs a container with `network: bridge`")
+                port.inside == nil || container?.network == .bridge || hasNames == true, "\(field).inside",
+                "needs a container with `network: bridge`, or `names: true` at the top of the file")
         }
     }
 
@@ -96,6 +103,10 @@ extension ComponentSpecification {
                 isKnown ?? !names.isEmpty, health.kind == .tcp ? "health.tcp" : "health.port",
                 "must be a number from 1 to 65535, or the name of one of the component's `ports`"
                     + (names.isEmpty ? ", and it has none" : ": \(names.joined(separator: ", "))"))
+            let checked = ports?.first { health.port == nil || $0.name == health.port }
+            try require(
+                checked?.isUDP != true, health.kind == .tcp ? "health.tcp" : "health.port",
+                "the port \(checked?.name ?? "") is UDP; name a TCP port, or check by `command`")
         }
         if let path = health.path {
             try require(
@@ -196,7 +207,7 @@ extension String {
     var hasNul: Bool { utf8.contains(0) }
 
     /// Whether the text is not empty, and has only ASCII letters, digits and these signs.
-    fileprivate func consists(ofLettersDigitsAnd signs: String) -> Bool {
+    func consists(ofLettersDigitsAnd signs: String) -> Bool {
         !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }
     }
 }

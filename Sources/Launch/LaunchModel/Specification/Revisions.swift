@@ -96,6 +96,7 @@ extension ComponentSpecification {
         other.isJob = isJob
         other.routes = routes
         other.dependsOn = dependsOn
+        other.aliases = aliases
         return other == self
     }
 
@@ -104,7 +105,11 @@ extension ComponentSpecification {
 
     public var hasVolumes: Bool { volumes?.isEmpty == false }
 
-    public var fixedPorts: [Int] { ports?.compactMap(\.number) ?? [] }
+    /// The numbers that the component reserves at its node's address, for TCP and UDP alike.
+    public var fixedPorts: [Int] {
+        var seen: Set<Int> = []
+        return ports?.compactMap(\.number).filter { seen.insert($0).inserted } ?? []
+    }
 
     /// The components that must run before this one starts.
     public var prerequisites: [String] {

@@ -93,6 +93,12 @@ public struct ComponentSpecification: Record {
     public var runsWorkflows: Bool?
     /// `kind: job`: an instance is ready only when it has ended with exit code 0. ``kind`` says how it runs.
     public var isJob: Bool?
+    /// The assembly has `names: true`: this component reaches others by name, and they reach it. See ``NameRecord``.
+    public var hasNames: Bool?
+    /// More names by which the assembly's components reach this one.
+    public var aliases: [String]?
+    /// The variables of ``environment`` whose values refer to bindings or secrets, as in `${db.host}`, sorted.
+    public var templatedVariables: [String]?
     /// The times at which a job runs; nil for a job that runs once for each revision that changes it.
     public var schedule: JobSchedule?
     /// The revision of the component's last `megam restart`. No file has it, and later revisions carry it on.

@@ -48,6 +48,7 @@ extension AssemblySpecification {
                 )
             }
         }
+        if let nameComplaint { return nameComplaint }
         let total = components.reduce(0) { $0 + $1.count }
         if total > Self.maximumInstances {
             return SpecificationComplaint(

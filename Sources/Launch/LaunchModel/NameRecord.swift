@@ -1,0 +1,55 @@
+/// The names of one assembly's components and where they lead, as the engine publishes them for the agents.
+public struct NameRecord: Record {
+    /// An instance that takes connections.
+    public struct Target: Record {
+        public var instance: InstanceID
+        public var node: String
+        /// The address of that node.
+        public var host: String
+        /// The port at the node's address for each ``NetworkPort`` of the name. nil: each port leads to the same one.
+        public var ports: [String: Int]?
+        /// It is a container with a network of its own; nil for false.
+        public var isOnBridge: Bool?
+
+        public init(instance: InstanceID, node: String, host: String, ports: [String: Int]?, isOnBridge: Bool? = nil) {
+            self.instance = instance
+            self.node = node
+            self.host = host
+            self.ports = ports
+            self.isOnBridge = isOnBridge
+        }
+    }
+
+    public struct Component: Record {
+        public var name: String
+        public var aliases: [String]?
+        public var targets: [Target]
+        /// It has no targets, but may run on a node that does not report. Agents then keep the last targets.
+        public var isUnreported: Bool?
+
+        public init(name: String, aliases: [String]? = nil, targets: [Target] = []) {
+            self.name = name
+            self.aliases = aliases
+            self.targets = targets
+        }
+    }
+
+    /// Only assemblies of this organisation see the names.
+    public var organisation: String
+    public var components: [Component]
+    /// The addresses of the nodes that have instances of the assembly. They may call the organisation's exposed ports.
+    public var hosts: [String]
+
+    public init(organisation: String, components: [Component], hosts: [String] = []) {
+        self.organisation = organisation
+        self.components = components
+        self.hosts = hosts
+    }
+}
+
+extension Keys {
+    /// Prefix of the names of all assemblies that have `names: true`.
+    public static let names = "/megam/names/"
+    /// ``NameRecord``.
+    public static func names(_ assembly: String) -> String { "\(names)\(assembly)" }
+}

@@ -1,0 +1,95 @@
+/// A port number with its protocol, written `5432/tcp` or `53/udp`.
+public struct NetworkPort: Record, Comparable, CustomStringConvertible {
+    public var number: Int
+    public var isUDP: Bool
+
+    public init(_ number: Int, isUDP: Bool = false) {
+        self.number = number
+        self.isUDP = isUDP
+    }
+
+    /// Parses `5432`, `5432/tcp` or `53/udp`; nil for any other text.
+    public init?(_ text: String) {
+        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        guard let number = parts.first.flatMap({ UInt16($0) }), number > 0,
+            parts.count == 1 || (parts.count == 2 && ["tcp", "udp"].contains(parts[1]))
+        else { return nil }
+        self.init(Int(number), isUDP: parts.last == "udp")
+    }
+
+    public var protocolName: String { isUDP ? "udp" : "tcp" }
+    public var description: String { "\(number)/\(protocolName)" }
+
+    public static func < (a: Self, b: Self) -> Bool { (a.number, a.protocolName) < (b.number, b.protocolName) }
+}
+
+/// A file or folder that a container sees at a chosen path. Exactly one of ``file`` and ``variable`` is set.
+public struct MountSpecification: Record {
+    /// The absolute path inside the container.
+    public var path: String
+    /// A path among the component's ``ComponentSpecification/files``; `.` for all of them.
+    public var file: String?
+    /// A variable of `env` or `secrets`. Its value becomes a read-only file, and leaves the environment.
+    public var variable: String?
+    /// The container may change its instance's copy of ``file``; nil for false.
+    public var isWritable: Bool?
+
+    public init(path: String, file: String? = nil, variable: String? = nil, isWritable: Bool? = nil) {
+        self.path = path
+        self.file = file
+        self.variable = variable
+        self.isWritable = isWritable
+    }
+}
+
+extension ComponentSpecification {
+    /// The first field of a container that release 0.2 would drop.
+    var newerContainerField: String? {
+        if container?.sharedMemoryBytes != nil { return "shm-size" }
+        if container?.mounts != nil { return "mounts" }
+        if ports?.contains(where: { $0.isUDP == true }) == true { return "ports" }
+        return volumes?.contains { $0.isFilledFromImage == true } == true ? "volumes" : nil
+    }
+
+    func checkContainerParts() throws(SpecificationComplaint) {
+        try require(
+            container?.sharedMemoryBytes.map { ((64 << 10)...(1 << 50)).contains($0) } ?? true, "shm-size",
+            "must be between 64KiB and 1024TiB; a number without a unit counts bytes")
+        for volume in volumes ?? [] where volume.isFilledFromImage == true {
+            try require(
+                volume.path != nil, "volumes.\(volume.name).from-image",
+                "needs a container, and the `path` at which its image has the files")
+        }
+        let mounts = container?.mounts ?? []
+        try requireDistinct(mounts.map(\.path), "mounts")
+        for mount in mounts { try check(mount) }
+    }
+
+    private func check(_ mount: MountSpecification) throws(SpecificationComplaint) {
+        func isPlain(_ path: some StringProtocol) -> Bool {
+            let parts = path.split(separator: "/", omittingEmptySubsequences: false)
+            return !path.utf8.contains(0) && parts.allSatisfy { !["", ".", ".."].contains($0) }
+        }
+        let field = "mounts.\(mount.path)"
+        try require(
+            mount.path.hasPrefix("/") && isPlain(mount.path.dropFirst()), field,
+            "must be an absolute path below /, without `..` or a slash at its end")
+        try require(
+            !(mount.path + "/").hasPrefix("/megam/"), field, "/megam is the agent's; choose another path")
+        try require(
+            volumes?.contains { $0.path == mount.path } != true, field, "is also the path of a volume; remove one")
+        try require(
+            hasNames != true || !["/etc", "/etc/hosts"].contains(mount.path), field,
+            "would hide the names of the other components; choose another path")
+        try require((mount.file == nil) != (mount.variable == nil), field, "needs exactly one of `file` and `variable`")
+        if let file = mount.file {
+            try require(files != nil, field, "needs `files`, the folder that has \(file)")
+            try require(file == "." || isPlain(file), field, "\"\(file)\" must be a path within `files`, without `..`")
+        } else if let variable = mount.variable {
+            try require(
+                environment[variable] != nil || secrets?.contains { $0.variable == variable } == true, field,
+                "there is no variable \(variable) in `env` or `secrets`")
+            try require(mount.isWritable != true, field, "the file of a variable is read-only; remove `writable`")
+        }
+    }
+}
