@@ -90,7 +90,8 @@ import Testing
     }
 
     /// Random partitions, losses, delays, crashes and transfers, with clocks that differ by up to a twentieth.
-    @Test(arguments: 0..<8) func readsByLeaseAreFreshWhileClocksRunAboutEquallyFast(seed: Int) throws {
+    @Test(arguments: 0..<(isLong ? 16 : 2))
+    func readsByLeaseAreFreshWhileClocksRunAboutEquallyFast(seed: Int) throws {
         var run = try LeaseRun(seed: UInt64(seed))
         for _ in 0..<3000 { try run.tick() }
         #expect(run.answered > 100, "only \(run.answered) reads were answered at once")

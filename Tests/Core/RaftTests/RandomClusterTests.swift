@@ -7,7 +7,8 @@ import Testing
 /// properties of figure 3.2 of the dissertation at every step. Small and quick; the simulator does
 /// the same to the whole replica.
 @Suite struct RandomClusterTests {
-    @Test(arguments: 0..<12) func nothingCommittedIsLostOrDiffersAndReadsAreFresh(seed: Int) throws {
+    @Test(arguments: 0..<(isLong ? 24 : 6))
+    func nothingCommittedIsLostOrDiffersAndReadsAreFresh(seed: Int) throws {
         var run = try RandomRun(seed: UInt64(seed))
         for _ in 0..<10_000 { try run.step() }
         try run.heal()

@@ -160,7 +160,8 @@ extension Trait where Self == ConditionTrait {
 
     /// Alters every word, number and payload that any file expects, one at a time; takes each line away, and adds one.
     /// A file's expectations do not affect the output of its steps, so each file runs once.
-    @Test func alteringAnyOneExpectationMakesAFileFail() throws {
+    @Test(.enabled(if: isLong, "needs GULP_LONG=1"))
+    func alteringAnyOneExpectationMakesAFileFail() throws {
         var altered = 0
         for file in try ScenarioSource.all() {
             var run = try ScenarioRun(file.text)

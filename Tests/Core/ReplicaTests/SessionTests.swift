@@ -41,9 +41,8 @@ import Testing
                 let isNew = sequence > given && applied.insert(sequence).inserted
                 let isAdmitted = record.admit(stamp(sequence, from: lowest))
                 #expect(isAdmitted == isNew)
-                for number in 1...step + 4 {
-                    #expect(record.isSettled(number) == (number <= given || applied.contains(number)))
-                }
+                let wrong = (1...step + 4).first { record.isSettled($0) != ($0 <= given || applied.contains($0)) }
+                #expect(wrong == nil)
             }
         }
     }
