@@ -48,8 +48,13 @@ public struct Capability: Hashable, Sendable {
     public static let namesInEngine = Capability(name: "names", program: .engine)
     /// The agent may change the packet filter and mount files. Only such a node gets a component with names.
     public static let servesNames = Capability(name: "serves-names", program: .agent)
+    /// The agent answers a ``BuildOrder``, and loads the images of ``ImageBuild``.
+    public static let builds = Capability(name: "builds", program: .agent)
+    /// The engine passes an ``ImageBuild`` on to the agents.
+    public static let buildsInEngine = Capability(name: "builds", program: .engine)
 
     private static let all = [
+        builds, buildsInEngine,
         schedules, schedulesInEngine,
         routes,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
@@ -79,6 +84,7 @@ extension ComponentSpecification {
             needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
         }
         if routes != nil { needed.append(("routes", .routes)) }
+        if container?.imageBuild != nil { needed += [("build", .buildsInEngine), ("build", .builds)] }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
         if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }
         if schedule != nil { needed += [("schedule", .schedulesInEngine), ("schedule", .schedules)] }

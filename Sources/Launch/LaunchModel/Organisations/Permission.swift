@@ -72,6 +72,8 @@ extension ComponentSpecification {
         if let user { needed.append(("user", kind == .container ? .containerEngine : .user(user))) }
         // On the node's network the packet filter can stop only the assembly's own user.
         if user != nil, container?.network == .host { needed.append(("user", .metadata)) }
+        // The engine itself fetches the URL of an `ADD`, as root on the node's network.
+        if pendingBuild != nil { needed += [("build", .containerEngine), ("build", .metadata)] }
         for secret in secrets ?? [] {
             if secret.source == .file {
                 needed.append(("secrets.\(secret.variable).file", .nodeFiles))

@@ -136,6 +136,8 @@ public struct ContainerSpecification: Record {
     public var digest: String?
     /// The id of the pinned build, for an image that no registry has.
     public var imageId: String?
+    /// Set if the cluster builds the image. ``imageId`` then names the result.
+    public var imageBuild: ImageBuild?
     /// The size of /dev/shm; nil for the engine's default.
     public var sharedMemoryBytes: Int64?
     /// The ports that only other components reach, by name. Those that the image exposes count too.

@@ -25,6 +25,7 @@ extension AssemblySpecification {
         for index in components.indices {
             plain.components[index].container?.digest = nil
             plain.components[index].container?.imageId = nil
+            plain.components[index].container?.imageBuild?.archive = nil
             plain.components[index].restartedByRevision = nil
         }
         return plain

@@ -57,6 +57,7 @@ extension ComponentSpecification {
         try require(
             container.pin.map { ContainerSpecification.isDigest($0) && container.isPinnable } ?? true, "image",
             "its pinned build must be sha256: and 64 hexadecimal digits, for a tag without `pull: always`")
+        if let text = container.imageBuild?.complaint { try require(false, "build", text) }
         let limits = container.limits
         try require(
             limits.millicores == 0 || (10...1_000_000_000).contains(limits.millicores), "limits.cores",

@@ -97,6 +97,8 @@ extension ComponentSpecification {
         other.routes = routes
         other.dependsOn = dependsOn
         other.aliases = aliases
+        // A changed context may give the same image.
+        if container?.imageId != nil { other.container?.imageBuild = container?.imageBuild }
         return other == self
     }
 
