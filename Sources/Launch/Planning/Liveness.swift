@@ -59,7 +59,8 @@ struct Liveness: Sendable {
         }
         return NodesNow(
             alive: alive, lost: lost, seeminglyDead: dead.sorted(), isBraked: isBraked, heldByBrake: heldByBrake,
-            draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty)
+            draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty,
+            doors: view.doorRevisions)
     }
 
     func forgetNodes(
@@ -96,6 +97,8 @@ struct NodesNow: Sendable {
     var records: [String: Stored<NodeRecord>]
     /// Whether a pool is making a machine.
     var awaitsMachines = false
+    /// The revision of the routes that each live door serves.
+    var doors: [String: Int64] = [:]
 
     /// Returns nil if the node's record is missing or unreadable.
     func address(_ node: String) -> String? { records[node]?.value?.address }

@@ -12,6 +12,7 @@ public enum Figures {
 
     /// Returns a value with its metric's unit: `0.5 cores`, `1.5GiB`, `12KiB/s`.
     public static func value(_ value: Double, of name: String) -> String {
+        if let route = RouteMetric(rawValue: name) { return number(value) + (route == .latency ? "ms" : "/s") }
         let metric = Metric(rawValue: name)
         guard metric?.isBytes == true else { return number(value) + (metric == .cpu ? " cores" : "") }
         var (size, unit) = (value, "B")

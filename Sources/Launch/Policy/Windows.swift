@@ -13,6 +13,9 @@ public struct Windows: Sendable {
     /// By node and instance.
     private var series: [String: [String: Series]] = [:]
 
+    /// The nodes that measure each ``RouteMetric``. Without any, such a metric is read from an instance's own samples.
+    package var doors: Set<String> = []
+
     public init() {}
 
     /// Adds a node's next frame. A frame of an earlier time starts the node's windows again from there.
@@ -22,9 +25,12 @@ public struct Windows: Sendable {
         var earlier = series.removeValue(forKey: node) ?? [:]
         var next = [String: Series](minimumCapacity: frame.samples.count)
         for (instance, sample) in frame.samples {
-            guard let dot = instance.utf8.lastIndex(of: UInt8(ascii: ".")),
-                let interest = interests[String(instance[..<dot])], let value = sample[interest.metric],
-                frame.spanMilliseconds > 0, frame.start >= sample.startedAt + interest.graceMilliseconds
+            let isOfDoor = instance.hasSuffix(RouteTraffic.subjectSuffix)
+            let name = instance.dropLast(isOfDoor ? RouteTraffic.subjectSuffix.count : 0)
+            guard let dot = name.utf8.lastIndex(of: UInt8(ascii: ".")), let interest = interests[String(name[..<dot])],
+                frame.spanMilliseconds > 0, isOfDoor || frame.start >= sample.startedAt + interest.graceMilliseconds,
+                // The instance's own series then only says since when it is healthy.
+                let value = sample[interest.metric] ?? (isOfDoor || routeMetric(of: interest) == nil ? nil : 0)
             else { continue }
             var one = earlier.removeValue(forKey: instance) ?? Series(interest: interest, token: sample.token)
             if one.interest != interest || one.token != sample.token || one.parts.last?.end != frame.start {
@@ -43,7 +49,24 @@ public struct Windows: Sendable {
     func mean(of instance: InstanceID, _ placed: Situation.Placed, _ interest: Interest, now: Timestamp)
         -> (value: Double, wasHealthy: Bool)?
     {
-        guard let series = series[placed.node]?[instance.description], series.token == placed.token,
+        let own = mean(of: instance.description, on: placed.node, token: placed.token, interest, now: now)
+        guard let own, let metric = routeMetric(of: interest) else { return own }
+        let subject = "\(instance)\(RouteTraffic.subjectSuffix)"
+        let values = doors.sorted().compactMap {
+            mean(of: subject, on: $0, token: placed.token, interest, now: now)?.value
+        }
+        // Some doors can prove that the load is high, but only all of them that it is low.
+        return values.isEmpty ? nil : (metric.combine(values), own.wasHealthy && values.count == doors.count)
+    }
+
+    private func routeMetric(of interest: Interest) -> RouteMetric? {
+        doors.isEmpty ? nil : RouteMetric(rawValue: interest.metric)
+    }
+
+    private func mean(of subject: String, on node: String, token: Int64, _ interest: Interest, now: Timestamp)
+        -> (value: Double, wasHealthy: Bool)?
+    {
+        guard let series = series[node]?[subject], series.token == token,
             series.interest == interest, let first = series.parts.first, let last = series.parts.last,
             abs(now.milliseconds - last.end) <= Series.freshMilliseconds
         else { return nil }

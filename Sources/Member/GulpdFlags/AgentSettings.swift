@@ -32,6 +32,8 @@ public struct AgentSettings: Hashable, Sendable {
     public var containerEngine: String?
     /// The addresses that a secure cluster closes to components; nil for the default.
     public var metadataAddresses: [String]?
+    /// They count only with the label `door=true`.
+    public var door = DoorFlags()
 
     public init(
         endpoints: [String]? = nil, dataDirectory: String? = nil,
@@ -51,41 +53,44 @@ public struct AgentSettings: Hashable, Sendable {
         self.guardPath = guardPath
     }
 
-    static let flags: [Flag] = [
-        Flag("agent", .boolean, "false", "Run components on this machine, too."),
-        Flag(
-            "agent-endpoints", .text, "",
-            "Where the store is, if not in this gulpd, which then runs an agent and no member."),
-        Flag(
-            "agent-data-dir", .text, "", "Where the agent keeps its components. Default: agent in the data directory."),
-        Flag(
-            "agent-listen-address", .text, "",
-            "HOST:PORT where the agent serves logs; port 0 takes a free one. Default: a free port where the member listens, "
-                + "and 127.0.0.1 without one.", equivalents: ["127.0.0.1:0"]),
-        Flag(
-            "agent-advertise-address", .text, "",
-            "HOST or HOST:PORT where others reach the agent and this machine's components. Default: where the agent listens, "
-                + "or where the member is reached."),
-        Flag(
-            "agent-container-engine", .text, "",
-            "This machine's Docker or podman, as unix:///run/docker.sock or tcp://HOST:PORT. Default: no containers."),
-        Flag(
-            "agent-metadata-addresses", .text, "",
-            "IP addresses that components of a secure cluster may not call, with commas, or none. Default: those of the clouds' "
-                + "metadata services, and none for a node on loopback."),
-        Flag("agent-zone", .text, "", "The zone this machine is in."),
-        Flag("agent-labels", .text, "", "Labels of this machine, KEY=VALUE separated by commas."),
-        Flag("agent-cores", .text, "", "Cores that components may take, such as 1.5. Default: all."),
-        Flag("agent-memory", .text, "", "Memory that components may take, such as 512MiB or 4GiB. Default: all."),
-        Flag(
-            "agent-lease-ttl", .duration, "10s",
-            "How long the agent may be silent before its node counts as lost; whole seconds from 5s to 1h."),
-        Flag("agent-ports", .text, "61000-65535", "FIRST-LAST: the ports that components get for `auto`."),
-        Flag(
-            "agent-keep", .text, "7d",
-            "How long a working directory stays that an update or a scale-down has left, such as 12h or 30d."),
-        Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
-    ]
+    static let flags: [Flag] =
+        [
+            Flag("agent", .boolean, "false", "Run components on this machine, too."),
+            Flag(
+                "agent-endpoints", .text, "",
+                "Where the store is, if not in this gulpd, which then runs an agent and no member."),
+            Flag(
+                "agent-data-dir", .text, "",
+                "Where the agent keeps its components. Default: agent in the data directory."),
+            Flag(
+                "agent-listen-address", .text, "",
+                "HOST:PORT where the agent serves logs; port 0 takes a free one. Default: a free port where the member listens, "
+                    + "and 127.0.0.1 without one.", equivalents: ["127.0.0.1:0"]),
+            Flag(
+                "agent-advertise-address", .text, "",
+                "HOST or HOST:PORT where others reach the agent and this machine's components. Default: where the agent listens, "
+                    + "or where the member is reached."),
+            Flag(
+                "agent-container-engine", .text, "",
+                "This machine's Docker or podman, as unix:///run/docker.sock or tcp://HOST:PORT. Default: no containers."
+            ),
+            Flag(
+                "agent-metadata-addresses", .text, "",
+                "IP addresses that components of a secure cluster may not call, with commas, or none. Default: those of the clouds' "
+                    + "metadata services, and none for a node on loopback."),
+            Flag("agent-zone", .text, "", "The zone this machine is in."),
+            Flag("agent-labels", .text, "", "Labels of this machine, KEY=VALUE separated by commas."),
+            Flag("agent-cores", .text, "", "Cores that components may take, such as 1.5. Default: all."),
+            Flag("agent-memory", .text, "", "Memory that components may take, such as 512MiB or 4GiB. Default: all."),
+            Flag(
+                "agent-lease-ttl", .duration, "10s",
+                "How long the agent may be silent before its node counts as lost; whole seconds from 5s to 1h."),
+            Flag("agent-ports", .text, "61000-65535", "FIRST-LAST: the ports that components get for `auto`."),
+            Flag(
+                "agent-keep", .text, "7d",
+                "How long a working directory stays that an update or a scale-down has left, such as 12h or 30d."),
+            Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
+        ] + DoorFlags.flags
 
     /// The flags that need a member. An agent without one refuses them rather than ignore them.
     private static let memberFlags = [
@@ -123,6 +128,7 @@ public struct AgentSettings: Hashable, Sendable {
         try readCapacity(settings)
         try readPorts(settings)
         try readKeep(settings)
+        door = try DoorFlags(settings)
         if let text = settings.given("agent-lease-ttl") {
             let (seconds, rest) = ((try? GoDuration.nanoseconds(text)) ?? 0).quotientAndRemainder(
                 dividingBy: 1_000_000_000)
@@ -241,9 +247,9 @@ public struct AgentSettings: Hashable, Sendable {
 
 extension Settings {
     /// A value that was given and is not empty.
-    fileprivate func given(_ name: String) -> String? { self[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
+    func given(_ name: String) -> String? { self[name].flatMap { $0.text.isEmpty ? nil : $0.text } }
 
-    fileprivate func invalid(_ name: String, _ complaint: String) -> ConfigurationError {
+    func invalid(_ name: String, _ complaint: String) -> ConfigurationError {
         guard let value = self[name] else { return ConfigurationError("--\(name): \(complaint)") }
         return Self.invalid(name, value.text, value.source, complaint)
     }

@@ -197,6 +197,7 @@ public final class Agent: Sendable {
         var features = [Feature.revisions]
         for runtime in runtimes.all { features += await runtime.features() }
         record.features = features.map(\.rawValue) + Capability.names(of: .agent) + NodeFiles.features(configuration)
+        if configuration.isDoor { record.features?.append(Capability.doors.name) }
         record.isolationGaps = gaps.isEmpty ? nil : gaps
         return record
     }

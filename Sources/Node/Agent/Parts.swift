@@ -1,4 +1,5 @@
 import Containers
+import Door
 import NodeFiles
 import NodeKit
 import NodeMessaging
@@ -13,7 +14,8 @@ enum Parts {
 
     /// Returns the parts, in the order in which they prepare and amend a run.
     static func all(_ context: NodeContext) throws -> [any AgentPart] {
-        let always: [any AgentPart] = [NodeFiles(context), NodeMessaging(context), try Telemetry(context)]
+        var always: [any AgentPart] = [NodeFiles(context), NodeMessaging(context), try Telemetry(context)]
+        if let door = Door(context) { always.append(door) }
         guard let images = NodeImages(context) else { return always }
         return always + [images]
     }

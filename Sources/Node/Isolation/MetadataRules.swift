@@ -58,3 +58,8 @@ struct MetadataRules: Hashable {
         return (lines + ["}"]).joined(separator: "\n") + "\n"
     }
 }
+
+extension AgentConfiguration {
+    /// The addresses of metadata services, to which neither a component nor a door may connect.
+    package var closedAddresses: [String] { MetadataRules.addresses(named: metadataAddresses, onNodeAt: advertiseHost) }
+}

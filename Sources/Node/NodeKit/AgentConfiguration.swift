@@ -1,6 +1,7 @@
 import EtcdClient
 import Foundation
 import Glibc
+import HostPort
 import LaunchModel
 import Trust
 
@@ -55,6 +56,10 @@ public struct AgentConfiguration: Sendable {
     public var portRange = 61_000...65_535
     /// How long a directory stays that an update or a scale-down has left.
     public var keep: Duration = .seconds(7 * 86_400)
+    /// It counts only if ``isDoor``.
+    package var door = DoorConfiguration()
+
+    package var isDoor: Bool { labels[NodeRecord.doorLabel] == "true" }
 
     public init(
         nodeName: String, dataDirectory: String, endpoints: [EtcdEndpoint], guardExecutable: String,
@@ -99,6 +104,17 @@ public struct AgentConfiguration: Sendable {
             throw AgentError("a log file must be allowed 64 KiB at least, not \(logLimitBytes) bytes")
         }
     }
+}
+
+/// The settings of a node that is a door.
+package struct DoorConfiguration: Sendable {
+    /// nil for the usual port, at all addresses unless the node is on loopback.
+    package var http: HostAndPort?
+    package var https: HostAndPort?
+    /// The ports that TCP routes may take.
+    package var tcpPorts: [ClosedRange<Int>] = []
+    /// A path, or a name in the system's folders.
+    package var program = "haproxy"
 }
 
 /// Why an agent cannot work, for the person who started it.

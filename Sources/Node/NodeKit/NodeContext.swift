@@ -13,6 +13,7 @@ package final class NodeContext: Sendable {
     private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
     private let runTokens = Mutex<[InstanceID: Int64]>([:])
+    private let traffic = Mutex<[InstanceID: RouteTraffic]>([:])
 
     package init(_ configuration: AgentConfiguration, data: DataDirectory, client: EtcdClient, logger: Logger) {
         self.configuration = configuration
@@ -36,6 +37,16 @@ package final class NodeContext: Sendable {
         set { runTokens.withLock { $0 = newValue } }
     }
 
-    /// Calls `action` whenever ``liveRuns`` stops being empty, so that a part can sleep until then. It must be quick.
+    /// The figures of the runs to which this node's door leads. Only the door sets them.
+    package var routeTraffic: [InstanceID: RouteTraffic] {
+        get { traffic.withLock { $0 } }
+        set {
+            let wasEmpty = traffic.withLock { exchange(&$0, with: newValue) }.isEmpty
+            if wasEmpty, !newValue.isEmpty { for action in firstRunActions.withLock({ $0 }) { action() } }
+        }
+    }
+
+    /// Calls `action` whenever ``liveRuns`` or ``routeTraffic`` stops being empty, so that a part can sleep until then. It
+    /// must be quick.
     package func onFirstRun(_ action: @escaping @Sendable () -> Void) { firstRunActions.withLock { $0.append(action) } }
 }

@@ -10,6 +10,7 @@ struct Sampler {
     private var node: NodeMeter
     private var runs: [LiveRun] = []
     private var meters: [RunMeter] = []
+    private var routes = RouteMeters()
     /// A run of one thread takes five files, or seven if its guard has worked. Busy runs have a round of their own,
     /// so that they never wait for thousands of others.
     private var busyRound = SurveyRound(filesPerTick: 350)
@@ -27,6 +28,8 @@ struct Sampler {
         node = NodeMeter(dataDirectory: context.data.path)
     }
 
+    var hasWork: Bool { !context.liveRuns.isEmpty || !context.routeTraffic.isEmpty }
+
     /// Returns the change since the last tick. The first tick after a time without runs only sets the marks.
     mutating func tick(at now: Int64) -> Change? {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
@@ -38,8 +41,10 @@ struct Sampler {
         }
         change.reserveRoom(like: last)
         node.addSample(to: &change, files, seconds: seconds)
-        defer { sampledAt = meters.isEmpty ? nil : now }
+        let traffic = context.routeTraffic
+        defer { sampledAt = meters.isEmpty && traffic.isEmpty ? nil : now }
         guard sampledAt != nil else { return nil }
+        routes.addSamples(of: traffic, to: &change)
         var values: [Double] = []
         for meter in meters { meter.addSample(to: &change, using: &values) }
         last = change

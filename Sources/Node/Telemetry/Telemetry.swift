@@ -13,8 +13,8 @@ import Synchronization
 ///   "NAME VALUE" ──▶ MetricSocket ──▶ Receiver ──┘
 /// ```
 ///
-/// One thread, `feedback`, samples once a second while the node has runs, and sleeps otherwise. The history is kept in
-/// memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
+/// One thread, `feedback`, samples once a second while the node has runs or its door has servers, and sleeps otherwise. The
+/// history is kept in memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
 package final class Telemetry: AgentPart {
     private static let tickMilliseconds: Int64 = 1_000
 
@@ -80,7 +80,7 @@ package final class Telemetry: AgentPart {
         var rings = [UInt8](repeating: 0, count: 256)
         while !isStopped.load(ordering: .sequentiallyConsistent) {
             let now = uptimeMilliseconds()
-            let isDue = sampler.sampledAt.map { now >= $0 + Self.tickMilliseconds } ?? !context.liveRuns.isEmpty
+            let isDue = sampler.sampledAt.map { now >= $0 + Self.tickMilliseconds } ?? sampler.hasWork
             if hasReports || receiver.pausesUntil.map({ isDue || now >= $0 }) == true { receiver.receive(at: now) }
             if isDue, let change = sampler.tick(at: now) { feed.publish(change) }
 

@@ -54,6 +54,9 @@ enum AgentProgram {
         }
         agent.metadataAddresses = settings.metadataAddresses
         agent.portRange = settings.ports ?? agent.portRange
+        (agent.door.http, agent.door.https) = (settings.door.http, settings.door.https)
+        agent.door.tcpPorts = settings.door.tcpPorts
+        agent.door.program = settings.door.program ?? agent.door.program
         agent.keep = settings.keep ?? agent.keep
         return agent
     }

@@ -58,6 +58,9 @@ private struct PolicyWarnings {
                 "scale.metric",
                 "\"\(name)\" is not measured, unless the component reports it itself; did you mean \(meant.rawValue)?")
         }
+        if RouteMetric(rawValue: name) != nil, component.routes == nil {
+            warn("scale.metric", "\(name) is measured only for a component with `routes`; add one")
+        }
         if [.networkIn, .networkOut].contains(Metric(rawValue: name)), component.container?.network != .bridge {
             warn(
                 "scale.metric", "\(name) is measured only for a container with `network: bridge`; choose another metric"

@@ -3,18 +3,22 @@ import Placement
 
 /// Replaces one run by another. Updates, drains and moves share these steps.
 extension AssemblyPlanning {
-    /// Withdraws a run's address, and returns whether the run may end now. It lingers, and waits for the components
-    /// that bind it to follow, though for no longer than `healthy-within`.
+    /// Withdraws a run's address, and returns whether the run may end now. It waits until the doors have dropped it. Then
+    /// it lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
     mutating func letGo(_ holding: Holding) -> Bool {
         guard holding.isServing, holding.component.ports?.isEmpty == false else { return true }
         roster.change(holding) { $0.notes.isWithdrawn = true }
         progress.isTimed = true
         guard holding.wasWithdrawn else { return false }
+        let behind = doors(behind: holding)
+        guard behind.isEmpty || hasWaited(for: behind, toDrop: holding) else { return false }
         let rule = goal.rule(for: holding.component)
         let patience =
             directory.awaitingFollowers.contains(holding.instance.component) ? rule.healthyWithinMilliseconds : 0
-        return draft.clocks.hasHeld(
+        let mayEnd = draft.clocks.hasHeld(
             .withdrawn(holding.instance, token: holding.token), for: max(rule.lingerMilliseconds, patience))
+        if mayEnd, !behind.isEmpty { roster.emit(of: holding, cause(.doorsPassedOver, holding, behind)) }
+        return mayEnd
     }
 
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.

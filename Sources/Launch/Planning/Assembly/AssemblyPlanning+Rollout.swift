@@ -71,7 +71,7 @@ extension AssemblyPlanning {
         if let preparation = progress.preparations[instance] { return preparation }
         guard let newest = roster[instance].last else { return Cause(.unplaced, instance: instance) }
         if let leaving = roster[instance].first(where: { $0.notes.isWithdrawn == true }) {
-            return leaving.cause(.lingering)
+            return progress.blockers[instance]?.first(.waitsForDoors) ?? leaving.cause(.lingering)
         }
         return newest.fault
             ?? (nodes.alive.contains(newest.node) ? pendingWork(of: newest) : newest.cause(.waitsForNode))

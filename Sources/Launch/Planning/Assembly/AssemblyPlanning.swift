@@ -72,6 +72,7 @@ struct AssemblyPlanning {
         emitRevisions()
         emitDecisions()
         var outcome = goal.wanted.state == .stopped ? stop() : run()
+        publishRoutes()
         outcome.waitsForRoom = progress.waitsForRoom
         let isHeldUp = outcome.state == .posterror || progress.hasOverdue
         for found in [isHeldUp ? progress.waits : [:], progress.blockers, progress.refusals] {

@@ -14,7 +14,8 @@ struct Removal {
         step.compares = [.init(key: Keys.specification(name), modRevision: 0)]
         let lost = lostReports.map { (Keys.report($0.node, $0.instance), $0.modRevision) }
         let notes = view.idleNotes(nodes).map { ($0.key, $0.modRevision) }
-        let used = assignmentKeys.map { ($0.key, $0.modRevision) } + lost
+        var used = assignmentKeys.map { ($0.key, $0.modRevision) } + lost
+        if let routes = view.routes { used.append((Keys.routes(name), routes.modRevision)) }
         let keys = (used.isEmpty ? notes : used).prefix((Step.maximumOperations - 30) / (notingRemovals ? 2 : 1))
         if !keys.isEmpty {
             step.compares += keys.map { .init(key: $0.0, modRevision: $0.1) }
@@ -91,6 +92,11 @@ struct Removal {
         let hasOrders = draft.edits.isEmpty
         let needed = view.neededComponents(alive: nodes.alive)
         draft.unpublish(except: needed)
+        if let routes = view.routes {
+            var edit = Edit(nil)
+            edit.delete(Keys.routes(name), routes.modRevision)
+            draft.edits.append(edit)
+        }
         for (key, instance, modRevision) in assignmentKeys where !needed.contains(instance.component) {
             var edit = Edit(nil)
             edit.delete(key, modRevision)

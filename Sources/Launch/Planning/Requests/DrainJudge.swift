@@ -18,7 +18,7 @@ struct DrainJudge {
             guard let assembly = view.assemblies[name] else { continue }
             for instance in assembly.assignments.keys.sorted() {
                 guard let holding = assembly.holding(of: instance, on: node), !holding.hasEnded else { continue }
-                guard let blocker = blockers[name]?[instance] else {
+                guard let blocker = blockers[name]?[instance], blocker.kind != .waitsForDoors else {
                     isMoving = true
                     continue
                 }

@@ -85,6 +85,7 @@ struct RequestJudge {
                 return .ended(.done, holding.cause(.arrived))
             }
         }
+        if let wait = outcome.blockers[instance]?.first(.waitsForDoors) { return .working(wait) }
         let fault = held.lazy.compactMap(\.fault).first
         return (outcome.blockers[instance] ?? fault).map { .blocked($0) } ?? .working(nil)
     }

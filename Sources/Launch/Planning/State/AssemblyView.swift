@@ -7,6 +7,7 @@ public struct AssemblyView: Sendable, Hashable {
     public var record: Stored<AssemblyRecord>?
     public var steering: Stored<Steering>?
     package var ownership: Stored<Ownership>?
+    package var routes: Stored<PublishedRoutes>?
     /// Sequence numbers of the events that are kept.
     public var events: Set<Int> = []
     /// The assignments, by instance and node.
@@ -75,7 +76,7 @@ public struct AssemblyView: Sendable, Hashable {
         specification == nil && wanted == nil && record == nil && steering == nil && events.isEmpty
             && assignments.isEmpty && reports.isEmpty && keepers.isEmpty && volumes.isEmpty && volumeOrders.isEmpty
             && requests.isEmpty && preflights.isEmpty && history.notes.isEmpty && ownership == nil
-            && formerAssignments.isEmpty
+            && formerAssignments.isEmpty && routes == nil
     }
 }
 

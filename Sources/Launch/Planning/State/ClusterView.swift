@@ -15,6 +15,10 @@ public struct ClusterView: Sendable {
     /// The view contains all changes up to this revision.
     public private(set) var revision: Int64
     package private(set) var drains: Set<String> = []
+    /// The doors' own reports, by node. ``doorNodes`` says which of them count.
+    package private(set) var doors: [String: Stored<DoorStatus>] = [:]
+    /// A dry run has none, and waits for no door.
+    private(set) var hasDoorReports = true
     /// The machines of pools that were asked for and have not joined yet.
     private(set) var comingMachines: Set<String> = []
     /// By organisation.
@@ -54,6 +58,7 @@ public struct ClusterView: Sendable {
         drains: Set<String>, assemblies: [String: AssemblyView], rules: [String: Stored<OrganisationRules>] = [:]
     ) {
         self.rules = rules
+        hasDoorReports = false
         self.revision = revision
         self.nodes = nodes
         self.alive = alive
@@ -104,6 +109,8 @@ public struct ClusterView: Sendable {
         case .formerAssignment(let id):
             changeAssembly(id.instance.assembly) { $0.formerAssignments.set(id.instance, id.node, to: stored()) }
         case .ownership(let name): changeAssembly(name) { $0.ownership = stored() }
+        case .routes(let name): changeAssembly(name) { $0.routes = stored() }
+        case .door(let node): changeDoor(node, to: stored())
         case .rules(let organisation):
             rules[organisation] = stored()
             changes.concernAll = true
@@ -191,6 +198,15 @@ public struct ClusterView: Sendable {
         changes.assemblies.insert(name)
     }
 
+    /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it.
+    private mutating func changeDoor(_ node: String, to status: Stored<DoorStatus>?) {
+        let lowest = min(doors[node]?.value?.revision ?? 0, status?.value?.revision ?? 0)
+        doors[node] = status
+        for (name, assembly) in assemblies where assembly.routes?.modRevision ?? 0 > lowest {
+            changes.assemblies.insert(name)
+        }
+    }
+
     /// An unreadable request is left alone, because a newer release may have written it.
     private mutating func changeRequest(_ id: String, to stored: Stored<Request>?) {
         func file(_ entry: Stored<Request>?, under request: Request) {
@@ -248,6 +264,8 @@ private enum NewerKey {
     case ownership(assembly: String)
     case rules(organisation: String)
     case machine(String)
+    case routes(assembly: String)
+    case door(node: String)
 
     init?(_ key: String) {
         if let id = Preflight.ID(key: key) {
@@ -258,6 +276,10 @@ private enum NewerKey {
             self = .ownership(assembly: name)
         } else if let name = OrganisationRules.organisation(ofKey: key) {
             self = .rules(organisation: name)
+        } else if key.hasPrefix(Keys.routes) {
+            self = .routes(assembly: String(key.dropFirst(Keys.routes.count)))
+        } else if key.hasPrefix(Keys.doors) {
+            self = .door(node: String(key.dropFirst(Keys.doors.count)))
         } else if key.hasPrefix(CloudKeys.machines) {
             self = .machine(String(key.dropFirst(CloudKeys.machines.count)))
         } else {

@@ -1,0 +1,236 @@
+import DoorCore
+import HostPort
+import LaunchModel
+import Logging
+import NodeKit
+import Retry
+
+/// Keeps HAProxy running, and brings it and its files to the layout that the wishes ask for.
+///
+/// Commands come first and the files second, so a change is live before the disk is asked, and also on a full one.
+struct Controller {
+    private let context: NodeContext
+    private let settings: DoorSettings
+    private let proxy: HAProxy
+    private let files: DoorFiles
+
+    private var layout: Layout
+    private var isSaved: Bool
+    /// The worker may differ from ``layout``.
+    private var mustReload: Bool
+    /// The TCP ports at which HAProxy listens already, so that they need no test.
+    private var heldPorts: Set<Int>
+    /// The disabled servers that HAProxy still has.
+    private var dropped: Set<String> = []
+    private var findings = Findings()
+    /// The names and the certificates' paths that have failed since the last look at the machine.
+    private var unresolved: Set<String> = []
+    private var unsaved: Set<String> = []
+    private var problems: [Cause] = []
+    /// The number of the wishes that ``layout`` follows, and when the machine is next asked about ports and names.
+    private var followed = (number: 0, revision: Int64(0), until: ContinuousClock.now)
+    /// An earlier gulpd may have reloaded just before its end.
+    private var reloadedAt = ContinuousClock.now
+    private var backOff = BackOff(first: .milliseconds(500), longest: .seconds(15))
+    private var retryAt = ContinuousClock.now
+    private var meter = TrafficMeter()
+    private var measuredAt = ContinuousClock.now
+    private var status: DoorStatus
+
+    private static let findingsLast: Duration = .seconds(10)
+    /// A reload is quicker than more commands than this.
+    private static let mostCommands = 1_000
+    private static let mostProblems = 50
+
+    init(_ context: NodeContext, settings: DoorSettings, proxy: HAProxy) {
+        self.context = context
+        self.settings = settings
+        self.proxy = proxy
+        files = DoorFiles(path: proxy.directory)
+        (layout, isSaved) = files.load(settings)
+        mustReload = !isSaved
+        heldPorts = Set(layout.tcpPorts)
+        // A door counts as serving until it knows better, so that the engine waits for it.
+        status = DoorStatus(revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
+    }
+
+    /// Does what is due, and returns the door's status.
+    ///
+    /// - Parameter news: nil while the store has not answered. The door then serves its files.
+    mutating func turn(towards news: StoreLink.News?) async -> DoorStatus {
+        guard retryAt <= .now else { return status }
+        var failure: [Cause] = []
+        do {
+            try await reconcile(news)
+            backOff.reset()
+        } catch {
+            guard !Task.isCancelled else { return status }
+            failure = [Cause(.doorFailed, detail: "\(error)")]
+            retryAt = .now + backOff.next()
+            followed.until = .now
+            context.routeTraffic = [:]
+        }
+        var all = Array((failure + problems).prefix(Self.mostProblems))
+        for index in all.indices { all[index].node = context.configuration.nodeName }
+        for problem in all where status.problems?.contains(problem) != true { context.logger.warning("\(problem.fact)") }
+        status.problems = all.isEmpty ? nil : all
+        return status
+    }
+
+    private mutating func reconcile(_ news: StoreLink.News?) async throws {
+        var processes = try await ensureRunning()
+        if let news, news.number != followed.number || (followed.until <= .now && dependsOnMachine) {
+            try await follow(news, processes.worker)
+        }
+        if !isSaved {
+            try await save()
+            // systemd may have restarted HAProxy from the files before these.
+            let present = try await ensureRunning()
+            if present.worker != processes.worker { (processes, mustReload) = (present, true) }
+            files.setChanging(mustReload)
+        }
+        if mustReload {
+            processes = try await proxy.reload(processes)
+            noteFreshWorker()
+            reloadedAt = .now
+            context.logger.info("the door has reloaded HAProxy")
+        }
+        status.thumbprint = layout.thumbprint
+        // An old worker takes no commands, and passes one more request of each idle client to the servers that it knew.
+        if processes.oldWorkers == 0 || reloadedAt + .seconds(Layout.keepAliveSeconds + 1) <= .now {
+            status.revision = followed.revision
+        }
+        try await measure(processes.worker)
+    }
+
+    private var dependsOnMachine: Bool { !problems.isEmpty || !findings.addresses.isEmpty || mustReload }
+
+    private mutating func ensureRunning() async throws -> Processes {
+        if let processes = try await proxy.processes() {
+            status.isServing = true
+            return processes
+        }
+        status.isServing = false
+        heldPorts = []
+        let taken = try await takenPorts(among: Set(layout.tcpPorts))
+        if !taken.isEmpty {
+            layout.remove(tcpPorts: taken.keys)
+            (isSaved, followed.number) = (false, 0)
+        }
+        // On a full disk the older files still serve.
+        do { if !isSaved { try await save() } } catch _ where files.exist {}
+        let processes = try await proxy.start()
+        if isSaved { noteFreshWorker() } else { mustReload = true }
+        status.isServing = true
+        context.logger.info("the door serves", metadata: ["http": "\(settings.http)", "https": "\(settings.https)"])
+        return processes
+    }
+
+    private mutating func noteFreshWorker() {
+        (mustReload, heldPorts, dropped) = (false, Set(layout.tcpPorts), [])
+        files.setChanging(false)
+    }
+
+    private mutating func save() async throws {
+        try await proxy.queue.result { [files, layout, settings] in try files.save(layout, settings) }
+        isSaved = true
+    }
+
+    // MARK: Changes
+
+    private mutating func follow(_ news: StoreLink.News, _ worker: Int32) async throws {
+        try await examineMachine(for: news.wishes)
+        // Until the layout is complete, an error leaves the worker in an unknown state.
+        let wasUnknown = exchange(&mustReload, with: true)
+        try await installCertificates(of: news.wishes, worker)
+        let (next, problems) = layout.following(news.wishes, findings, settings)
+        var needsReload = wasUnknown
+        if next != layout {
+            files.setChanging(true)
+            let isFollowed = try await command(next, worker)
+            needsReload = needsReload || !isFollowed || next.needsReload(after: layout)
+            (layout, isSaved) = (next, false)
+        }
+        (mustReload, self.problems) = (needsReload, problems)
+        (followed.number, followed.revision) = (news.number, news.wishes.revision)
+    }
+
+    /// Returns whether the worker has carried out all commands.
+    private mutating func command(_ next: Layout, _ worker: Int32) async throws -> Bool {
+        let commands = next.commands(after: layout)
+        guard commands.count <= Self.mostCommands else { return false }
+        let refusal = try await run(commands, worker)
+        if let refusal { context.logger.warning("HAProxy refuses a command", metadata: ["answer": "\(refusal)"]) }
+        // The servers that earlier changes have dropped have had time to finish their requests.
+        dropped.subtract(next.servers(missingIn: layout))
+        for server in dropped {
+            if try await run([.deleting(server: server)], worker) == nil { dropped.remove(server) }
+        }
+        dropped.formUnion(layout.servers(missingIn: next))
+        return refusal == nil
+    }
+
+    /// Stops at the first command that fails, and returns its answer.
+    private func run(_ commands: [Command], _ worker: Int32) async throws -> String? {
+        for command in commands {
+            let answer = try await proxy.send(command.text, to: worker)
+            if !command.hasSucceeded(answer) { return answer.split(whereSeparator: \.isNewline).joined(separator: " ") }
+        }
+        return nil
+    }
+
+    /// Only a certificate that the running HAProxy has taken gets into its files, where a bad one would stop its start.
+    private mutating func installCertificates(of wishes: Wishes, _ worker: Int32) async throws {
+        let paths = Set(wishes.certificates.values.map(\.path))
+        findings.refusedCertificates = findings.refusedCertificates.filter { paths.contains($0.key) }
+        for (host, file) in wishes.certificates
+        where layout.certificates[host] != file.path && findings.refusedCertificates[file.path] == nil {
+            guard let pem = file.pem, RouteSpecification.complaint(aboutHost: host) == nil else { continue }
+            files.setChanging(true)
+            do { try await proxy.queue.result { [files] in try files.save(pem: pem, at: file.path) } } catch {
+                // The routes must follow on a full disk too. The next look at the machine tries again.
+                findings.refusedCertificates[file.path] = "\(error)"
+                unsaved.insert(file.path)
+                continue
+            }
+            let commands = Command.installing(file.path, pem: pem, for: host)
+            guard let refusal = try await run(commands, worker) else { continue }
+            findings.refusedCertificates[file.path] = refusal
+            for command in Command.abandoning(file.path) { _ = try await run([command], worker) }
+            // Saving deletes its file and the mark.
+            isSaved = false
+        }
+    }
+
+    // MARK: The machine
+
+    private mutating func examineMachine(for wishes: Wishes) async throws {
+        findings.takenPorts = try await takenPorts(
+            among: wishes.tcpPorts.subtracting(heldPorts).filter(settings.allows(tcpPort:)))
+        let (names, isDue) = (wishes.nodeNames, followed.until <= .now)
+        findings.addresses = findings.addresses.filter { names.contains($0.key) }
+        unresolved.formIntersection(isDue ? [] : names)
+        for name in names where isDue || (findings.addresses[name] == nil && !unresolved.contains(name)) {
+            // A name keeps its last address while the resolver is down.
+            let address = try await proxy.queue.result { Network.resolve(name) }
+            if let address { findings.addresses[name] = address } else { unresolved.insert(name) }
+        }
+        guard isDue else { return }
+        for path in exchange(&unsaved, with: []) { findings.refusedCertificates[path] = nil }
+        followed.until = .now + Self.findingsLast
+    }
+
+    private func takenPorts(among ports: Set<Int>) async throws -> [Int: String] {
+        try await proxy.queue.result { [host = settings.http.host] in
+            ports.reduce(into: [:]) { $0[$1] = Network.obstacle(toListeningAt: host, port: $1) }
+        }
+    }
+
+    private mutating func measure(_ worker: Int32) async throws {
+        let seconds = measuredAt.duration(to: .now) / .seconds(1)
+        guard seconds >= 0.9 else { return }
+        measuredAt = .now
+        let answer = layout.servers.isEmpty ? "" : try await proxy.send(TrafficMeter.command, to: worker)
+        context.routeTraffic = meter.measure(answer, of: layout, seconds: seconds)
+    }
+}

@@ -1,0 +1,157 @@
+import DoorCore
+import EtcdClient
+import Glibc
+import LaunchModel
+import Logging
+import NodeKit
+import Retry
+import Synchronization
+
+/// Follows the keys that a door serves, and writes its status. No call to the store holds up the controller.
+final class StoreLink: Sendable {
+    /// The wishes, and a number that grows with each change of them.
+    struct News: Sendable {
+        var wishes = Wishes()
+        var number = 0
+    }
+
+    private struct State {
+        /// nil until the store has answered.
+        var news: News?
+        /// The agent's presence, under whose lease the status is written.
+        var presence: KeyValue?
+        var status: DoorStatus?
+    }
+
+    /// Yields when the controller should take a turn.
+    let bell: AsyncStream<Void>
+    private let bellRope: AsyncStream<Void>.Continuation
+    private let reports = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let state = Mutex(State())
+    private let context: NodeContext
+    private let node: String
+
+    init(_ context: NodeContext) {
+        self.context = context
+        node = context.configuration.nodeName
+        (bell, bellRope) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    }
+
+    var news: News? { state.withLock { $0.news } }
+
+    func ring() { bellRope.yield() }
+
+    // MARK: Reading
+
+    /// Runs until the task is cancelled.
+    func follow() async {
+        var backOff = BackOff(first: .milliseconds(100), longest: .seconds(3))
+        var hasComplained = false
+        repeat {
+            do {
+                try await followUntilChanged()
+                backOff.reset()
+            } catch let error as EtcdError where error.loginReason == .permissionDenied && !hasComplained {
+                hasComplained = true
+                context.logger.error(
+                    "this node may not read the routes; a door needs a join URL with the label door=true")
+            } catch {
+                context.logger.debug("the door cannot read the store", metadata: ["error": "\(error)"])
+            }
+        } while (try? await Task.sleep(for: backOff.next())) != nil
+    }
+
+    /// Returns when the agent's presence changes, or when a watch has ended.
+    private func followUntilChanged() async throws {
+        let alive = KeyRange.key(Keys.alive(node))
+        let served: [KeyRange] = [
+            .prefix(Keys.routes), .prefix(Keys.doorCertificates(node)), .key(Keys.doorChallenge(node)),
+        ]
+        let read = try await context.client.commit(Transaction().then(([alive] + served).map { .get($0) }))
+        let revision = read.header.revision
+        // An emptied store, or another cluster's, does not register this agent. Its lack of routes must not count.
+        let presence = read.get(0)?.first.flatMap { (try? NodePresence(json: $0.value))?.pid == getpid() ? $0 : nil }
+        if presence != nil {
+            var wishes = Wishes()
+            for index in served.indices {
+                for kv in read.get(index + 1)?.kvs ?? [] { apply(kv, exists: true, to: &wishes) }
+            }
+            wishes.revision = revision
+            change { $0 = wishes }
+        }
+        state.withLock { $0.presence = presence }
+        reports.continuation.yield()
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask {
+                for try await case .events in self.context.client.watch(alive, from: revision + 1) { return }
+            }
+            for range in served where presence != nil { group.addTask { try await self.watch(range, after: revision) } }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    private func watch(_ range: KeyRange, after revision: Int64) async throws {
+        for try await case .events(let events) in context.client.watch(range, from: revision + 1) {
+            change { wishes in
+                for event in events { apply(event.kv, exists: event.kind == .put, to: &wishes) }
+            }
+        }
+    }
+
+    private func change(_ change: (inout Wishes) -> Void) {
+        state.withLock { state in
+            var news = state.news.take() ?? News()
+            change(&news.wishes)
+            news.number += 1
+            state.news = news
+        }
+        ring()
+    }
+
+    private func apply(_ kv: KeyValue, exists: Bool, to wishes: inout Wishes) {
+        let (key, certificates) = (kv.keyText, Keys.doorCertificates(node))
+        func record<Value: Record>(_: Value.Type) -> Value? {
+            guard exists else { return nil }
+            let value = try? Value(json: kv.value)
+            // The error could quote a private key.
+            if value == nil { context.logger.warning("the door ignores an unreadable key", metadata: ["key": "\(key)"]) }
+            return value
+        }
+        if key.hasPrefix(Keys.routes) {
+            wishes.routes[String(key.dropFirst(Keys.routes.count))] = record(PublishedRoutes.self)
+            wishes.revision = max(wishes.revision, kv.modRevision)
+        } else if key.hasPrefix(certificates) {
+            let host = String(key.dropFirst(certificates.count))
+            wishes.certificates[host] = record(DoorCertificate.self).map { CertificateFile(host: host, pem: $0.pem) }
+        } else {
+            wishes.thumbprint = record(DoorChallenge.self)?.thumbprint
+        }
+    }
+
+    // MARK: Writing
+
+    func publish(_ status: DoorStatus) {
+        if state.withLock({ exchange(&$0.status, with: status) }) != status { reports.continuation.yield() }
+    }
+
+    /// Writes each new status until the task is cancelled.
+    func report() async {
+        var written: (status: DoorStatus, presence: KeyValue)?
+        for await _ in reports.stream {
+            let (status, presence) = state.withLock { ($0.status, $0.presence) }
+            if presence == nil { written = nil }
+            guard let status, let presence, written?.status != status || written?.presence != presence else { continue }
+            do {
+                let write = Transaction.if(.modRevision(.key(presence.key), .equal, presence.modRevision))
+                    .then([.put(Keys.door(node), status.json, lease: presence.lease)])
+                // If the comparison fails, the watch of the presence brings the next attempt.
+                if try await context.client.commit(write, mayRepeat: true).succeeded { written = (status, presence) }
+            } catch {
+                context.logger.debug("the door cannot report", metadata: ["error": "\(error)"])
+                try? await Task.sleep(for: .milliseconds(500))
+                reports.continuation.yield()
+            }
+        }
+    }
+}
