@@ -5,7 +5,7 @@
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
-#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, libvirt, QEMU, moto and OpenStack for `make test-long`
+#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack and VictoriaMetrics for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: lintian, systemd-nspawn, and a bare Debian in .build-packages
@@ -127,22 +127,22 @@ install_venv() {
     cp "$requirements" "$stamp"
 }
 
-# Debian 13's etcd, which the tests compare with. Its packages are fetched through an apt state of their own and only
+# unpack_from_debian_13 FOLDER PROGRAM PACKAGE...: the packages are fetched through an apt state of their own and only
 # unpacked, so this machine's sources and services stay as they are.
-unpack_current_etcd() {
-    local folder=$PWD/.venv/etcd mirror package
-    [ ! -x "$folder/usr/bin/etcd" ] || return 0
-    echo "unpacking Debian 13's etcd into .venv/etcd"
+unpack_from_debian_13() {
+    local folder=$PWD/$1 program=$2 mirror package
+    [ ! -x "$folder/usr/bin/$program" ] || return 0
+    echo "unpacking Debian 13's $program into $1"
     # shellcheck disable=SC2016
     mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
-        die "apt has no source for Debian 12's main archive, whose mirror would also have Debian 13's etcd; add one and try again"
+        die "apt has no source for Debian 12's main archive, whose mirror would also have Debian 13's $program; add one and try again"
     rm -rf "$folder" "$folder.part"
     mkdir -p "$folder.part/lists/partial"
     echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror trixie main" >"$folder.part/sources.list"
     local apt=(apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User="$(id -un)" -o Dir::Etc::SourceList="$folder.part/sources.list"
         -o Dir::Etc::SourceParts=/nonexistent -o Dir::State::Lists="$folder.part/lists" -o Dir::State::Status=/dev/null -o Dir::Cache="$folder.part")
-    (cd "$folder.part" && "${apt[@]}" update && "${apt[@]}" download etcd-server etcd-client) ||
-        die "apt-get could not download etcd from Debian 13"
+    (cd "$folder.part" && "${apt[@]}" update && "${apt[@]}" download "${@:3}") ||
+        die "apt-get could not download $program from Debian 13"
     for package in "$folder.part"/*.deb; do dpkg-deb --extract "$package" "$folder.part/content"; done
     mv "$folder.part/content" "$folder"
     rm -r "$folder.part"
@@ -215,12 +215,15 @@ install_packages
 if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
-    unpack_current_etcd
+    # The tests compare gulpd with this etcd.
+    unpack_from_debian_13 .venv/etcd etcd etcd-server etcd-client
     unpack_promtool
 fi
 if [ "$level" = long ]; then
     install_venv .build-clouds/moto Tests/EndToEnd/moto-requirements.txt
     unpack_openstack
+    # A real receiver for the OTLP export.
+    unpack_from_debian_13 .build-victoria victoria-metrics victoria-metrics
 fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then
