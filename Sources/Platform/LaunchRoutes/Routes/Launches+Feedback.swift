@@ -28,8 +28,10 @@ extension Launches {
         -> Recording
     {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
+        let doors = viewed.assembly.specification.routes.isEmpty ? [:] : viewed.snapshot.inventory.doorAgents
         let recording = await Recording(
-            asking: places.liveAgents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: span)
+            asking: places.liveAgents.merging(doors) { own, _ in own }, doors: Set(doors.keys), as: client,
+            subjects: subjects, metrics: metrics, lastMilliseconds: span)
         return viewed.snapshot.inventory.checked(recording).keeping { _, sample in sample.token > viewed.assembly.launch
         }
     }
@@ -62,7 +64,8 @@ extension Launches {
             let (snapshot, scope) = (try await snapshot(), call.caller.scope)
             recording = try await recordings.answer(to: "\(span)") {
                 let all = await Recording(
-                    asking: snapshot.inventory.liveAgents, as: self.client, subjects: [], lastMilliseconds: span)
+                    asking: snapshot.inventory.liveAgents, doors: Set(snapshot.inventory.doorAgents.keys),
+                    as: self.client, subjects: [], lastMilliseconds: span)
                 return snapshot.inventory.checked(all)
             }.keeping { name, sample in
                 name == Sample.node
@@ -78,4 +81,6 @@ extension Inventory {
     fileprivate var liveAgents: [String: String] {
         nodes.filter { presences[$0.key] != nil }.mapValues(\.value.agentAddress)
     }
+
+    fileprivate var doorAgents: [String: String] { liveAgents.filter { nodes[$0.key]?.value.isDoor == true } }
 }

@@ -2,6 +2,7 @@ import EtcdClient
 import Feedback
 import FeedbackClient
 import LaunchModel
+import Policy
 
 extension LaunchStore {
     /// Reads the recent feedback of `ASSEMBLY[.COMPONENT[.INDEX]]`, or for nil that of all instances and nodes.
@@ -23,15 +24,18 @@ extension LaunchStore {
         }
         let agents = nodes.filter { alive.contains($0.key) }.mapValues(\.value.agentAddress)
         return await Recording(
-            asking: agents, as: client, subjects: subjects, metrics: metrics, lastMilliseconds: lastMilliseconds)
+            asking: agents, doors: Set(nodes.filter(\.value.value.isDoor).keys), as: client, subjects: subjects,
+            metrics: metrics, lastMilliseconds: lastMilliseconds)
     }
 }
 
 extension Recording {
     /// Asks agents, whose addresses are given by node. Empty sets mean all.
+    ///
+    /// - Parameter doors: the nodes among them whose figures of routes count.
     public init(
-        asking agents: [String: String], as store: EtcdClient, subjects: Set<String>, metrics: Set<String> = [],
-        lastMilliseconds: Int64
+        asking agents: [String: String], doors: Set<String> = [], as store: EtcdClient, subjects: Set<String>,
+        metrics: Set<String> = [], lastMilliseconds: Int64
     ) async {
         self = await withTaskGroup(of: AgentAnswer.self) { group in
             var recording = Recording()
@@ -42,6 +46,7 @@ extension Recording {
             }
             for await answer in group { answer.add(to: &recording) }
             recording.gaps.sort()
+            if !doors.isEmpty { recording.frames = DoorFeedback.joined(recording.frames, doors: doors) }
             return recording
         }
     }
