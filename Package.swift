@@ -588,7 +588,7 @@ addWing(
         .testTarget(name: "AnalyticsModelTests", dependencies: ["AnalyticsModel", "SeededRandom"]),
         .target(
             name: "AnalyticsArchive",
-            dependencies: ["AnalyticsModel", "ByteCoding", "Feedback", "LaunchModel", grdb, logging]),
+            dependencies: ["AnalyticsModel", "AtomicFiles", "ByteCoding", "Feedback", "LaunchModel", grdb, logging]),
         .target(
             name: "AnalyticsClient",
             dependencies: [
@@ -596,9 +596,20 @@ addWing(
                 "WebClient",
             ] + nio),
         .target(
+            name: "OTLPExport",
+            dependencies: [
+                "AnalyticsArchive", "AnalyticsModel", "GzipCoding", "HealthExport", "LaunchModel", "Prometheus",
+                "Release", "Retry", "TLS", "TimeText", "WebClient", logging,
+            ] + nio),
+        .testTarget(
+            name: "OTLPExportTests",
+            dependencies: [
+                "AnalyticsArchive", "AnalyticsModel", "LaunchModel", "OTLPExport", "SeededRandom", "WebClient", logging,
+            ] + nio),
+        .target(
             name: "Analytics",
             dependencies: [
-                "AdmissionReader", "Planning",
+                "AdmissionReader", "OTLPExport", "Planning",
                 "AgentAPI", "AnalyticsArchive", "AnalyticsModel", "AssemblySources", "AtomicFiles", "Certificates",
                 "Digests", "EtcdClient", "Feedback", "FeedbackClient", "GRPC", "LaunchModel", "Prometheus", "REST",
                 "Retry", "SecretHiding", "StoredSecrets", "Trust", logging,
@@ -688,7 +699,7 @@ addWing(
             dependencies: [
                 "Analytics", "AnalyticsModel", "AssemblyFile", "Certificates", "EtcdClient", "HealthExport", "HostPort",
                 "LaunchModel", "LocalCredentials", "Prometheus", "REST", "RESTServer", "Sealing", "StandardLog",
-                "StoreFlags", "TimeText", "Trust", "COpenSSLStart", argumentParser, logging,
+                "OTLPExport", "StoreFlags", "TimeText", "Trust", "COpenSSLStart", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(
             name: "gulpctl", dependencies: ["COpenSSLStart", "GulpctlCommands"], linkerSettings: staticSwift),

@@ -1,6 +1,7 @@
 import AnalyticsArchive
 import AnalyticsModel
 import LaunchModel
+import OTLPExport
 import REST
 
 extension Analytics {
@@ -8,13 +9,16 @@ extension Analytics {
     ///
     /// - Parameter searchTime: how long one page of a search may take.
     public func routes(searchTime: Duration, with others: [Route]) throws -> RouteTable {
-        let (archive, status) = (archive, status)
+        let (archive, status, export) = (archive, status, export)
         let own: [Route] = [
             route(.lines) { try await archive.search($0, until: .now + searchTime) },
             route(.text) { TextPage(try await archive.search($0, until: .now + searchTime)) },
             route(.graphs) { try await archive.graphs($0, until: .now + .seconds(10)) },
             route(.means) { try await archive.means($0) },
-            .json(.get, "/v1/health", "Names the current problem.") { _ in PartHealth(.ok, detail: status.complaint) },
+            .json(.get, "/v1/health", "Names the current problem.") { _ in
+                let complaints = [status.complaint].compactMap { $0 } + export.complaints
+                return PartHealth(.ok, detail: complaints.isEmpty ? nil : complaints.joined(separator: ". "))
+            },
             .json(.get, "/health", "Answers 503 while nothing is collected.", access: .anyone) { _ in
                 if let complaint = status.complaint { throw Problem.unavailable(.analytics, complaint) }
                 return ["health": "true"]

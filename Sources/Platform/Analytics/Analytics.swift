@@ -3,6 +3,7 @@ import AnalyticsModel
 import EtcdClient
 import LaunchModel
 import Logging
+import OTLPExport
 import Prometheus
 
 /// # Analytics: follows all agents, and answers questions about what they told
@@ -10,7 +11,7 @@ import Prometheus
 /// ```
 ///  store ── nodes ──► NodeFollower ─┬─ LineIntake ───┐
 ///    ▲                (one a node)  └─ SampleIntake ─┴─► AnalyticsArchive ◄── routes ◄── AnalyticsClient
-///    └── Announcement
+///    └── Announcement                                          └──► OTLPExport
 /// ```
 ///
 /// The agents are the buffer: an agent sends more only when the last lines are stored. So a slow or full disk costs no
@@ -20,15 +21,20 @@ public final class Analytics: Sendable {
     public let newest = NewestSamples()
     public let store: EtcdClient
     let archive: AnalyticsArchive
+    let export: OTLPExport
     let token: AccessToken
     let status: Status
     let logger: Logger
 
     /// Opens the data directory. It does not wait for the store.
-    public init(store: EtcdClient, directory: String, retention: Retention, logger: Logger) throws {
+    package init(store: EtcdClient, directory: String, retention: Retention, receivers: [Receiver], logger: Logger)
+        throws
+    {
         self.store = store
         self.logger = logger
-        archive = try AnalyticsArchive(directory: directory, retention: retention, logger: logger)
+        archive = try AnalyticsArchive(
+            directory: directory, retention: retention, exported: receivers.map(\.signal.kind), logger: logger)
+        export = OTLPExport(receivers, archive: archive, logger: logger)
         token = try AccessToken(file: "\(directory)/token")
         status = Status(logger: logger)
     }
@@ -40,6 +46,7 @@ public final class Analytics: Sendable {
             group.addTask { [self] in
                 await Announcement(store: store, record: record, status: status).hold { await self.followNodes() }
             }
+            group.addTask { [export] in await export.run() }
             while !Task.isCancelled {
                 await status.attempt(.retention) { try await archive.tidy() }
                 try? await Task.sleep(for: .seconds(5))
@@ -69,6 +76,7 @@ public final class Analytics: Sendable {
             ("working", .gauge, "1 while it is announced and can write its archive.", status.complaint == nil ? 1 : 0),
         ]
         for (name, kind, help, value) in figures { page.add("megam_analytics_" + name, kind, help, value) }
+        export.addMetrics(to: &page)
     }
 
     /// Keeps one follower for each node's record.

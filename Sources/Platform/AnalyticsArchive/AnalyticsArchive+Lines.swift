@@ -32,6 +32,7 @@ extension AnalyticsArchive {
                 let index = try db.cachedStatement(sql: "INSERT INTO words (rowid, text) VALUES (?, ?)")
                 // FTS5 writes out its buffer whenever an id is lower than the one before.
                 for (id, words) in entries.sorted(by: { $0.id < $1.id }) { try index.execute(arguments: [id, words]) }
+                try lines.outbox?.add(entries.map { [$0.id] }, after: lines.segments, db)
             }
         }
     }

@@ -22,7 +22,15 @@ extension AnalyticsArchive {
     public func append(_ means: [MinuteMean], of node: String, completeUntil time: Int64) async throws {
         try await write { [self] in
             try samples.newest.write { db in
-                for mean in means {
+                var queued: [StatementArguments] = []
+                for mean in means.sorted(by: { $0.end < $1.end }) {
+                    let source = try db.register(mean.source)
+                    if samples.outbox != nil {
+                        // A receiver refuses a point that is no later than the last one of its series.
+                        let find = "SELECT until FROM means WHERE minute = ? AND source = ? AND token = ?"
+                        guard try mean.end > db.number(find, [mean.minute, source, mean.token]) ?? 0 else { continue }
+                        queued.append([source, mean.token, mean.end])
+                    }
                     let metrics = mean.metrics.filter { !$0.key.isEmpty && !$0.key.utf8.contains { $0 <= 32 } }.sorted {
                         $0.key < $1.key
                     }
@@ -32,11 +40,9 @@ extension AnalyticsArchive {
                     try db.run("INSERT OR IGNORE INTO shapes VALUES (NULL, ?)", [names])
                     try db.run(
                         "REPLACE INTO means VALUES (?, ?, ?, ?, ?, ?, (SELECT id FROM shapes WHERE names = ?), ?)",
-                        [
-                            mean.minute, db.register(mean.source), mean.token, mean.start, mean.end, mean.startedAt,
-                            names, Data(numbers),
-                        ])
+                        [mean.minute, source, mean.token, mean.start, mean.end, mean.startedAt, names, Data(numbers)])
                 }
+                try samples.outbox?.add(queued, after: samples.segments, db)
                 try db.run("REPLACE INTO bookmarks VALUES (?, '', ?, 0, NULL)", [node, time])
             }
         }
@@ -124,19 +130,27 @@ extension Database {
             let source = try known[id] ?? source(id)
             let names = shapes[shape] ?? shape.split(separator: " ").map(String.init)
             (known[id], shapes[shape]) = (source, names)
-            var values: [String: Double] = [:]
-            try row.decode(Data?.self, atIndex: 6)?.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) in
-                var reader = ByteReader(bytes)
-                for name in names {
-                    let value = reader.littleEndian(UInt64.self).map(Double.init(bitPattern:))
-                    if metrics.isEmpty || metrics.contains(name) { values[name] = value }
-                }
-            }
+            let values = try row.numbers(at: 6, named: names, only: metrics)
             try means.append(
                 MinuteMean(
                     source: source, start: row.decode(atIndex: 1), end: row.decode(atIndex: 2),
                     token: row.decode(atIndex: 3), startedAt: row.decode(atIndex: 4), metrics: values))
         }
         return means
+    }
+}
+
+extension Row {
+    /// Reads the numbers of a mean, by the names of its shape. An empty `chosen` stands for all.
+    func numbers(at index: Int, named names: [String], only chosen: [String] = []) throws -> [String: Double] {
+        var values: [String: Double] = [:]
+        try decode(Data?.self, atIndex: index)?.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) in
+            var reader = ByteReader(bytes)
+            for name in names {
+                let value = reader.littleEndian(UInt64.self).map(Double.init(bitPattern:))
+                if chosen.isEmpty || chosen.contains(name) { values[name] = value }
+            }
+        }
+        return values
     }
 }

@@ -10,6 +10,7 @@ import Logging
 /// lock                 held by the running analytics
 /// lines-N.sqlite       lines, their full-text index, and the bookmarks of all logs
 /// samples-N.sqlite     means of minutes, and the bookmarks of all nodes
+/// lines.sent           how far lines are exported, if they are; samples.sent likewise
 /// ```
 ///
 /// Only the newest segment of each kind is written. Rows and their bookmarks are one transaction, and a new segment
@@ -18,13 +19,15 @@ import Logging
 public final class AnalyticsArchive: Sendable {
     let lines: SegmentSeries
     let samples: SegmentSeries
-    private let retention: Retention
+    let retention: Retention
     private let lock: FileHandle
     private let writer = OperationQueue()
     private let readers = OperationQueue()
 
     /// Opens the archive, and creates it if it is missing. Throws ``ArchiveError``.
-    public init(directory: String, retention: Retention, logger: Logger) throws {
+    ///
+    /// - Parameter exported: the kinds whose new rows are queued for an export.
+    public init(directory: String, retention: Retention, exported: [Retention.Kind] = [], logger: Logger) throws {
         try? FileManager.default.createDirectory(
             atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         let descriptor = open("\(directory)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
@@ -34,8 +37,8 @@ public final class AnalyticsArchive: Sendable {
             throw ArchiveError("another megam-analytics works in \(directory); stop it first")
         }
         self.retention = retention
-        lines = try SegmentSeries(.lines, in: directory, logger: logger)
-        samples = try SegmentSeries(.samples, in: directory, logger: logger)
+        lines = try SegmentSeries(.lines, in: directory, isExported: exported.contains(.lines), logger: logger)
+        samples = try SegmentSeries(.samples, in: directory, isExported: exported.contains(.samples), logger: logger)
         writer.maxConcurrentOperationCount = 1
         readers.maxConcurrentOperationCount = 4
     }

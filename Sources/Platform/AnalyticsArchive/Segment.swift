@@ -16,10 +16,12 @@ final class Segment: Sendable {
     let created: Int64
     private let kind: Retention.Kind
     private let database: DatabaseQueue
-    private let extent = Mutex<(keys: ClosedRange<Int64>?, bytes: Int64)>((nil, 0))
+    private let extent = Mutex<(keys: ClosedRange<Int64>?, queued: ClosedRange<Int64>?, bytes: Int64)>((nil, nil, 0))
 
     /// The range of its lines' ids or its means' minutes; nil if it is empty.
     var keys: ClosedRange<Int64>? { extent.withLock { $0.keys } }
+    /// The range of its positions in the ``Outbox``; nil if it has none.
+    var queued: ClosedRange<Int64>? { extent.withLock { $0.queued } }
     var bytes: Int64 { extent.withLock { $0.bytes } }
 
     init(_ kind: Retention.Kind, number: Int64, path: String) throws {
@@ -96,13 +98,18 @@ final class Segment: Sendable {
     }
 
     private func measure(_ db: Database) throws {
-        let (key, table) = kind == .lines ? ("id", "lines") : ("minute", "means")
-        let ends = try ["min", "max"].compactMap { try db.number("SELECT \($0)(\(key)) FROM \(table)") }.sorted()
+        func range(of key: String, in table: String) throws -> ClosedRange<Int64>? {
+            let ends = try ["min", "max"].compactMap { try db.number("SELECT \($0)(\(key)) FROM \(table)") }.sorted()
+            return ends.count == 2 ? ends[0]...ends[1] : nil
+        }
+        let keys = try kind == .lines ? range(of: "id", in: "lines") : range(of: "minute", in: "means")
+        let hasOutbox = try db.number("SELECT 1 FROM sqlite_master WHERE name = 'outbox'") != nil
+        let queued = try hasOutbox ? range(of: "position", in: "outbox") : nil
         let bytes = [path, path + "-wal"].reduce(Int64(0)) {
             var status = stat()
             return $0 + (stat($1, &status) == 0 ? Int64(status.st_size) : 0)
         }
-        extent.withLock { $0 = (ends.count == 2 ? ends[0]...ends[1] : nil, bytes) }
+        extent.withLock { $0 = (keys, queued, bytes) }
     }
 
     private static func explaining<Value>(_ path: String, _ body: () throws -> Value) throws -> Value {

@@ -8,22 +8,30 @@ import Synchronization
 final class SegmentSeries: Sendable {
     private let kind: Retention.Kind
     private let directory: String
-    private let list = Mutex<[Segment]>([])
+    private let list: Mutex<[Segment]>
+    /// nil if this kind is not exported.
+    let outbox: Outbox?
 
-    init(_ kind: Retention.Kind, in directory: String, logger: Logger) throws {
+    init(_ kind: Retention.Kind, in directory: String, isExported: Bool, logger: Logger) throws {
         self.kind = kind
         self.directory = directory
+        func path(_ number: Int64) -> String { Self.path(kind, number, in: directory) }
         let numbers = try FileManager.default.contentsOfDirectory(atPath: directory).compactMap { name in
             Int64(name.filter(\.isNumber).prefix(12)).flatMap { path($0) == "\(directory)/\(name)" ? $0 : nil }
         }
+        var opened: [Segment] = []
         for number in numbers.sorted() {
-            do { try append(number) } catch let error as ArchiveError where error.isDamage {
+            do {
+                opened.append(try Segment(kind, number: number, path: path(number)))
+            } catch let error as ArchiveError where error.isDamage {
                 let path = path(number)
                 for suffix in ["-wal", ""] { rename(path + suffix, path + ".damaged" + suffix) }
                 logger.error("a damaged segment is set aside", metadata: ["path": "\(path).damaged"])
             }
         }
-        if segments.isEmpty { try extend() }
+        list = Mutex(opened)
+        outbox = isExported ? Outbox(kind, in: directory, segments: opened, logger: logger) : nil
+        if opened.isEmpty { try extend() }
     }
 
     var segments: [Segment] { list.withLock { $0 } }
@@ -58,6 +66,7 @@ final class SegmentSeries: Sendable {
         for path in [segment.path + "-wal", segment.path] where unlink(path) != 0 && errno != ENOENT {
             throw ArchiveError(cannot: "delete \(path)")
         }
+        outbox?.retire(segment)
         list.withLock { $0.removeAll { $0 === segment } }
     }
 
@@ -66,5 +75,9 @@ final class SegmentSeries: Sendable {
         list.withLock { $0.append(segment) }
     }
 
-    private func path(_ number: Int64) -> String { "\(directory)/\(kind.rawValue)-\(number).sqlite" }
+    private func path(_ number: Int64) -> String { Self.path(kind, number, in: directory) }
+
+    private static func path(_ kind: Retention.Kind, _ number: Int64, in directory: String) -> String {
+        "\(directory)/\(kind.rawValue)-\(number).sqlite"
+    }
 }

@@ -1,19 +1,19 @@
 import Feedback
 import LaunchModel
 
-/// A value of a metric, with the words that both Prometheus and Ganglia want for it.
-struct Figure: Sendable {
+/// A value of a metric, with the words that Prometheus, Ganglia and OTLP want for it.
+package struct Figure: Sendable {
     /// The raw value is Ganglia's spelling.
-    enum Unit: String {
+    package enum Unit: String, Sendable {
         case plain = ""
         case cores, bytes
         case bytesPerSecond = "bytes/sec"
     }
 
-    let name: String
-    let value: Double
+    package let name: String
+    package let value: Double
     /// nil for a metric that a component has reported.
-    let meaning: (unit: Unit, help: String)?
+    package let meaning: (unit: Unit, help: String)?
 
     private static let meanings: [String: (unit: Unit, help: String)] = [
         "cpu": (.cores, "CPU in use."),
@@ -32,7 +32,7 @@ struct Figure: Sendable {
     ]
 
     /// Returns the sound figures in the order of their names.
-    static func list(_ metrics: [String: Double], isOfNode: Bool) -> [Figure] {
+    package static func list(_ metrics: [String: Double], isOfNode: Bool) -> [Figure] {
         metrics.sorted { $0.key < $1.key }.compactMap { name, value in
             guard Metric.isName(name.utf8), Sample.soundValues ~= value else { return nil }
             // A component may report a name that only nodes use, and mean something else.
@@ -42,7 +42,7 @@ struct Figure: Sendable {
     }
 
     /// The name of a measured metric as both systems spell their own.
-    var snakeName: String { String(name.map { $0 == "-" ? "_" : $0 }) }
+    package var snakeName: String { String(name.map { $0 == "-" ? "_" : $0 }) }
 
     var valueText: String { Int64(exactly: value).map { "\($0)" } ?? "\(value)" }
 }

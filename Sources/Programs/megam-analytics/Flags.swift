@@ -6,6 +6,7 @@ import Foundation
 import HostPort
 import LocalCredentials
 import Logging
+import OTLPExport
 import REST
 import StoreFlags
 import TimeText
@@ -53,6 +54,7 @@ struct Flags: ParsableCommand {
     var store: StoreFlags<EtcdctlNames>
 
     @OptionGroup(title: "Ganglia") var ganglia: GangliaFlags
+    @OptionGroup(title: "Export by OTLP/HTTP") var otlp: OTLPFlags
 }
 
 /// The checked values of the flags.
@@ -63,6 +65,7 @@ struct Settings {
     let searchTime: Duration
     let logLevel: Logger.Level
     let ganglia: Ganglia
+    let receivers: [Receiver]
     private let advertised: HostAndPort
 
     init(_ flags: Flags) throws {
@@ -86,6 +89,7 @@ struct Settings {
             TimeText.age($0).flatMap { $0 <= 10_000 ? Duration.milliseconds($0) : nil }
         }
         ganglia = try Ganglia(flags.ganglia)
+        receivers = try flags.otlp.receivers(environment: environment)
         let levels: [String: Logger.Level] = ["debug": .debug, "info": .info, "warn": .warning, "error": .error]
         logLevel = try readFlag("log-level", flags.logLevel, "debug, info, warn or error") { levels[$0] }
     }

@@ -23,7 +23,9 @@ func connect(_ choice: StoreChoice, _ logger: Logger) throws -> EtcdClient {
 
 func serve(_ flags: Flags, _ settings: Settings, _ choice: StoreChoice, _ logger: Logger) async throws {
     let store = try connect(choice, logger)
-    let analytics = try Analytics(store: store, directory: flags.dataDir, retention: settings.retention, logger: logger)
+    let analytics = try Analytics(
+        store: store, directory: flags.dataDir, retention: settings.retention, receivers: settings.receivers,
+        logger: logger)
     let requests = RequestMetrics()
     let metrics = Route.metrics { page in
         requests.add(to: &page, prefix: "megam_analytics")
