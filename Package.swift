@@ -479,6 +479,13 @@ addWing(
             dependencies: ["AgentAPI", "ByteCoding", "CLinux", "Feedback", "GRPC", "NodeKit", logging] + nio),
         .testTarget(name: "TelemetryTests", dependencies: ["SeededRandom", "Telemetry"]),
         .target(name: "DoorCore", dependencies: ["Digests", "HostPort", "LaunchModel"]),
+        .testTarget(name: "DoorCoreTests", dependencies: ["DoorCore", "HostPort", "LaunchModel", "SeededRandom"]),
+        .target(
+            name: "Door",
+            dependencies: [
+                "ChildProcess", "DoorCore", "EtcdClient", "HostPort", "Isolation", "LaunchModel", "NodeKit", "Retry",
+                logging,
+            ]),
         .target(name: "CGuard"),
         .target(
             name: "LifecycleRunner",
@@ -492,7 +499,7 @@ addWing(
             name: "NodeKit",
             dependencies: [
                 "AgentCore", "AtomicFiles", "Certificates", "EtcdClient", "GRPC", "Guard", "LaunchModel", "RunModel",
-                "TLS", "Trust", logging,
+                "HostPort", "TLS", "Trust", logging,
             ] + nio),
         .target(
             name: "Agent",
@@ -502,7 +509,7 @@ addWing(
                 "HostPort", "Isolation", "LaunchModel", "Lifecycle", "LifecycleRunner", "NodeFiles", "NodeKit",
                 "NodeMessaging",
                 "Prometheus", "Retry", "RunModel", "SecretHiding", "StatusPages", "StoredSecrets", "TLS", "Telemetry",
-                "Trust", "Voters", logging,
+                "Trust", "Voters", "Door", logging,
             ] + nio),
         .target(
             name: "Isolation",
