@@ -8,7 +8,7 @@
 #   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack and VictoriaMetrics for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
-#   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: lintian, systemd-nspawn, and a bare Debian in .build-packages
+#   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: systemd-nspawn and a bare Debian in .build-packages
 #
 # For Debian 12, as root or with sudo. The Swift toolchain itself is not installed here.
 set -euo pipefail
@@ -35,12 +35,12 @@ test_packages+=(ansible-core)
 test_packages+=(pebble tzdata)
 # The keys of Debian 13's archive, which has a newer etcd.
 test_packages+=(debian-archive-keyring)
-long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn wrk)
+long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn lintian wrk)
 # libvirtd without its service, an emulator, and the tools that make a disk image.
 long_test_packages+=(libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils)
 long_test_packages+=(syslinux syslinux-common mtools fdisk e2fsprogs)
 deb_packages=(dpkg-dev)
-packaging_test_packages=(lintian debootstrap systemd systemd-container)
+packaging_test_packages=(debootstrap systemd systemd-container)
 # The libraries of cloud-init, which itself is only unpacked.
 packaging_test_packages+=(python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml)
 case $level in
