@@ -9,7 +9,7 @@ import socket
 import ssl
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -94,20 +94,35 @@ class Door:
         finally:
             connection.close()
 
+    def wrk(self, host: str, *headers: str) -> list[str]:
+        return wrk(f"http://127.0.0.1:{self.http}/", f"Host: {host}", *headers)
+
     def wait_status(self, status: int, host: str, path: str = "/", tls: ssl.SSLContext | None = None) -> None:
         wait_for(lambda: "" if (answer := self.get(host, path, tls))[0] == status else answer, 90, f"{status} from {host}{path}")
 
-    def end_haproxy(self) -> None:
-        """Kills HAProxy, which outlives its agent by design. Its processes are known by their working directory."""
+    def haproxy_pids(self) -> list[int]:
+        """HAProxy's processes are known by their working directory."""
+        found = []
+        for process in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if (process / "cwd").readlink() == self.directory.resolve() and (process / "comm").read_text() == "haproxy\n":
+                    found.append(int(process.name))
+        return found
 
-        def kill() -> str:
-            found = []
-            for process in Path("/proc").glob("[0-9]*"):
-                with contextlib.suppress(OSError):
-                    if (process / "cwd").readlink() == self.directory.resolve() and (process / "comm").read_text() == "haproxy\n":
-                        os.kill(int(process.name), signal.SIGKILL)
-                        found.append(process.name)
-            return " ".join(found)
+    def start_haproxy(self) -> None:
+        """Starts HAProxy from the door's files, as the package's unit does."""
+        argv = ["/usr/sbin/haproxy", "-W", "-D", "-S", "unix@master.sock,mode,600", "-C", self.directory, "-f", "current/haproxy.cfg"]
+        subprocess.run(argv, check=True, capture_output=True, timeout=60)
+
+    def end_haproxy(self) -> None:
+        """Kills HAProxy, which outlives its agent by design."""
+
+        def kill() -> list[int]:
+            found = self.haproxy_pids()
+            for pid in found:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
+            return found
 
         wait_for(kill, 30, "HAProxy to end")
 
@@ -128,13 +143,45 @@ def site_with_doors(server: Server, programs: Programs, processes: Processes, no
             door.end_haproxy()
 
 
-def start_wrk(port: int, host: str, seconds: int, connections: int = 8) -> subprocess.Popen[str]:
-    argv = ["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "30s", "-H", f"Host: {host}", f"http://127.0.0.1:{port}/"]
-    return subprocess.Popen(argv, stdout=subprocess.PIPE, text=True)
+def wrk(url: str, *headers: str, seconds: int = 3_600, connections: int = 4) -> list[str]:
+    """Returns wrk's command line. Over TLS it asks for the certificate of the URL's host, which must therefore resolve."""
+    return ["wrk", "-t1", f"-c{connections}", f"-d{seconds}s", "--timeout", "30s", *(f"-H{header}" for header in headers), url]
 
 
-def rate_without_failure(wrk: subprocess.Popen[str]) -> float:
-    """Waits for wrk, and returns its requests a second. It fails if one request has."""
-    report = wrk.communicate()[0]
-    assert wrk.returncode == 0 and "Socket errors" not in report and "Non-2xx" not in report, report
-    return float(re.search(r"Requests/sec: +([\d.]+)", report)[1])
+def answered(report: str) -> int:
+    """Returns the number of requests in wrk's report, and fails if one of them has failed."""
+    count = re.search(r"(\d+) requests in", report)
+    assert count and int(count[1]) > 0 and "Socket errors" not in report and "Non-2xx" not in report, report
+    return int(count[1])
+
+
+@contextlib.contextmanager
+def no_request_fails(*commands: list[str]) -> Iterator[None]:
+    """Runs these commands of `wrk` during the block. One may begin with a program that execs it, such as `nsenter`."""
+    loads = [subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for command in commands]
+    try:
+        yield
+        have_lasted = all(load.poll() is None for load in loads)
+    finally:
+        for load in loads:
+            load.send_signal(signal.SIGINT)
+        reports = [load.communicate(timeout=60)[0] for load in loads]
+    assert have_lasted, reports
+    print("requests without a failure:", [answered(report) for report in reports])
+
+
+def update_roll_back_and_drain(
+    megam: Callable[..., Any], name: str, update: Callable[[str], Any], served: Callable[[], str], node: Callable[[], str]
+) -> None:
+    """Takes an assembly from version 1 to 11, rolls it back, and drains a node.
+
+    `megam(*arguments)` fails unless it exits with 0. `update(version)` waits for its end. `served()` asks a door for the
+    version, and `node()` chooses the node to drain.
+    """
+    for version in range(2, 12):
+        update(str(version))
+        assert served() == str(version)
+    megam("rollback", name, "--wait")
+    assert served() == "10"
+    megam("drain", node(), "--wait")
+    assert served() == "10"

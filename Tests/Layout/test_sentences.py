@@ -15,6 +15,7 @@ READERS = {
     "Launch/AssemblyFile/YAMLDocument.swift",
     "Launch/OpenStack/OpenStackError.swift",
     "Launch/TOSCA/Syntax/Composer.swift",
+    "Node/Door/HAProxy.swift",
 }
 
 
