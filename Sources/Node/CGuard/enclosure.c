@@ -66,6 +66,9 @@ int cguard_enclose(const struct cguard_enclosure *enclosure) {
     }
     if (replace("/etc/passwd", enclosure->passwd) < 0 || replace("/etc/group", enclosure->group) < 0) return -1;
     const unsigned long inert = MS_NOSUID | MS_NODEV | MS_NOEXEC;
+    if (replace("/etc/hosts", enclosure->hosts) < 0) return -1;
+    // The C library asks nscd first, which would answer from the machine's own file.
+    if (enclosure->hosts) (void)mount("gulp", "/var/run/nscd", "tmpfs", inert, "mode=755,size=64k");
     for (char *const *path = enclosure->hidden; *path; path++) {
         // A directory inside another hidden one is gone already.
         if (mount("gulp", *path, "tmpfs", inert, "mode=755,size=64k") < 0 && errno != ENOENT) return -1;
@@ -73,6 +76,7 @@ int cguard_enclose(const struct cguard_enclosure *enclosure) {
     for (size_t i = 0; i < count; i++) {
         if (descriptors[i] >= 0 && show(descriptors[i], enclosure->shown[i]) < 0) return -1;
     }
+    if (!enclosure->hidden[0]) return 0;
     // Command lines may hold secrets. Linux before 5.8 and some containers refuse this mount, and the rest still holds.
     (void)mount("proc", "/proc", "proc", inert, "hidepid=invisible");
     return 0;

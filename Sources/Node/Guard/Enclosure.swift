@@ -4,7 +4,7 @@ import Glibc
 /// A child's view of the machine: a mount namespace in which some directories are empty, and other users' processes are
 /// invisible. The guard itself stays outside. All paths are absolute.
 public struct Enclosure: Hashable, Sendable {
-    /// The directories that look empty.
+    /// The directories that look empty. Without any, other processes stay visible too.
     public var hidden: [String]
     /// The files and directories that stay at their paths. A directory above them that is closed to the child is hidden
     /// too, so that the child can pass.
@@ -12,6 +12,8 @@ public struct Enclosure: Hashable, Sendable {
     /// The files that replace /etc/passwd and /etc/group.
     public var passwd: String?
     public var group: String?
+    /// The file that replaces /etc/hosts.
+    public var hosts: String?
 
     public init(hidden: [String], shown: [String], passwd: String? = nil, group: String? = nil) {
         self.hidden = hidden
@@ -29,6 +31,7 @@ public struct Enclosure: Hashable, Sendable {
         for path in shown { record.add("shown", path) }
         if let passwd { record.add("passwd", passwd) }
         if let group { record.add("group", group) }
+        if let hosts { record.add("hosts", hosts) }
     }
 
     init?(_ record: RunRecord) {
@@ -36,18 +39,20 @@ public struct Enclosure: Hashable, Sendable {
         self.init(
             hidden: record.all("hidden"), shown: record.all("shown"), passwd: record.first("passwd"),
             group: record.first("group"))
+        hosts = record.first("hosts")
     }
 
     /// Calls `body` with the form that the child needs after the fork.
     func withCForm<Value>(_ body: (UnsafePointer<cguard_enclosure>) -> Value) -> Value {
         // A link may be inside a directory that is hidden before it. Sorted, a directory comes before its content.
         let real = Set(hidden.compactMap(Self.resolved)).subtracting(["/"]).sorted()
-        let files = [passwd, group].map { $0.flatMap { strdup($0) } }
+        let files = [passwd, group, hosts].map { $0.flatMap { strdup($0) } }
         defer { for file in files { free(file) } }
         return withCStrings(real) { hidden in
             withCStrings(shown) { shown in
-                withUnsafePointer(
-                    to: cguard_enclosure(hidden: hidden, shown: shown, passwd: files[0], group: files[1]), body)
+                let form = cguard_enclosure(
+                    hidden: hidden, shown: shown, passwd: files[0], group: files[1], hosts: files[2])
+                return withUnsafePointer(to: form, body)
             }
         }
     }

@@ -27,6 +27,7 @@ struct cguard_enclosure {
     char *const *shown;
     const char *passwd; // or NULL
     const char *group;  // or NULL
+    const char *hosts;  // or NULL
 };
 
 /// Moves the calling process, which must have one thread, into a mount namespace with this view.
@@ -34,6 +35,18 @@ int cguard_enclose(const struct cguard_enclosure *enclosure);
 
 /// Returns 1 if the caller may make a mount namespace, and 0 otherwise.
 int cguard_can_enclose(void);
+
+/// Returns 1 if the caller may change routes and the packet filter, and 0 otherwise.
+int cguard_can_change_network(void);
+
+/// Adds a route to an IPv4 network through the device `lo`, unless it is there. The numbers are in the host's order.
+int cguard_route_to_loopback(uint32_t network, uint32_t mask);
+
+/// Lets a bridge send frames back to the container that they came from. `pid` is a process of that container.
+int cguard_enable_hairpin(int pid);
+
+/// Makes everything durable that was written to the file system of an open file.
+int cguard_sync_file_system(int descriptor);
 
 /// The values that a child needs between fork and exec, prepared before, because nothing may be allocated there.
 struct cguard_start {
