@@ -72,6 +72,10 @@ extension TrustAuthority {
             for secret in assignment?.component.secrets ?? [] where secret.source == "key" {
                 if let scope = Scope(key: secret.location.utf8), scope.kind == .secret { scopes.insert(scope) }
             }
+            let backup = assignment?.component.backup
+            for case let name? in [backup?.password, backup?.accessKey, backup?.secretKey] {
+                scopes.insert(Scope(.secret, "\(String(decoding: assembly, as: UTF8.self))/\(name)"))
+            }
         }
         return scopes
     }
@@ -84,7 +88,12 @@ private struct AssignedSecrets: Decodable {
         let location: String
     }
 
-    struct Component: Decodable { let secrets: [Reference]? }
+    struct Backup: Decodable { let password, accessKey, secretKey: String? }
+
+    struct Component: Decodable {
+        let secrets: [Reference]?
+        let backup: Backup?
+    }
 
     let component: Component
 }

@@ -9,7 +9,7 @@ extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
         "aliases", "expose", "shm-size", "mounts",
-        "routes",
+        "routes", "backup",
     ]
 
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
@@ -21,6 +21,7 @@ extension FileReader {
         component.ports = try named(fields["ports"], port)
         component.binds = try named(fields["binds"], binding)
         try readNames(fields, into: &component)
+        if let field = fields["backup"] { component.backup = try backup(field) }
         if let field = fields["routes"] { component.routes = try routes(field) }
         if let field = fields["update"] { component.update = try updateRule(field, ofJob: component.isJob == true) }
         if let field = fields["files"] {
@@ -30,7 +31,7 @@ extension FileReader {
     }
 
     /// Reads a list of names, or a mapping from names to details. A name in a list has null for its details.
-    private func named<Part>(
+    func named<Part>(
         _ field: Field?, _ read: (String, Field) throws(AssemblyFileError) -> Part
     ) throws(AssemblyFileError) -> [Part]? {
         guard let field else { return nil }

@@ -52,8 +52,13 @@ public struct Capability: Hashable, Sendable {
     public static let builds = Capability(name: "builds", program: .agent)
     /// The engine passes an ``ImageBuild`` on to the agents.
     public static let buildsInEngine = Capability(name: "builds", program: .engine)
+    /// The agent backs up, exports and imports volumes, and heeds ``Assignment/seed``.
+    public static let backups = Capability(name: "backups", program: .agent)
+    /// The engine passes `backup` and ``MoveOrder/seed`` on to the agents.
+    public static let backupsInEngine = Capability(name: "backups", program: .engine)
 
     private static let all = [
+        backups, backupsInEngine,
         builds, buildsInEngine,
         schedules, schedulesInEngine,
         routes,
@@ -83,6 +88,7 @@ extension ComponentSpecification {
         if scriptInputs != nil {
             needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
         }
+        if backup != nil { needed += [("backup", .backupsInEngine), ("backup", .backups)] }
         if routes != nil { needed.append(("routes", .routes)) }
         if container?.imageBuild != nil { needed += [("build", .buildsInEngine), ("build", .builds)] }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }

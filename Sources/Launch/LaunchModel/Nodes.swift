@@ -80,6 +80,8 @@ public struct Assignment: Record {
     public var permissions: Permissions?
     /// Set if the assignment is one run of a scheduled job.
     public var scheduled: ScheduledStart?
+    /// The content that its volumes get before the first run. The engine removes it when they have it.
+    public var seed: VolumeSeed?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {

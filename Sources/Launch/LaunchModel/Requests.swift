@@ -60,6 +60,8 @@ public struct MoveOrder: Record {
     public var node: String?
     /// The instance may leave its volumes behind.
     public var withoutData: Bool
+    /// The content of its volumes on ``node``, which may then be its own node.
+    public var seed: VolumeSeed?
 
     public init(token: Int64, node: String? = nil, withoutData: Bool = false) {
         self.token = token

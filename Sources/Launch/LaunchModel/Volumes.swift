@@ -33,10 +33,100 @@ public struct VolumeRecord: Record {
     public var bytes: Int64?
     /// The node's disk does not have it any more. Its instance does not start until it is back or a person deletes it.
     public var isMissing: Bool?
+    /// nil if its component has never had `backup` on this node.
+    public var backups: BackupStatus?
 
     public init(since: Timestamp, token: Int64, bytes: Int64? = nil) {
         self.since = since
         self.token = token
         self.bytes = bytes
+    }
+}
+
+/// A node's knowledge of the backups of one of its volumes. It stays in the store when the node is lost.
+public struct BackupStatus: Record {
+    /// One backup of the volume.
+    public struct Snapshot: Record {
+        /// The beginning of restic's id.
+        public var id: String
+        /// In whole seconds. The volumes of an instance that were backed up together share it.
+        public var time: Timestamp
+
+        public init(id: String, time: Timestamp) {
+            self.id = id
+            self.time = time
+        }
+    }
+
+    /// The step at which an attempt has failed.
+    public struct Failure: Record, Error {
+        /// `secrets`, `repository`, `before`, `upload`, `retention`, `verification` or `agent`.
+        public var step: String
+        /// The words of the program that failed, without the known secrets.
+        public var detail: String
+
+        public init(step: String, detail: String) {
+            self.step = step
+            self.detail = detail
+        }
+    }
+
+    /// The record lists no more than this many snapshots.
+    public static let mostSnapshots = 200
+
+    /// The ``BackupSpecification/to`` that it is about.
+    public var repository: String
+    /// The schedule counts from here until the first attempt.
+    public var since: Timestamp
+    /// The newest first.
+    public var snapshots: [Snapshot] = []
+    /// When the repository was last read; nil if it never was.
+    public var listedAt: Timestamp?
+    /// When the last attempt to back up began.
+    public var attemptedAt: Timestamp?
+    public var isRunning = false
+    /// When the repository last passed its check.
+    public var verifiedAt: Timestamp?
+    /// nil if the last attempt has succeeded.
+    public var failure: Failure?
+    /// When a failed attempt is repeated; nil if the next due time is awaited.
+    public var retryAt: Timestamp?
+    /// The number of failures since the last due time.
+    public var failures = 0
+
+    public init(repository: String, since: Timestamp) {
+        self.repository = repository
+        self.since = since
+    }
+}
+
+/// The content with which an instance's volumes begin under a new assignment. Present content is kept under another name.
+public struct VolumeSeed: Record {
+    /// One volume's source. Exactly one of the optional fields is set.
+    public struct Source: Record {
+        public var volume: String
+        /// A ``BackupStatus/Snapshot`` in the repository of ``VolumeSeed/backup``.
+        public var snapshot: BackupStatus.Snapshot?
+        /// The id of an import that the node has unpacked.
+        public var upload: String?
+        /// The node that has the volume.
+        public var node: String?
+
+        public init(volume: String, snapshot: BackupStatus.Snapshot? = nil, upload: String? = nil, node: String? = nil)
+        {
+            self.volume = volume
+            self.snapshot = snapshot
+            self.upload = upload
+            self.node = node
+        }
+    }
+
+    /// Empty if a person has called off an earlier seed.
+    public var sources: [Source]
+    public var backup: BackupSpecification?
+
+    public init(_ sources: [Source], backup: BackupSpecification? = nil) {
+        self.sources = sources
+        self.backup = backup
     }
 }

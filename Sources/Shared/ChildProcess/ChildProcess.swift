@@ -39,6 +39,8 @@ package struct ChildProcess: Sendable {
     package var maximumOutputBytes = 16 << 20
     /// Whether the program writes to this process's standard error, as for messages about its progress.
     package var sharesStandardError = false
+    /// Descriptors that the program gets in place of the pipes, by the stream's number. The caller closes them.
+    package var streams: [Int: Int32] = [:]
 
     package init(_ program: String, _ arguments: [String] = [], environment: [String: String]) {
         self.program = program
@@ -95,7 +97,9 @@ package struct ChildProcess: Sendable {
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
-        for (number, end) in streams.enumerated() { posix_spawn_file_actions_adddup2(&actions, end, Int32(number)) }
+        for (number, end) in streams.enumerated() {
+            posix_spawn_file_actions_adddup2(&actions, self.streams[number] ?? end, Int32(number))
+        }
         gulp_spawn_close_from(&actions, 3)
 
         var attributes = posix_spawnattr_t()
@@ -123,7 +127,7 @@ package struct ChildProcess: Sendable {
         var status: Int32 = 0
         var hasEnded = false
         while !hasEnded {
-            poll(&pipes, nfds_t(pipes.count), pipes[1].fd < 0 ? 5 : 100)
+            poll(&pipes, nfds_t(pipes.count), pipes[1].fd < 0 && (streams.isEmpty || pipes.last?.fd == -1) ? 5 : 100)
             // One more read follows the end, and the buffer is as large as a pipe can be.
             hasEnded = waitpid(pid, &status, WNOHANG) != 0
             for stream in pipes.indices where pipes[stream].fd >= 0 {

@@ -49,6 +49,7 @@ extension Cause {
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]
         case .tiedToVolumes: [NextStep(.moveWithoutData, instance: instance)]
+        case .backupFailed: [NextStep(.backUp, instance: instance)]
         case .runsOnlyOnce: [NextStep(.move, instance: instance)]
         case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]
         case .placedElsewhere: [NextStep(.moveAgain, instance: instance)]

@@ -14,6 +14,8 @@ public struct NextStep: Record {
         case setWanted = "set-wanted"
         case moveWithoutData = "move-without-data"
         case moveAgain = "move-again"
+        case backUp = "back-up"
+        case restoreBackup = "restore-backup"
         case inspectPolicy = "inspect-policy"
         case listen
         case advertiseAddress = "advertise-address"
@@ -103,6 +105,8 @@ public struct NextStep: Record {
         case .setWanted: "start, stop or destroy it"
         case .moveWithoutData: "megam move \(subject) --without-data starts it empty elsewhere"
         case .moveAgain: "move it again"
+        case .backUp: "fix the cause, and try again with megam backups run \(subject)"
+        case .restoreBackup: "megam backups restore \(subject) starts it elsewhere from its last backup"
         case .inspectPolicy: "megam top \(assembly) shows the figures; megam policy set changes the policy"
         case .listen:
             "make it listen on $MEGAM_PORT_\(Names.variable(name)) at its node's address or 0.0.0.0, and check firewalls"

@@ -8,6 +8,7 @@ extension ComponentSpecification {
         try checkPorts()
         try checkHealth()
         try checkVolumes()
+        try checkBackup()
         try checkSecrets()
         try checkBindings()
         try checkContainerParts()

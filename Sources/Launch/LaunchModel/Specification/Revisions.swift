@@ -95,6 +95,7 @@ extension ComponentSpecification {
         other.update = update
         other.isJob = isJob
         other.routes = routes
+        other.backup = backup
         other.dependsOn = dependsOn
         other.aliases = aliases
         // A changed context may give the same image.

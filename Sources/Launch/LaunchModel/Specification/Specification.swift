@@ -76,6 +76,7 @@ public struct ComponentSpecification: Record {
     public var container: ContainerSpecification?
     public var health: HealthCheck?
     public var volumes: [VolumeSpecification]?
+    public var backup: BackupSpecification?
     /// The files that travel with the component. `MEGAM_FILES` has their path.
     public var files: FileBundle?
     public var secrets: [SecretReference]?
