@@ -37,7 +37,7 @@ REFUSED = {
         STRANGERS | {OUTSIDER},
         GET=f"""{SHOP} {SHOP}/destroy-preview {SHOP}/events {SHOP}/feedback {SHOP}/file {SHOP}/history {SHOP}/logs {SHOP}/logs/download
             {SHOP}/logs/stream {SHOP}/policies {SHOP}/progress {SHOP}/progress/stream {SHOP}/timeline {SHOP}/why /v2/requests/{{id}}
-            {ORGANISATION} {ORGANISATION}/authorized_keys {ORGANISATION}/members""",
+            {ORGANISATION} {ORGANISATION}/authorized_keys {ORGANISATION}/members {SHOP}/rollback-preview""",
         POST=f"{SHOP}/policy-test /v2/logs/stream",
     ),
     **_rows(

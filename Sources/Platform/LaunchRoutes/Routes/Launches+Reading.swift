@@ -18,6 +18,8 @@ extension Launches {
     private static let organisation = Parameter.text("organisation", "Only this organisation.", example: "default")
     private static let probe = Parameter.flag("probe", "Also try the declared ports from the gateway.")
     private static let after = Parameter.integer("after", "Only the events after this sequence number.", 0...(1 << 50))
+    private static let target = Parameter.integer(
+        "to", "The revision; by default the last one that ran.", 1...(1 << 50))
 
     var readingRoutes: [Route] {
         let (one, name, paged) = ("/v2/assemblies/{name}", Parameters.name, Parameters.pagedName)
@@ -42,6 +44,9 @@ extension Launches {
             .json(
                 .get, "\(one)/destroy-preview", "Says what a destroy would delete.",
                 parameters: [name, Parameters.volumes], handler: preview),
+            .json(
+                .get, "\(one)/rollback-preview", "Says what a rollback would change.", parameters: [name, Self.target],
+                handler: previewRollback),
         ]
     }
 
@@ -126,6 +131,14 @@ extension Launches {
         return try viewed.entry.memo.value(call.pageKey) {
             try Encoded(call.page(viewed.timeline(), descending: true, by: \.id))
         }
+    }
+
+    private func previewRollback(_ call: Call) async throws -> RollbackPreview {
+        let viewed = try await assemblySnapshot(call)
+        call.setVersion(viewed.version)
+        let history = viewed.snapshot.inventory.history(of: viewed.assembly)
+        let preview = try await explaining { try history.previewRollback(to: call[Self.target]) }
+        return try viewed.redaction.hide(in: preview)
     }
 
     private func preview(_ call: Call) async throws -> DestroyPreview {
