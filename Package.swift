@@ -427,7 +427,8 @@ addWing(
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
         .target(name: "Planning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Retry", "SecretHiding"]),
-        .testTarget(name: "OperationsTests", dependencies: ["Feedback", "LaunchModel", "Operations", "Planning"]),
+        .testTarget(
+            name: "OperationsTests", dependencies: ["EtcdClient", "Feedback", "LaunchModel", "Operations", "Planning"]),
         .testTarget(name: "PlanningTests", dependencies: ["CloudModel", "Planning", "SeededRandom"]),
         .target(
             name: "Engine",

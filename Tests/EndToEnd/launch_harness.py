@@ -590,9 +590,8 @@ class Site:
     def destroy_all(self, deadline=60):
         """Destroys all assemblies and waits for the last traces of them to go: keys, guards, components."""
         names = {key.split("/")[3] for key in self.keys("/megam/assemblies/")}
-        for name in names:
-            self.megam("destroy", name, expect=None)
-        wait_for(self.left_behind, deadline, "nothing to be left of the destroyed assemblies")
+        complaints = "".join(self.megam("destroy", name, expect=None).err for name in names)
+        wait_for(self.left_behind, deadline, f"nothing to be left of the destroyed assemblies (megam said {complaints[:300]!r})")
 
     def left_behind(self):
         """Lists the keys and runs that remain, apart from the records of nodes, agents, engines and requests."""

@@ -18,8 +18,10 @@ extension LaunchStore {
         let id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
         let key = Keys.request(id)
         do {
-            let result = try await client.commit(
-                change.and([.isAbsent(key)]).then(.put(key, request.json)).else(.get(.key(key))), mayRepeat: true)
+            let transaction = change.and([.isAbsent(key)]).then(.put(key, request.json)).else(.get(.key(key)))
+            let result = try await Self.passingAlarm(for: request.action) {
+                try await client.commit(transaction, mayRepeat: true)
+            }
             let position = result.succeeded ? result.header.revision : result.get(0)?.first?.createRevision
             return position.map { TrackedRequest(id: id, position: $0, value: request) }
         } catch let error as EtcdError {
@@ -31,6 +33,23 @@ extension LaunchStore {
             failure.description += " (megam requests \(id))"
             throw failure
         }
+    }
+
+    /// Repeats a stop or a destroy that a full store has refused, for up to two seconds.
+    ///
+    /// Each write of the platform lifts the alarm and raises it again. A member that sees the alarm lifted by another
+    /// write does not lift it for ours, which is then refused although its reserve has room.
+    static func passingAlarm<Value>(
+        for action: Request.Action, pause: Duration = .milliseconds(200), _ commit: () async throws -> Value
+    ) async throws -> Value {
+        for _ in 0..<(action == .stop || action == .destroy ? 10 : 0) {
+            do { return try await commit() } catch let error as EtcdError
+                where error.reason == .noSpace && !error.mayHaveBeenExecuted
+            {
+                try await Task.sleep(for: pause)
+            }
+        }
+        return try await commit()
     }
 }
 
