@@ -22,6 +22,7 @@ SCOPES = [
     (r"/app/([^/]*)/lifecycle/.*", "lifecycle"),
     (r"/megam/requests/.*", "requests"),
     (r"/megam/analytics/.*", "analytics"),
+    (r"/megam/cloud/(?:credentials|clusters)/.*", "cloud"),
     (r"/camp/.*", "plans"),
     (r"(?:catalogue|signing key|upload) .*", "catalogue"),
 ]

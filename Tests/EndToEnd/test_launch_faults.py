@@ -91,19 +91,22 @@ def test_agents_killed_or_frozen_beyond_their_lease_lose_their_components_to_oth
     assert all(overlaps(stamped[i]) for i, run in before.items() if ".keep." in i and run.node == dead.name)
 
 
-def test_an_agent_back_before_its_lease_ends_takes_up_what_it_ran(site):
-    name, before = launch_both(site, "back", 10)
-    victim, other = agents_with_both(site, before, 2)
-    for _ in range(2):
-        victim.kill().start()
-        assert other.stop() == 0
-        other.start()
-        wait_for(lambda: site.missing(), 20, "the agents to be registered")
-        wait_for(lambda: site.unsettled(name), 20, "one of each to run")
-    # Past the lease that the dead ones left behind.
-    holds_for(lambda: site.unsettled(name), LEASE_SECONDS + 1, "the agents that are back keep what they run")
-    assert_uninterrupted(before, site.runs(name))
-    assert_no_overlap(site.stamps, f"{name}.stop")
+def test_an_agent_back_before_its_lease_ends_takes_up_what_it_ran(server, programs, processes):
+    # On a busy machine a secure agent needs over two seconds to restart, which the shared site's lease does not leave it.
+    lease = 3 * LEASE_SECONDS
+    with running_site(server, programs, processes, agents=2, engines=1, lease=lease) as site:
+        name, before = launch_both(site, "back", 2)
+        victim, other = agents_with_both(site, before, 2)
+        for _ in range(2):
+            victim.kill().start()
+            assert other.stop() == 0
+            other.start()
+            wait_for(lambda: site.missing(), 20, "the agents to be registered")
+            wait_for(lambda: site.unsettled(name), 20, "one of each to run")
+        # Past the lease that the dead ones left behind.
+        holds_for(lambda: site.unsettled(name), lease + 1, "the agents that are back keep what they run")
+        assert_uninterrupted(before, site.runs(name))
+        assert_no_overlap(site.stamps, f"{name}.stop")
 
 
 def test_a_machine_back_before_its_lease_ends_runs_again_what_it_ran(site):

@@ -17,8 +17,9 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+import requests
 from harness import Processes, Server, built, clean_environment, current_etcd_program, free_ports, wait_until
-from launch_harness import Programs, agent_flags, end_components_in
+from launch_harness import Programs, agent_flags, end_components_in, wait_for
 from platform_harness import Client, Gateway, program
 from sealed_values import key_id, sealed_by, sealing_keys, unseal
 from secure_cluster import Machine, SecureCluster
@@ -137,10 +138,22 @@ class Site:
         return {sealed_by(value) for value in files + keys}
 
     def signed_status(self) -> int:
+        """The status of a signed read. A 503 asks the client to try again, so only a lasting one fails."""
+        statuses: list[int] = []
+
+        def unavailable() -> str:
+            answer = self.signed_read()
+            statuses.append(answer.status_code)
+            return answer.text if answer.status_code == 503 else ""
+
+        wait_for(unavailable, 60, "the gateway to answer a signed read")
+        return statuses[-1]
+
+    def signed_read(self) -> requests.Response:
         date, path = datetime.now(UTC).isoformat(), "/v2/assemblies"
         digest = base64.urlsafe_b64encode(hashlib.md5(b"").digest()).decode()
         code = hmac.new(self.signing.encode(), f"{date}\n{path}\n{digest}".encode(), "sha256").hexdigest()
-        return Client(self.gateway.url).get(path, headers={"X-Megam-DATE": date, "X-Megam-HMAC": f"admin@localhost:{code}"}).status_code
+        return Client(self.gateway.url).get(path, headers={"X-Megam-DATE": date, "X-Megam-HMAC": f"admin@localhost:{code}"})
 
     def plant(self) -> None:
         alive = {f"/megam/agents/{node}/alive" for node in ("v1", "w1")}

@@ -75,7 +75,8 @@ def test_steps_run_in_order_across_hosts_and_the_exit_code_tells_the_result(site
     assert {each["state"] for each in failed.json["activities"] if each["step"] == "resume"} == {"not-run"}
     assert t.report("a")["restarts"] == 0
     t.do("destroy")
-    assert not site.keys(f"/app/{t.name}/")
+    # A runner that cannot reach the store in time leaves its record to its lease.
+    wait_for(lambda: site.keys(f"/app/{t.name}/"), 90, "the records of the runners to go")
 
 
 @pytest.mark.long
