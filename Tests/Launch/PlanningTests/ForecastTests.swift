@@ -4,7 +4,8 @@ import Testing
 
 @testable import Planning
 
-private let seeds: UInt64 = ProcessInfo.processInfo.environment["GULP_LONG"] == "1" ? 200 : 12
+private let isLong = ProcessInfo.processInfo.environment["GULP_LONG"] == "1"
+private let seeds: UInt64 = isLong ? 200 : 12
 
 /// `megam plan` and the engine get the same store, and must come to the same end.
 @Suite struct ForecastTests {
@@ -54,7 +55,7 @@ private let seeds: UInt64 = ProcessInfo.processInfo.environment["GULP_LONG"] == 
         #expect(forecast(file, cluster).map { "\($0.action) \($0.from ?? "") \($0.to ?? "")" } == ["move n1 n2"])
     }
 
-    @Test func aLargeUpdateIsPlayedInBatchesAndSaysSo() {
+    @Test(.enabled(if: isLong, "make test-long runs it")) func aLargeUpdateIsPlayedInBatchesAndSaysSo() {
         var cluster = SimulatedCluster(seed: 1, nodes: 2)
         cluster.isCalm = true
         cluster.tick()

@@ -113,7 +113,6 @@ private struct Judge: Sendable {
     private let checks: StorageChecks
     private let root: String
     private let sources: [StoredMember.Ending: String]
-    private let originals: [StoredMember.Ending: [String: [UInt8]]]
     /// The data that the undamaged member serves.
     private let whole: [StoredMember.Ending: String]
     /// And what is left of it when its last record was dropped.
@@ -125,7 +124,6 @@ private struct Judge: Sendable {
         let reader = try StorageReader()
         var whole: [StoredMember.Ending: String] = [:]
         var sources: [StoredMember.Ending: String] = [:]
-        var originals: [StoredMember.Ending: [String: [UInt8]]] = [:]
         func digest(_ path: String) throws -> String {
             let copy = member.root.file("undamaged")
             try FileManager.default.copyItem(atPath: path, toPath: copy)
@@ -139,16 +137,10 @@ private struct Judge: Sendable {
             let path = member.path(ending)
             sources[ending] = path
             whole[ending] = try digest(path)
-            var files: [String: [UInt8]] = [:]
-            for (name, isDirectory) in try walk(path) where !isDirectory {
-                files[name] = try Files.read(path + "/" + name)
-            }
-            originals[ending] = files
         }
         let before = try digest(member.beforeLastAppend)
         self.whole = whole
         self.sources = sources
-        self.originals = originals
         without = [.rest: whole[.proven] ?? "", .unproven: before]
     }
 
@@ -196,11 +188,12 @@ private struct Judge: Sendable {
         return ["missing", "too old"].contains { message.contains($0) } && message.contains("\(copy)/\(parent)")
     }
 
-    /// The files with what is in them; our lock says who held it last.
-    private func listing(_ copy: String) throws -> [String: [UInt8]] {
-        var files: [String: [UInt8]] = [:]
+    /// The files with what is in them; our lock says who held it last. An unoptimised build compares arrays byte by
+    /// byte, which takes minutes here, and `Data` by `memcmp`.
+    private func listing(_ copy: String) throws -> [String: Data] {
+        var files: [String: Data] = [:]
         for (path, isDirectory) in try walk(copy) where !isDirectory && path != "member/lock" {
-            files[path] = try Files.read(copy + "/" + path)
+            files[path] = try Files.read(copy + "/" + path).withUnsafeBytes { Data($0) }
         }
         return files
     }

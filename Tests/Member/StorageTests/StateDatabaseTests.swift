@@ -137,7 +137,8 @@ import Testing
     @Test func aScanOfAllIsThatOfTheWholeRange() throws {
         let state = try open()
         for main in 2...9_000 as ClosedRange<Int64> {
-            let record = [UInt8](repeating: UInt8(truncatingIfNeeded: main), count: Int(main % 1_999))
+            // The listings are texts, and only ASCII is compared quickly.
+            let record = [UInt8](repeating: UInt8(main % 127), count: Int(main % 1_999))
             state.append(Revision(main: main), tombstone: main.isMultiple(of: 11), record: record)
         }
         try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
