@@ -18,6 +18,8 @@ struct Controller {
     private var isSaved: Bool
     /// The worker may differ from ``layout``.
     private var mustReload: Bool
+    /// The pid of the worker that ``layout`` and ``mustReload`` describe.
+    private var worker: Int32?
     /// The TCP ports at which HAProxy listens already, so that they need no test.
     private var heldPorts: Set<Int>
     /// The disabled servers that HAProxy still has.
@@ -72,7 +74,9 @@ struct Controller {
         }
         var all = Array((failure + problems).prefix(Self.mostProblems))
         for index in all.indices { all[index].node = context.configuration.nodeName }
-        for problem in all where status.problems?.contains(problem) != true { context.logger.warning("\(problem.fact)") }
+        for problem in all where status.problems?.contains(problem) != true {
+            context.logger.warning("\(problem.fact)")
+        }
         status.problems = all.isEmpty ? nil : all
         return status
     }
@@ -85,13 +89,15 @@ struct Controller {
         if !isSaved {
             try await save()
             // systemd may have restarted HAProxy from the files before these.
-            let present = try await ensureRunning()
-            if present.worker != processes.worker { (processes, mustReload) = (present, true) }
+            let wasUnknown = exchange(&mustReload, with: true)
+            let commanded = processes.worker
+            processes = try await ensureRunning()
+            mustReload = wasUnknown || processes.worker != commanded
             files.setChanging(mustReload)
         }
         if mustReload {
             processes = try await proxy.reload(processes)
-            noteFreshWorker()
+            noteFresh(processes.worker)
             reloadedAt = .now
             context.logger.info("the door has reloaded HAProxy")
         }
@@ -108,6 +114,11 @@ struct Controller {
     private mutating func ensureRunning() async throws -> Processes {
         if let processes = try await proxy.processes() {
             status.isServing = true
+            if let known = exchange(&worker, with: processes.worker), known != processes.worker {
+                // systemd or an admin has restarted or reloaded HAProxy, which then knows only the files.
+                mustReload = mustReload || !isSaved
+                reloadedAt = .now
+            }
             return processes
         }
         status.isServing = false
@@ -120,14 +131,19 @@ struct Controller {
         // On a full disk the older files still serve.
         do { if !isSaved { try await save() } } catch _ where files.exist {}
         let processes = try await proxy.start()
-        if isSaved { noteFreshWorker() } else { mustReload = true }
+        noteFresh(processes.worker)
         status.isServing = true
         context.logger.info("the door serves", metadata: ["http": "\(settings.http)", "https": "\(settings.https)"])
         return processes
     }
 
-    private mutating func noteFreshWorker() {
-        (mustReload, heldPorts, dropped) = (false, Set(layout.tcpPorts), [])
+    /// Notes that a worker has just read the files.
+    private mutating func noteFresh(_ worker: Int32) {
+        self.worker = worker
+        mustReload = !isSaved
+        guard isSaved else { return }
+        heldPorts = Set(layout.tcpPorts)
+        dropped = []
         files.setChanging(false)
     }
 

@@ -50,7 +50,8 @@ extension Layout {
     private var challenge: String {
         guard let thumbprint else { return "" }
         let start = "/.well-known/acme-challenge/"
-        return "  http-request return status 200 content-type text/plain lf-string \"%[path,field(-1,/)].\(thumbprint)\""
+        return
+            "  http-request return status 200 content-type text/plain lf-string \"%[path,field(-1,/)].\(thumbprint)\""
             + " if { path_beg \(start) } { path_reg ^\(start)[A-Za-z0-9_-]+$ }\n"
     }
 
@@ -92,18 +93,17 @@ extension Layout {
             """
     }
 
-    /// The headers replace those of the client, which could claim any address.
+    /// The headers replace those of the client, which could claim any address. Each rule costs every request its time.
     private static func frontend(_ scheme: String, binding: String, map: String, _ firstRule: String = "") -> String {
         """
         frontend \(scheme)
           bind \(binding)
         \(firstRule)\
           http-request set-var(txn.path) path
-          http-request set-header X-Forwarded-For %[src]
-          http-request set-header X-Forwarded-Proto \(scheme)
-          http-request set-header X-Forwarded-Host %[req.hdr(host)]
-          http-request set-header X-Forwarded-Port %[dst_port]
+          http-request del-header x-forwarded- -m beg
           http-request del-header Forwarded
+          http-request add-header X-Forwarded-Proto \(scheme)
+          option forwardfor
           use_backend %[req.hdr(host),field(1,:/),lower,concat(,txn.path,/),map_beg(\(map))]
           default_backend unknown
 
