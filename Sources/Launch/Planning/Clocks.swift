@@ -6,6 +6,8 @@ struct Clocks: Sendable {
     enum Condition: Sendable, Hashable {
         /// A run's address is withdrawn.
         case withdrawn(InstanceID, token: Int64)
+        /// Some door may still send requests to a withdrawn run.
+        case undropped(InstanceID, token: Int64)
         /// A run has not become healthy or has not taken over.
         case unready(InstanceID, token: Int64, introduced: Int?, generation: Int)
         /// A new run has been healthy since that time of its report.

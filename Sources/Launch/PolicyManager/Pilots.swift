@@ -9,6 +9,8 @@ struct Pilots {
         var address: String
         /// By `ASSEMBLY.COMPONENT`.
         var interests: [String: Interest] = [:]
+        /// The node is asked for the traffic of its door.
+        var isDoor = false
     }
 
     /// By assembly, with the store's revision of the specification. An unsound one has no pilot.
@@ -29,7 +31,15 @@ struct Pilots {
                 let isSound = specification.complaint(named: name) == nil
                 pilots[name] = (stored.modRevision, isSound ? Pilot(specification) : nil)
             }
-            Self.add(pilots[name]?.pilot?.interests ?? [:], of: assembly, in: view, to: &needs)
+            let interests = pilots[name]?.pilot?.interests ?? [:]
+            Self.add(interests, of: assembly, in: view, to: &needs)
+            for (component, interest) in interests where RouteMetric(rawValue: interest.metric) != nil {
+                for node in view.doorRevisions.keys {
+                    guard let address = view.nodes[node]?.value?.agentAddress else { continue }
+                    needs[node, default: Need(address: address)].interests["\(name).\(component)"] = interest
+                    needs[node]?.isDoor = true
+                }
+            }
             guard let situation = Situation(assembly, in: view),
                 let steering = pilots[name]?.pilot?.steer(situation, feedback: feedback, now: now)
             else { continue }

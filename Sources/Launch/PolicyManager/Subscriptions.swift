@@ -22,6 +22,7 @@ final class Subscriptions: Sendable {
 
     /// Starts, replaces and ends streams so that they match the needs.
     func follow(_ needs: [String: Pilots.Need]) {
+        received.withLock { $0.doors = Set(needs.filter(\.value.isDoor).keys) }
         streams.withLock { streams in
             for (node, stream) in streams where needs[node] != stream.need {
                 streams.removeValue(forKey: node)?.task.cancel()

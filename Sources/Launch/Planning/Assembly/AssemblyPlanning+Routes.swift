@@ -75,8 +75,7 @@ extension AssemblyPlanning {
 
     /// Returns whether the wait for some doors is over. A door that is stuck must not stop all updates for ever.
     mutating func hasWaited(for doors: [String], toDrop holding: Holding) -> Bool {
-        // The run's own clock begins with its lingering. No token is negative.
-        let wait = Clocks.Condition.withdrawn(holding.instance, token: -holding.token)
+        let wait = Clocks.Condition.undropped(holding.instance, token: holding.token)
         if draft.clocks.hasHeld(wait, for: Self.longestDoorMilliseconds) { return true }
         if draft.clocks.hasHeld(wait, for: Self.usualDoorMilliseconds) {
             progress.blockers[holding.instance] = cause(.waitsForDoors, holding, doors)

@@ -20,6 +20,7 @@ struct Oracle {
 
     /// No node or run fails, so an engine's stale view cannot excuse a broken promise of availability.
     var isGentle = false
+    var doors = SimulatedDoors()
     private(set) var complaints: [String] = []
     private(set) var events: [String] = []
     private var withdrawnAt: [String: Int64] = [:]
@@ -168,6 +169,8 @@ struct Oracle {
                 own.contains { $0.serves || $0.assignment.restart != nil || $0.assignment.boundVersion != nil },
                 "\(seat.instance) ends before its successor is healthy")
         }
+        let behind = doors.leading(to: seat.instance, token: seat.token)
+        require(behind.isEmpty, "\(seat.instance) ends before the door on \(behind) has dropped it")
         guard let port = seat.report?.ports?["http"], let since = withdrawnAt["\(seat.instance) \(seat.node):\(port)"]
         else { return }
         require(

@@ -17,6 +17,8 @@ struct SeededRun {
         var run = SeededRun(cluster: SimulatedCluster(seed: seed), dice: Dice(seed: ~seed), hasRules: hasRules)
         if hasRules { run.cluster.secure() }
         run.cluster.oracle.isGentle = seed % 2 == 1
+        // A secure cluster's workers would need the label from the authority.
+        for index in [0, 3] where !hasRules { run.cluster.agents[index].becomeDoor() }
         if seed.isMultiple(of: 3), !hasRules { run.cluster.agents[1].downgrade(&run.cluster.store) }
         for _ in 0..<900 where run.cluster.oracle.complaints.isEmpty {
             run.actAsUser()
@@ -38,6 +40,7 @@ struct SeededRun {
                     kind, count: dice.number(1...(kind == "web" ? 3 : 2)), binds: binds,
                     millicores: 100 * Int64(dice.number(0...3))))
             if kind == "job", dice.one(in: 2) { components[components.count - 1].isJob = true }
+            if kind == "web" { components[components.count - 1].routes = [.init(address: "\(name).test")] }
             if kind == "web" { components[components.count - 1].update?.maxUnavailable = dice.number(0...2) }
         }
         let policy = Policy(
@@ -201,6 +204,8 @@ struct SeededRun {
         require(
             runs.map(\.instance) == goal.instances.filter { $0.component != "job" }.sorted(),
             "runs \(runs.map(\.instance))")
+        let servers = store.value(Keys.routes(name), PublishedRoutes.self)?.targets.flatMap(\.servers).map(\.token)
+        require(servers == runs.filter { $0.instance.component == "web" }.map(\.run.token), "has a stale route")
         for (instance, node, run) in runs {
             let component = run.assignment.component
             require(goal.isCurrent(run.assignment), "runs an old \(instance)")

@@ -93,6 +93,14 @@ struct SimulatedAgent {
         cursor = 0
     }
 
+    var isDoor: Bool { record.isDoor }
+
+    /// Call it before the agent registers.
+    mutating func becomeDoor() {
+        record.labels[NodeRecord.doorLabel] = "true"
+        record.features?.append(Capability.doors.name)
+    }
+
     mutating func comeBack() { link = .up }
 
     /// Becomes an agent of release 0.2, which knows no preflights.

@@ -10,6 +10,7 @@ struct SimulatedCluster {
     /// The last one leads; those before it do not know that they lead no longer.
     var engines: [SimulatedEngine] = []
     var preflights = SimulatedPreflights()
+    var doors = SimulatedDoors()
     var oracle = Oracle()
     var now: Int64 = 0
     /// Nothing lags and nothing is lost.
@@ -34,7 +35,9 @@ struct SimulatedCluster {
             agents[index].tick(&store, &dice, at: now, lags: !isCalm, breaks: !isCalm && !oracle.isGentle)
         }
         preflights.tick(&store, &dice, agents: agents, isFlaky: !isCalm)
+        doors.tick(&store, agents: agents, lags: !isCalm)
         var oracle = oracle
+        oracle.doors = doors
         for index in engines.indices {
             engines[index].tick(&store, &dice, at: now, isCalm: isCalm) { [now] in
                 oracle.judge($0, before: $1, after: $2, at: now)
