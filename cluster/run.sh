@@ -13,6 +13,8 @@
 #   GULP_PEER_PORTS      peer ports of m1 m2 m3         (2380 22380 32380)
 #   GULP_GATEWAY_PORT    the port of the page           (9000, or the next free one)
 #   GULP_ANALYTICS_PORT  the port of analytics          (9010, or the next free one)
+#   GULP_DOOR_PORT       HTTP at the door, which is m1  (8000, or the next free one)
+#   GULP_DOOR_TLS_PORT   HTTPS there                    (8443, or the next free one)
 #   GULP_DISCOVERY_PORTS its client and peer port       (2479 2480)
 #   GULP_SAMPLE          what is launched, - for nothing (hello, shop and site from cluster/samples)
 #   GULP_SAMPLE_PORT     the first port of hello        (8080)
@@ -64,7 +66,7 @@ explain_port() {
 choose_port() {
     local port=${!1:-$2}
     [[ $port =~ ^[1-9][0-9]{0,4}$ ]] && [ "$port" -le 65535 ] || die "$1 takes a port from 1 to 65535, not '$port'"
-    local planned=" ${client_ports[*]} ${peer_ports[*]} ${discovery_ports[*]} $sample_port $((sample_port + 1)) $site_port ${gateway_port:-} "
+    local planned=" ${client_ports[*]} ${peer_ports[*]} ${discovery_ports[*]} $sample_port $((sample_port + 1)) $site_port ${gateway_port:-} ${door_port:-} "
     while is_taken "$port" || [[ $planned == *" $port "* ]]; do
         [ -z "${!1:-}" ] || die "$(explain_port "$port" "$1")"
         port=$((port + 1))
@@ -108,6 +110,14 @@ check() {
     analytics=$(find_optional GULP_ANALYTICS megam-analytics)
     [ "$gateway" = - ] || gateway_port=$(choose_port GULP_GATEWAY_PORT 9000)
     [ "$analytics" = - ] || analytics_port=$(choose_port GULP_ANALYTICS_PORT 9010)
+    # HAProxy outlives a run that was killed, and would hold the door's ports.
+    stop_door
+    if [ -x /usr/sbin/haproxy ]; then
+        door_port=$(choose_port GULP_DOOR_PORT 8000)
+        door_tls_port=$(choose_port GULP_DOOR_TLS_PORT 8443)
+    else
+        echo "run: going on without a door; install haproxy to have one" >&2
+    fi
     gateway_url=http://127.0.0.1:${gateway_port:-}
     # The peer URLs are part of the cluster's identity from its first start on.
     mkdir -p "$run_dir"
@@ -117,6 +127,14 @@ check() {
     fi
     echo "$ports" >"$run_dir/peer-ports"
     rm -f "$run_dir/shown.json"
+}
+
+# The file may be older than a reboot, so the process must also work in the door's directory.
+stop_door() {
+    local door=$run_dir/m1/agent/door pid deadline=$((SECONDS + stop_seconds))
+    pid=$(cat "$door/haproxy.pid" 2>/dev/null) && [ "/proc/$pid/cwd" -ef "$door" ] || return 0
+    kill -TERM "$pid" 2>/dev/null || true
+    while [ "/proc/$pid/cwd" -ef "$door" ] && [ $SECONDS -lt $deadline ]; do sleep 0.1; done
 }
 
 log_of() { echo "$run_dir/${names[$1]}.log"; }
@@ -152,7 +170,9 @@ prepare_secure_founding() {
 }
 
 start_member() {
-    local i=$1 cluster="" j founding=()
+    local i=$1 cluster="" j founding=() door=()
+    [[ $i != 0 || -z ${door_port:-} ]] ||
+        door=(--agent-labels door=true --agent-door-http "127.0.0.1:$door_port" --agent-door-https "127.0.0.1:$door_tls_port")
     for j in 0 1 2; do cluster+="${cluster:+,}${names[$j]}=http://127.0.0.1:${peer_ports[$j]}"; done
     [ -n "$secure" ] || founding=(--initial-cluster "$cluster" --initial-cluster-token gulp-run)
     # Every user can read a command line, so the URL goes into the environment.
@@ -162,7 +182,7 @@ start_member() {
         --advertise-client-urls "http://127.0.0.1:${client_ports[$i]}" \
         --listen-peer-urls "http://127.0.0.1:${peer_ports[$i]}" \
         --initial-advertise-peer-urls "http://127.0.0.1:${peer_ports[$i]}" \
-        "${founding[@]}" --agent
+        "${founding[@]}" --agent "${door[@]}"
 }
 
 start_platform() {
@@ -242,6 +262,7 @@ stop_all() {
     stop_processes 3 4 5
     stop_processes 0 1 2
     stop_processes 7
+    stop_door
     show_logs
     end_leftovers
 }
@@ -305,6 +326,9 @@ launch_samples() {
     [ -z "${GULP_SAMPLE:-}" ] || return 0
     store_password
     launch_or_start shop cluster/samples/shop/shop.yaml
+    # A shop that an earlier release has launched has no route.
+    [[ -z ${door_port:-} || $("$gulpctl" --endpoints "$endpoints" get /megam/routes/shop) != *shop.localhost* ]] ||
+        echo "run: the door leads to shop at http://shop.localhost:$door_port/"
     ! has_ports site GULP_SITE_PORT "$site_port" || launch_or_start site cluster/samples/tosca/service.yaml --input "port=$site_port"
 }
 
@@ -332,6 +356,7 @@ show() {
     for i in 3 4; do echo "  ${names[$i]}  engine  pid ${pids[$i]}  log $(log_of "$i")"; done
     [ "$analytics" = - ] || echo "  analytics  $scheme://127.0.0.1:$analytics_port/metrics  pid ${pids[5]}  log $(log_of 5)"
     [ "$gateway" = - ] || echo "  gateway  $gateway_url  pid ${pids[6]}  log $(log_of 6)"
+    [ -z "${door_port:-}" ] || echo "  door  on m1  HTTP 127.0.0.1:$door_port  HTTPS 127.0.0.1:$door_tls_port"
     if [ -n "$secure" ]; then show_secure_usage; else show_usage; fi
 }
 

@@ -24,7 +24,7 @@ class Run:
     """cluster/run.sh in a process group of its own, as a terminal has it."""
 
     def __init__(self, server, directory, clients, peers, sample, site, output="output", **variables):
-        gateway, analytics = free_ports(2)
+        gateway, analytics, self.door, tls = free_ports(4)
         self.output = directory / output
         beside = os.path.dirname(server.binary)
         with open(self.output, "wb") as output:
@@ -40,6 +40,7 @@ class Run:
                     GULP_SAMPLE_PORT=str(sample), GULP_SITE_PORT=str(site),
                     GULP_GATEWAY=str(program("megam-gateway")), GULP_ANALYTICS=str(program("megam-analytics")),
                     GULP_GATEWAY_PORT=str(gateway), GULP_ANALYTICS_PORT=str(analytics),
+                    GULP_DOOR_PORT=str(self.door), GULP_DOOR_TLS_PORT=str(tls),
                 ) | variables,
             )  # fmt: skip
 
@@ -65,10 +66,10 @@ class Run:
             self.process.wait(45)
 
 
-def page(port):
+def page(port, host=None):
     """Returns the page of an instance of the sample; None while it does not answer."""
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/", timeout=5) as answer:
+        with urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}/", headers={"Host": host} if host else {}), timeout=5) as answer:
             return answer.read().decode()
     except (urllib.error.URLError, OSError):
         return None
@@ -112,6 +113,8 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
                     answer = kv.Range(rpc_pb2.RangeRequest(key=b"greeting"), timeout=10, wait_for_ready=True)
                     assert [pair.value for pair in answer.kvs] == [b"hello"]
                 wait_until(lambda shop=shop: ": 1 orders" in (page(shop) or ""), 60, "the order of the first run")
+                run.wait_for(f"http://shop.localhost:{run.door}/")
+                wait_until(lambda door=run.door: ": 1 orders" in (page(door, "shop.localhost") or ""), 60, "the shop at the door")
                 run.wait_for("/v2/health says that all is well", "#/login?token=")
                 url, token = LINK.search(run.text).groups()
                 admin = Client(url, Client(url).ok("POST", "/v2/session", json={"token": token})["token"])
@@ -124,6 +127,8 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
                 assert "stopped, data kept in" in run.text
                 assert "killing it" not in run.text
                 assert [page(sample), page(sample + 1), page(shop), page(site)] == [None] * 4, "a sample outlived the run"
+                with socket.socket() as probe:
+                    assert probe.connect_ex(("127.0.0.1", run.door)), "the door outlived the run"
             finally:
                 run.end()
 
@@ -189,6 +194,7 @@ def test_a_secure_run_serves_the_samples_and_its_printed_commands_work(server: S
         run = Run(*arguments, GULP_SECURE="1", GULP_DISCOVERY_PORTS=f"{ports[7]} {ports[8]}")
         try:
             run.wait_for("run: hello serves", "run: shop serves", "run: site serves", "says that all is well", "#/login?token=")
+            wait_until(lambda door=run.door: "orders" in (page(door, "shop.localhost") or ""), 60, "the shop at the door")
             assert ("the components are not isolated" in run.text) == (os.geteuid() != 0)
             printed = run.text.partition("for instance:")[2].partition("/health")[0] + "/health"
             script = "\n".join(line for line in printed.splitlines() if not line.endswith(" -f"))

@@ -103,4 +103,6 @@ components:
     #   working-directory: /srv     default: a directory of its own
     #   user: www-data              default: the agent's own; in a secure cluster, the assembly's
     #   stop-signal: SIGINT         default: SIGTERM
+    #   ports: [http]               the node chooses a port, and passes it as PORT
+    #   routes: [hello.example.com] a name for that port at the doors; shop/shop.yaml has one
     #   depends-on: [db]            components that must run before this one starts

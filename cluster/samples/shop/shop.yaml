@@ -10,6 +10,9 @@ name: shop
 
 inputs:
   greeting: Welcome
+  # Its name at the doors. A second shop needs another. `tls: auto` serves it by HTTPS.
+  host: shop.localhost
+  tls: "off"
   password-key: /app/shop/password
 
 components:
@@ -39,6 +42,8 @@ components:
     env:
       GREETING: ${greeting}
     ports: [http]
+    routes:
+      - {host: "${host}", tls: "${tls}"}
     binds: [db]
     secrets:
       PGPASSWORD: {key: "${password-key}"}
