@@ -109,7 +109,7 @@ def test_programs_are_stripped_and_their_debug_information_is_found(packages, in
 
 def test_installing_starts_nothing(installed, packages):
     installed.install(*(packages[name] for name in PACKAGES))
-    for unit in ("gulpd.service", "gulpd-member.service", "megamd.service", *(f"{name}.service" for name in SERVICES)):
+    for unit in ("gulpd.service", "gulpd-member.service", "gulp-door.service", "megamd.service", *(f"{name}.service" for name in SERVICES)):
         assert not installed.is_active(unit)
         assert installed.run("systemctl", "is-enabled", unit, check=False).returncode != 0
     assert not any(installed.processes(program) for program in PROGRAMS)

@@ -139,6 +139,7 @@ make_gulpd() {
     completion gulpd gulpctl "completion SHELL"
     unit gulpd gulpd.service
     unit gulpd gulpd-member.service
+    unit gulpd gulp-door.service
     defaults gulpd gulpd 644
     documents gulpd docs/{connecting,discovery,operating,self-repair,store,troubleshooting}.md cluster/cloud-init.yaml
     install -D -m 644 cluster/prometheus-alerts.yaml "$work/gulpd/usr/share/gulpd/prometheus-alerts.yaml"
@@ -159,7 +160,7 @@ make_megam() {
     install -D -m 755 $source/megam/keep-packages "$work/megam/usr/libexec/megam-keep-packages"
     install -D -m 644 $source/megam/apt.conf "$work/megam/etc/apt/apt.conf.d/80megam"
     mkdir -p "$work/megam/var/lib/megam/packages"
-    documents megam docs/{assemblies,booting,commands,components,containers,files,glossary,messaging,policies,tosca,tutorial,updates}.md cluster/samples/hello.yaml
+    documents megam docs/{assemblies,booting,commands,components,containers,files,glossary,messaging,policies,routes,tosca,tutorial,updates}.md cluster/samples/hello.yaml
     pack megam
 }
 
