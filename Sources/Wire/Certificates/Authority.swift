@@ -11,10 +11,13 @@ package struct Authority: Sendable, Codable {
     package let key: PrivateKey
 
     /// Makes an authority that lasts for fifty years.
-    package init(at now: Date) throws(CertificateError) {
+    package init(at now: Date) throws(CertificateError) { try self.init(named: "gulp authority", at: now) }
+
+    /// The same with another start of its common name.
+    package init(named name: String, at now: Date) throws(CertificateError) {
         key = try PrivateKey()
         certificate = try Self.sign(
-            key.publicKey, name: "gulp authority \(key.publicKey.id.prefix(8))", by: key, issuer: nil,
+            key.publicKey, name: "\(name) \(key.publicKey.id.prefix(8))", by: key, issuer: nil,
             validity: (now - 365 * 86_400)...(now + Self.lifetime),
             extensions: [
                 (NID_basic_constraints, "critical,CA:TRUE,pathlen:0"), (NID_key_usage, "critical,keyCertSign,cRLSign"),
