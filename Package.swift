@@ -161,9 +161,11 @@ addWing(
         .target(name: "Certificates", dependencies: ["COpenSSL", "Digests"]),
         .target(name: "StatusPages", dependencies: ["GRPC", "Prometheus", "TLS"] + nio),
         .target(name: "WebClient", dependencies: ["HostPort", "TLS"] + nio),
+        .target(name: "ACME", dependencies: ["Certificates", "Digests", "TLS", "WebClient"] + nio),
+        .testTarget(name: "ACMETests", dependencies: ["ACME", "Certificates", "SeededRandom"]),
         .target(name: "AgentAPI", dependencies: [protobuf], exclude: ["Protos"]),
         .testTarget(name: "TLSTests", dependencies: ["FuzzTargets", "SeededRandom", "TLS"] + nio + embeddedNIO),
-        .testTarget(name: "CertificatesTests", dependencies: ["Certificates"]),
+        .testTarget(name: "CertificatesTests", dependencies: ["Certificates", "SeededRandom"]),
         .testTarget(name: "WebClientTests", dependencies: ["WebClient"]),
         .testTarget(name: "HTTPWireTests", dependencies: ["HTTPWire"]),
         .testTarget(
@@ -350,6 +352,23 @@ addWing(
         .target(name: "AdmissionReader", dependencies: ["Certificates", "EtcdClient", "Planning", "Trust"]),
         .target(name: "Placement", dependencies: ["LaunchModel"]),
         .target(name: "CloudModel", dependencies: ["LaunchModel"]),
+        .target(name: "HostModel", dependencies: ["Certificates", "LaunchModel"]),
+        .target(name: "CertificatePlanning", dependencies: ["HostModel", "LaunchModel"]),
+        .testTarget(
+            name: "CertificatePlanningTests",
+            dependencies: ["CertificatePlanning", "HostModel", "LaunchModel", "SeededRandom"]),
+        .target(
+            name: "CertificateManager",
+            dependencies: [
+                "ACME", "CertificatePlanning", "Certificates", "Engine", "EtcdClient", "HostModel", "LaunchModel",
+                "Planning", logging,
+            ]),
+        .target(
+            name: "RouteOperations",
+            dependencies: [
+                "ACME", "Certificates", "EtcdClient", "HostModel", "LaunchModel", "Operations", "Refusals", "Trust",
+                "WebClient",
+            ]),
         .target(name: "ClusterPlanning", dependencies: ["CloudModel", "LaunchModel"]),
         .target(
             name: "ClusterBuilding",
@@ -419,7 +438,7 @@ addWing(
         .target(
             name: "Operations",
             dependencies: [
-                "SecretHiding", "TOSCAModel", "CloudModel", "PoolPlanning",
+                "SecretHiding", "TOSCAModel", "CloudModel", "PoolPlanning", "HostModel",
                 "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
                 "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry",
                 "StoredSecrets",
@@ -541,12 +560,14 @@ addWing(
             dependencies: [
                 "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
                 "EventStream", "GatewayClient", "LaunchModel", "LaunchRequests", "Operations", "StoredSecrets",
-                "CloudOperations",
+                "CloudOperations", "HostModel", "RouteOperations",
             ]),
 
         .target(
             name: "LaunchRequests",
-            dependencies: ["AssemblySources", "CloudOperations", "LaunchModel", "Operations", "REST", "Voters"]),
+            dependencies: [
+                "AssemblySources", "CloudOperations", "LaunchModel", "Operations", "REST", "RouteOperations", "Voters",
+            ]),
 
         .target(name: "CPage"),
         .target(name: "Page", dependencies: ["CPage", "REST"], exclude: ["Files", "Lint"]),
@@ -554,7 +575,7 @@ addWing(
             name: "LiveView",
             dependencies: [
                 "AssemblyFile", "AssemblySources", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Policy",
-                "AdmissionReader", "CloudModel", "Planning", "SecretHiding", "StoredSecrets", logging,
+                "AdmissionReader", "CloudModel", "HostModel", "Planning", "SecretHiding", "StoredSecrets", logging,
             ]),
         .testTarget(
             name: "LiveViewTests",
@@ -564,7 +585,7 @@ addWing(
             dependencies: [
                 "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
                 "EventStream", "Feedback", "LaunchModel", "LaunchRequests", "LiveView", "MessageQueues", "Operations",
-                "ClusterOperations", "ClusterPlanning",
+                "ClusterOperations", "ClusterPlanning", "HostModel", "RouteOperations",
                 "CloudModel", "CloudOperations", "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
             ]),
 
@@ -671,7 +692,7 @@ addWing(
             name: "megamd",
             dependencies: [
                 "Engine", "LocalCredentials", "MachineBoot", "MegamdFlags", "PolicyManager", "PoolManager",
-                "ClusterBuilding", "StandardLog", "StatusPages",
+                "CertificateManager", "ClusterBuilding", "StandardLog", "StatusPages",
                 "Securing", "COpenSSLStart", argumentParser,
             ],
             linkerSettings: staticSwift),
@@ -694,7 +715,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "Lifecycle", "Sealing",
+                "HostModel", "Lifecycle", "RouteOperations", "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC", "CloudModel", "CloudOperations", "ClusterBuilding", "ClusterOperations", "ClusterPlanning",

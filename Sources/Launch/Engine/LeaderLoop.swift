@@ -72,7 +72,8 @@ actor LeaderLoop {
 
     // MARK: Following the store
 
-    var snapshot: ClusterView? { watch != nil && view.isWhole ? view : nil }
+    /// Without the admissions a secure cluster would look open, and a worker's own labels would count.
+    var snapshot: ClusterView? { watch != nil && hasAdmissions && view.isWhole ? view : nil }
 
     private func follow() async throws {
         while true {

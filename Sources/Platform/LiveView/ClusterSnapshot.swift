@@ -1,5 +1,6 @@
 import CloudModel
 import EtcdClient
+import HostModel
 import LaunchModel
 import Operations
 import Planning
@@ -123,12 +124,22 @@ public struct ClusterSnapshot: Sendable {
     /// Returns nil for a key that the inventory does not keep.
     private func assemblies(concernedByNewer key: String) -> [String]? {
         if OrganisationRules.organisation(ofKey: key) != nil { return Array(entries.keys) }
+        // A door's ports are part of every address.
+        if key.hasPrefix(Keys.doors) { return assemblies(withRoute: { _ in true }) }
+        if key.hasPrefix(HostKeys.names) {
+            let host = String(key.dropFirst(HostKeys.names.count))
+            return assemblies(withRoute: { $0.host == host })
+        }
         // The reasons of an assembly that lacks a place depend on the pools.
         if key.hasPrefix(CloudKeys.root) {
             return records.states.filter { $0.value.value.state != .running || $0.value.value.hindrances != nil }.map(
                 \.key)
         }
         return (Ownership.assembly(ofKey: key) ?? FormerAssignment.ID(key: key)?.instance.assembly).map { [$0] }
+    }
+
+    private func assemblies(withRoute matches: (RouteSpecification) -> Bool) -> [String] {
+        records.specifications.filter { $0.value.value.routes.contains(where: matches) }.map(\.key)
     }
 
     private func assemblies(concernedByNode node: String) -> [String] {

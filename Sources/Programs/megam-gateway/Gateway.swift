@@ -56,6 +56,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
         try await camp.requireNoPlans(of: organisation)
         try await launches.requireNoLeftData(of: organisation)
         try await launches.requireNoLeftSecrets(of: organisation)
+        try await launches.requireNoCertificates(of: organisation)
         return try await launches.assemblyNames(of: organisation)
     }
 

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CertificateManager
 import ClusterBuilding
 import Dispatch
 import Engine
@@ -31,8 +32,10 @@ func runEngine(
     let engine = Engine(configuration: configuration, logger: logger) { leading in
         async let policies: Void = PolicyManager.run(leading, logger: logger)
         async let clusters: Void = ClusterManager.run(leading.client, packages: packages, logger: logger)
+        async let certificates: Void = CertificateManager.run(
+            leading, environment: ProcessInfo.processInfo.environment, logger: logger)
         await pools.run(leading)
-        _ = await (policies, clusters)
+        _ = await (policies, clusters, certificates)
     }
     if let address = metricsAddress {
         let pages = StatusPages(

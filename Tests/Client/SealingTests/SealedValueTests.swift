@@ -59,6 +59,7 @@ import Testing
         let expected: [Scope?: [String]] = [
             Scope(.node, "n1"): [
                 Keys.assignment("n1", instance), Preflight.ID(instance, on: "n1").key, Keys.report("n1", instance),
+                Keys.doorCertificate("n1", "shop.test"),
             ],
             Scope(.assembly, "shop"): [
                 Keys.specification("shop"), Keys.revision("shop", 2), Keys.source("shop", 2), Keys.state("shop"),
@@ -70,6 +71,7 @@ import Testing
             Scope(.analytics): ["/megam/analytics/record", "/megam/analytics/alive"],
             Scope(.requests): [Keys.request("1f")],
             Scope(.cloud): ["/megam/cloud/credentials/aws", "/megam/cloud/clusters/test"],
+            Scope(.certificates): ["/megam/hosts/keys/account", "/megam/hosts/keys/own/default/shop"],
             nil: [
                 "/megam/cloud/clouds/aws", "/megam/cloud/machines/m1",
                 Keys.alive("n1"), Keys.node("n1"), Keys.binding("shop", "web"), Keys.wanted("shop"), Keys.cluster,

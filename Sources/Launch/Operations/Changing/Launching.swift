@@ -9,6 +9,8 @@ public struct Launched: Codable, Sendable {
     public var instances: [InstanceID]
     public var request: TrackedRequest
     public var warnings: [String]
+    /// The URLs of its routes; nil without any.
+    public var addresses: [String]?
 }
 
 extension LaunchStore {
@@ -27,6 +29,8 @@ extension LaunchStore {
         try await requireCapabilities(for: specification)
         try await requireRules(for: specification, organisation: organisation, replacing: nil)
         let secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
+        try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
+        let addresses = try await addresses(of: specification)
         try await prepare()
         var specification = specification
         let pinWarnings = try await pinImages(of: &specification, replacing: nil)
@@ -44,12 +48,16 @@ extension LaunchStore {
         var warnings: [String] = []
         do {
             let whole = launch.then(.put(Keys.revision(name, 1), json))
-            let result = try await submit(request, with: whole, source: source.json)
+            let result = try await claiming(specification, in: organisation, whole) {
+                try await submit(request, with: $0, source: source.json)
+            }
             submitted = result?.request
             warnings = result?.warnings ?? []
         } catch let error as OperationError where error.kind == .tooLarge {
             // The first release stored one copy, and its files must still launch. `spec` then stands for revision 1.
-            submitted = try await submit(request, with: launch)
+            submitted = try await claiming(specification, in: organisation, launch) {
+                try await submit(request, with: $0)
+            }
             warnings = ["\(name) cannot be updated or scaled: \(Self.sizeComplaint(bytes: 2 * json.count))"]
         }
         guard let submitted else {
@@ -63,7 +71,7 @@ extension LaunchStore {
         }
         return Launched(
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
-            request: submitted, warnings: pinWarnings + warnings)
+            request: submitted, warnings: pinWarnings + warnings, addresses: addresses)
     }
 
     private func nameTaken(_ name: String) async throws -> OperationError {

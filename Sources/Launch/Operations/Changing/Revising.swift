@@ -63,6 +63,9 @@ extension LaunchStore {
                     for: draft.specification, organisation: assembly.organisation, replacing: assembly,
                     changesRuns: cause != .scale && cause != .policy)
             }
+            let claim = try await claim(
+                for: draft.specification, organisation: assembly.organisation, replacing: assembly)
+            try claim.requireFree()
             try await prepare()
             // A destroy that comes in between changes `wanted`.
             let unchanged = Transaction.if(
@@ -77,7 +80,8 @@ extension LaunchStore {
                 result.request = try await openRequest(of: assembly)
                 return result
             }
-            guard let written = try await commit(draft, newFile: newFile, after: assembly, cause: cause, if: unchanged)
+            let claiming = unchanged.and(claim.compares).then(claim.operations)
+            guard let written = try await commit(draft, newFile: newFile, after: assembly, cause: cause, if: claiming)
             else { continue }
             result.request = written.request
             result.revision += 1

@@ -46,7 +46,7 @@ struct Diagnosis {
         }
         examineRecord()
         findings = MachineOutlook(forecast.assemblies[name], in: inventory.cloud).amend(findings)
-        findings += inventory.engineFindings
+        findings += inventory.routeFindings(of: assembly) + inventory.engineFindings
     }
 
     private mutating func add(_ topic: Explanation.Topic, _ cause: Cause, steps: [NextStep]? = nil) {

@@ -1,3 +1,5 @@
+import EtcdClient
+import HostModel
 import LaunchModel
 import PoolPlanning
 
@@ -58,7 +60,8 @@ extension LaunchStore {
     /// Explains an assembly, and probes up to 256 declared ports of its running instances.
     public func why(_ name: String, probe: @escaping Probe) async throws -> Explanation {
         let ranges = Inventory.clusterRanges + Inventory.engineRanges + CloudView.ranges
-        let (assembly, inventory) = try await read(name, with: ranges)
+        let ofRoutes: [KeyRange] = [.prefix(Keys.doors), .prefix(HostKeys.names)]
+        let (assembly, inventory) = try await read(name, with: ranges + ofRoutes)
         let dryRun = inventory.dryRun
         let diagnosis = Diagnosis(assembly, inventory, dryRun, MachineForecast(dryRun.view, inventory.cloud, at: .now))
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in

@@ -78,7 +78,8 @@ extension LaunchStore {
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
         if let complaint = try await capabilityComplaint(about: goal) { plan.warnings.append(complaint) }
         if plan.changed {
-            let objections = try await objections(to: goal, organisation: owner, replacing: current)
+            var objections = try await objections(to: goal, organisation: owner, replacing: current)
+            objections += try await claim(for: goal, organisation: owner, replacing: current).objections.prefix(20)
             plan.refusals = objections.isEmpty ? nil : objections
             plan.warnings += objections.map { "this will be refused: \($0.sentence)" }
         }

@@ -17,7 +17,9 @@ public struct Survey: Sendable {
     }
 
     /// Returns the assembly's row of `megam list`.
-    public func summary(of assembly: Assembly) -> AssemblySummary { AssemblySummary(assembly, census) }
+    public func summary(of assembly: Assembly) -> AssemblySummary {
+        AssemblySummary(assembly, census, doors: inventory)
+    }
 
     /// Returns an organisation's permissions, quota and usage.
     public func status(ofOrganisation name: String) -> OrganisationStatus {

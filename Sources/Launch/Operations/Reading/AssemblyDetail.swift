@@ -33,6 +33,8 @@ public struct AssemblyDetail: Codable, Sendable {
     public var wanted: Wanted?
     public var state: AssemblyRecord?
     public var instances: [Instance]
+    /// The URLs of its routes; nil without any.
+    public var addresses: [String]?
     /// The outputs of a TOSCA template that are known now.
     public var outputs: [String: String]?
     /// The revision that a plain rollback would restore. Only a gateway says so.
@@ -50,6 +52,7 @@ public struct AssemblyDetail: Codable, Sendable {
         counts = Dictionary(assembly.steered.components.map { ($0.name, $0.count) }) { first, _ in first }
         wanted = assembly.wanted
         state = assembly.record
+        addresses = inventory.addresses(of: assembly.specification)
         let slots = Dictionary(grouping: inventory.slots(of: name), by: \.instance)
         instances = Set(slots.keys).union(assembly.steered.instances).sorted().flatMap { instance in
             slots[instance]?.map { Instance($0, inventory) } ?? [Instance(instance: instance, state: "unplaced")]
@@ -87,7 +90,7 @@ extension LaunchStore {
     /// Describes one assembly.
     public func show(_ name: String) async throws -> AssemblyDetail {
         let (assembly, inventory) = try await read(
-            name, with: [.prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports)])
+            name, with: Inventory.doorRanges + [.prefix(Keys.agents), .prefix(Keys.reports)])
         var detail = AssemblyDetail(assembly, inventory)
         detail.outputs = try await outputs(of: assembly)
         return detail

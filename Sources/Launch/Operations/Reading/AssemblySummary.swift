@@ -43,11 +43,14 @@ public struct AssemblySummary: Codable, Hashable, Sendable {
     public var unhealthy: Int
     /// The number of instances that are wanted now, after scaling.
     public var instances: Int
+    /// The URLs of its routes; nil without any.
+    public var addresses: [String]?
 
     /// The number of instances that should be running, which leaves out completed jobs.
     public var expected: Int { instances - (completed ?? 0) }
 
-    init(_ assembly: Assembly, _ census: Census) {
+    init(_ assembly: Assembly, _ census: Census, doors: Inventory?) {
+        addresses = doors?.addresses(of: assembly.specification)
         let all = assembly.steered.instances
         name = assembly.name
         organisation = assembly.organisation
@@ -69,6 +72,7 @@ extension LaunchStore {
         let names = try await names()
         var census = AssemblySummary.Census(try await inventory([.prefix(Keys.reports)]))
         var hasAssignments = false
+        var doors: Inventory?
         var rows: [AssemblySummary] = []
         // A transaction has at most 128 operations. Events and revisions, which are many, are not read.
         for start in stride(from: 0, to: names.count, by: 24) {
@@ -81,7 +85,10 @@ extension LaunchStore {
                     try await self.inventory([.prefix(Keys.reports), .prefix(Keys.agents)]))
                 hasAssignments = true
             }
-            rows += assemblies.map { AssemblySummary($0, census) }
+            if doors == nil, assemblies.contains(where: { !$0.specification.routes.isEmpty }) {
+                doors = try await self.inventory(Inventory.doorRanges)
+            }
+            rows += assemblies.map { AssemblySummary($0, census, doors: doors) }
         }
         return rows
     }

@@ -1,4 +1,5 @@
 import EtcdClient
+import HostModel
 import LaunchModel
 import Planning
 import PoolPlanning
@@ -55,6 +56,9 @@ public struct Inventory: Sendable {
     /// By organisation.
     public var rules: [String: Stored<OrganisationRules>] = [:]
     package var cloud = CloudView()
+    package var hosts = HostState()
+    /// The doors' reports, by node.
+    package var doors: [String: DoorStatus] = [:]
     var formerAssignments: [Slot: FormerAssignment] = [:]
     /// The revisions that created the reports, volumes and kept directories, by key.
     var createRevisions: [String: Int64] = [:]
@@ -109,6 +113,10 @@ public struct Inventory: Sendable {
                 rules[name] = try stored(kv)
             } else if let id = FormerAssignment.ID(key: kv.keyText) {
                 formerAssignments[Slot(instance: id.instance, node: id.node)] = try FormerAssignment(json: kv.value)
+            } else if kv.keyText.hasPrefix(HostKeys.root) {
+                hosts.apply(kv.keyText, kv.value, at: kv.modRevision)
+            } else if kv.keyText.hasPrefix(Keys.doors) {
+                doors[String(kv.keyText.dropFirst(Keys.doors.count))] = try DoorStatus(json: kv.value)
             } else if let complaint = cloud.apply(kv.keyText, kv.value, at: kv.modRevision) {
                 throw complaint
             }
@@ -146,6 +154,8 @@ public struct Inventory: Sendable {
             if let id = FormerAssignment.ID(key: text) {
                 formerAssignments[Slot(instance: id.instance, node: id.node)] = nil
             }
+            if text.hasPrefix(HostKeys.root) { hosts.apply(text, nil, at: revision) }
+            if text.hasPrefix(Keys.doors) { doors[String(text.dropFirst(Keys.doors.count))] = nil }
             cloud.apply(text, nil, at: revision)
         }
     }

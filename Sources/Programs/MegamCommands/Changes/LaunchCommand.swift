@@ -45,6 +45,7 @@ struct LaunchCommand: StoreCommand {
             )
             .run(after: launched.launch, limit: waiting.waitTimeout)
         }
+        for line in Words.addresses(launched.addresses) { session.progress(line) }
         session.conclude(launched)
     }
 }

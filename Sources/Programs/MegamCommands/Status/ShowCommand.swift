@@ -28,6 +28,7 @@ struct ShowCommand: StoreCommand {
 extension AssemblyDetail {
     fileprivate func text(within width: Int?) -> String {
         var lines = ["name      \(name)"]
+        lines += Words.addresses(addresses)
         if let organisation, organisation != Ownership.standard { lines.append("owner     \(printable(organisation))") }
         if let state {
             lines.append("state     \(state.state) for \(Words.age(since: state.since))")

@@ -1,0 +1,61 @@
+import Engine
+import EtcdClient
+import HostModel
+import LaunchModel
+
+/// The certificates and the thumbprint under the nodes' own prefixes. Only the leading engine writes them.
+struct DoorCopies {
+    private struct LeadershipLost: Error {}
+
+    /// With the longest chains, a transaction stays below a mebibyte.
+    private static let batch = 48
+
+    /// The doors for which ``stored`` was read; nil before that.
+    private var doors: [String: Int64]?
+    private var stored: [String: [UInt8]] = [:]
+    private(set) var mayExist: Bool
+    /// Whether the copies follow from the present records.
+    var isCurrent = false
+
+    init(mayExist: Bool) { self.mayExist = mayExist }
+
+    /// Gives each door the served certificates, and deletes all other copies.
+    func updated(from state: HostState, doors: [String: Int64], by leading: Leading) async throws -> DoorCopies {
+        if isCurrent, doors == self.doors { return self }
+        let present = doors == self.doors ? stored : try await Self.read(doors.keys.sorted(), by: leading.client)
+        var next = DoorCopies(mayExist: false)
+        for node in doors.keys {
+            next.stored[Keys.doorChallenge(node)] = state.account.map { DoorChallenge(thumbprint: $0.thumbprint).json }
+            for (host, record) in state.hosts {
+                next.stored[Keys.doorCertificate(node, host)] = record.servedKey(of: host).flatMap { state.secrets[$0] }
+            }
+        }
+        var changes: [Transaction.Operation] = next.stored.filter { present[$0.key] != $0.value }.map { .put($0, $1) }
+        changes += present.keys.filter { next.stored[$0] == nil }.map { .delete(.key($0)) }
+        for start in stride(from: 0, to: changes.count, by: Self.batch) {
+            let some = Transaction.if(leading.condition).then(Array(changes[start...].prefix(Self.batch)))
+            guard try await leading.client.commit(some, mayRepeat: true).succeeded else { throw LeadershipLost() }
+        }
+        next.doors = doors
+        next.mayExist = !next.stored.isEmpty
+        next.isCurrent = true
+        return next
+    }
+
+    /// Returns the copies of all nodes. Those of a node that is no door have no value.
+    private static func read(_ doors: [String], by client: EtcdClient) async throws -> [String: [UInt8]] {
+        var found: [String: [UInt8]] = [:]
+        for try await page in client.pages(of: .prefix(Keys.agents), keysOnly: true) {
+            for key in page.kvs.map(\.keyText) {
+                let node = String(key.dropFirst(Keys.agents.count).prefix { $0 != "/" })
+                if key == Keys.doorChallenge(node) || key.hasPrefix(Keys.doorCertificates(node)) { found[key] = [] }
+            }
+        }
+        for range in doors.flatMap({ [KeyRange.key(Keys.doorChallenge($0)), .prefix(Keys.doorCertificates($0))] }) {
+            for try await page in client.pages(of: range, size: 200) {
+                for kv in page.kvs { found[kv.keyText] = kv.value }
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,203 @@
+import HostModel
+import LaunchModel
+
+/// Makes one ``CertificatePlan``.
+package struct CertificatePlanner {
+    private static let ordersAtOnce = 4
+    /// Let's Encrypt takes 300 orders of an account in three hours. New names leave some to the renewals, so that one
+    /// organisation's typing errors cannot let another's certificates expire.
+    private static let budgetOfNewNames = 200
+    private static let budgetOfRenewals = 280
+
+    private let situation: Situation
+    private let now: Timestamp
+    private var plan = CertificatePlan()
+    private var account: AcmeAccount?
+    /// The organisations' own certificates, by `ORGANISATION HOST`, where the host may be a wildcard.
+    private var own: [String: CertificateFacts] = [:]
+    /// The starts of all orders that the service still counts.
+    private var recentOrders: [Timestamp] = []
+
+    private var state: HostState { situation.state }
+
+    /// - Parameters:
+    ///   - thumbprint: that of the account's key; nil while there is none.
+    ///   - sign: has the authority issue a certificate for a host.
+    package static func plan(
+        _ situation: Situation, at now: Timestamp, thumbprint: String?, sign: (String) -> CertificateFacts?
+    ) -> CertificatePlan {
+        var planner = CertificatePlanner(situation, now)
+        planner.planAccount(thumbprint: thumbprint)
+        planner.planHosts(sign)
+        return planner.plan
+    }
+
+    private init(_ situation: Situation, _ now: Timestamp) {
+        self.situation = situation
+        self.now = now
+        for (organisation, certificates) in state.own {
+            for (_, facts) in certificates.sorted(by: { $0.key < $1.key }) {
+                for key in facts.hosts.map({ "\(organisation) \($0)" }) {
+                    if own[key].map({ $0.notAfter < facts.notAfter }) ?? true { own[key] = facts }
+                }
+            }
+        }
+        let counted = (now.adding(seconds: 1 - Attempts.windowSeconds))...now.adding(seconds: Attempts.hour)
+        for attempts in state.hosts.values.compactMap(\.attempts) where attempts.directory == state.settings?.directory
+        {
+            recentOrders += attempts.begun.filter(counted.contains)
+        }
+    }
+
+    private mutating func wake(at times: Timestamp?...) {
+        plan.wakeAt = (times + [plan.wakeAt]).compactMap(\.self).filter { $0 > now }.min()
+    }
+
+    /// Ends an attempt that is no longer running, and returns its outcome.
+    private func settle(_ attempts: inout Attempts, of errand: Errand) -> Outcome? {
+        guard attempts.isUnderWay == true, !situation.running.contains(errand) else { return nil }
+        attempts.end(with: situation.outcomes[errand], at: now)
+        return situation.outcomes[errand]
+    }
+
+    // MARK: The account
+
+    private mutating func planAccount(thumbprint: String?) {
+        plan.recorded.insert(.registration)
+        guard let settings = state.settings, let thumbprint else { return }
+        var next = AcmeAccount(thumbprint: thumbprint, attempts: Attempts(settings))
+        if let stored = state.account, stored.thumbprint == thumbprint { next = stored }
+        if case .registered(let url, let terms) = settle(&next.attempts, of: .registration) {
+            next.url = url
+            next.terms = terms
+        }
+        let isLost = situation.outcomes.values.contains { if case .failed(_, _, true) = $0 { true } else { false } }
+        let isChanged = next.attempts.settings != settings.agreedAt
+        if isLost || isChanged { next.url = nil }
+        // An admin may need several tries to get the settings right.
+        if isChanged { next.attempts.begun = [] }
+        next.attempts = next.attempts.adjusted(to: settings, at: now)
+        if next.url == nil, !situation.isBusy(with: .registration) {
+            let start = next.attempts.next(isWeeklyLimited: false) ?? now
+            wake(at: start)
+            if start <= now {
+                next.attempts.begin(at: now)
+                plan.errands.append(.registration)
+            }
+        }
+        account = next
+        if next != state.account { plan.account = next }
+    }
+
+    // MARK: The hosts
+
+    private mutating func planHosts(_ sign: (String) -> CertificateFacts?) {
+        let names = Set(state.hosts.keys).union(situation.wanted.keys)
+        for case .order(let host) in situation.outcomes.keys where !names.contains(host) {
+            plan.recorded.insert(.order(host: host))
+        }
+        // Renewals get the free turns first, and names that keep failing get them last.
+        let queue = names.map { host in
+            (state.hosts[host]?.acme == nil ? 1 : 0, state.hosts[host]?.attempts?.failures ?? 0, host)
+        }
+        for (_, _, host) in queue.sorted(by: <) where plan.hosts.count < CertificatePlan.maximumHosts {
+            let record = planHost(host, sign)
+            plan.recorded.insert(.order(host: host))
+            if record != state.hosts[host] { plan.hosts.updateValue(record, forKey: host) }
+        }
+    }
+
+    private mutating func planHost(_ host: String, _ sign: (String) -> CertificateFacts?) -> HostRecord? {
+        let wanted = situation.wanted[host]
+        guard let owner = wanted?.organisation ?? state.hosts[host]?.organisation else { return nil }
+        var record =
+            state.hosts[host].flatMap { $0.organisation == owner ? $0 : nil } ?? HostRecord(organisation: owner)
+        if state.secrets[HostKeys.issuedKey(host, by: .acme)] == nil { record.acme = nil }
+        if state.secrets[HostKeys.issuedKey(host, by: .authority)] == nil { record.authority = nil }
+        if var attempts = record.attempts {
+            if case .issued(let facts) = settle(&attempts, of: .order(host: host)) {
+                record.acme = facts
+                record.isRenewalWanted = nil
+            }
+            record.attempts = state.settings.map { attempts.adjusted(to: $0, at: now) } ?? attempts
+        }
+        record.unusedSince = wanted == nil ? record.unusedSince ?? now : nil
+        if let end = record.reservedUntil, end <= now { return nil }
+        wake(at: record.reservedUntil)
+        record.served = nil
+        record.problem = nil
+        if let tls = wanted?.tls, tls != .off { serve(host, tls, &record, sign) }
+        if record.served?.source != .authority { record.authority = nil }
+        return record
+    }
+
+    /// Chooses the best valid certificate, and orders one if it is due.
+    private mutating func serve(
+        _ host: String, _ tls: RouteSpecification.TLS, _ record: inout HostRecord, _ sign: (String) -> CertificateFacts?
+    ) {
+        let covering = CertificateFacts.names(covering: host).compactMap { own["\(record.organisation) \($0)"] }
+        let added = tls == .auto || tls == .own ? covering.max { $0.notAfter < $1.notAfter } : nil
+        let issued = tls == .auto || tls == .acme ? record.acme : nil
+        wake(at: added?.renewsAt, added?.notAfter, issued?.renewsAt, issued?.notAfter)
+        record.served = [added, issued].compactMap(\.self).first { $0.notAfter > now }
+
+        let isCovered = added.map { $0.renewsAt > now } ?? false
+        let isOffered = state.settings?.mayCertify(host) ?? (issued.map { $0.notAfter > now } ?? false)
+        let usesAcme = tls == .acme || (tls == .auto && isOffered && !isCovered)
+        if usesAcme {
+            record.problem = order(host, &record)
+        } else if let added, !isCovered {
+            let kind: Cause.Kind = added.notAfter > now ? .certificateExpiring : .certificateExpired
+            record.problem = Cause(kind, name: host, time: added.notAfter)
+        } else if tls == .own, added == nil {
+            record.problem = Cause(.certificateMissing, name: host)
+            record.problem?.organisation = record.organisation
+        }
+        if record.served == nil {
+            let isForced = !usesAcme && record.isRenewalWanted == true
+            let isGood = record.authority.map {
+                $0.origin == state.authority?.id && $0.notBefore <= now && $0.renewsAt > now
+            }
+            if isForced || isGood != true { record.authority = sign(host) }
+            record.served = record.authority
+            wake(at: record.authority?.renewsAt)
+        }
+        if !usesAcme { record.isRenewalWanted = nil }
+    }
+
+    /// Begins an order if one is due and allowed. Returns why the host lacks its certificate.
+    private mutating func order(_ host: String, _ record: inout HostRecord) -> Cause? {
+        func pending(_ reason: Cause?) -> Cause { Cause(.certificatePending, name: host, because: [reason]) }
+        let isFresh = record.acme.map { $0.renewsAt > now } ?? false
+        guard let settings = state.settings else { return isFresh ? nil : pending(Cause(.acmeNotSetUp)) }
+        if isFresh, record.acme?.origin == settings.directory, record.isRenewalWanted != true { return nil }
+        // A renewal that goes well is nothing to report.
+        let quiet = record.served == nil ? pending(nil) : nil
+        guard account?.url != nil else { return account?.attempts.failure.map(pending) ?? quiet }
+        guard situation.doors != .down else { return pending(Cause(.certificateNeedsDoor)) }
+
+        var attempts = record.attempts ?? Attempts(settings)
+        var start = attempts.next(isWeeklyLimited: settings.trusted == nil) ?? now
+        let budget = record.acme == nil ? Self.budgetOfNewNames : Self.budgetOfRenewals
+        if recentOrders.count >= budget, let oldest = recentOrders.min() {
+            start = max(start, oldest.adding(seconds: Attempts.windowSeconds))
+        }
+        wake(at: start)
+        let errand = Errand.order(host: host)
+        let hasTurn = situation.running.count + plan.errands.count < Self.ordersAtOnce
+        if start <= now, situation.doors == .ready, hasTurn, !situation.isBusy(with: errand) {
+            attempts.begin(at: now)
+            record.attempts = attempts
+            recentOrders.append(now)
+            plan.errands.append(errand)
+        }
+        if attempts.isUnderWay == true { return quiet }
+        if var failure = attempts.failure {
+            failure.name = host
+            // The shared budget is left out, or every order would rewrite the records of all hosts that wait.
+            let next = attempts.next(isWeeklyLimited: settings.trusted == nil) ?? attempts.begun.last
+            return Cause(.certificateFailed, name: host, count: attempts.failures, time: next, because: [failure])
+        }
+        return start > now ? pending(Cause(.acmeRateLimited)) : quiet
+    }
+}

@@ -1,0 +1,77 @@
+// # HostModel: the records of host names and their certificates
+//
+// ```
+//   a launch or an update ──▶ RouteClaim ─┐
+//   an admin ───────────────▶ AcmeSettings ├─▶ the leading engine ──▶ HostRecord, keys ──▶ each door's copies
+//   an operator ────────────▶ own ones ────┘
+// ```
+//
+// Private keys are stored apart from the records that describe them, so a listing never reads one. docs/certificates.md is
+// the manual.
+import LaunchModel
+
+/// The store's keys for host names and certificates.
+public enum HostKeys {
+    public static let root = "/megam/hosts/"
+
+    public static let claims = root + "claims/"
+    /// ``RouteClaim``.
+    public static func claim(_ assembly: String) -> String { claims + assembly }
+
+    public static let names = root + "names/"
+    /// ``HostRecord``.
+    public static func name(_ host: String) -> String { names + host }
+
+    public static let own = root + "own/"
+    /// The ``CertificateFacts`` of an organisation's own certificate.
+    public static func own(_ name: String, of organisation: String) -> String { "\(own)\(organisation)/\(name)" }
+
+    /// ``AcmeSettings``.
+    public static let acme = root + "acme"
+    /// ``AcmeAccount``.
+    public static let account = root + "account"
+    /// ``RouteAuthority``.
+    public static let authority = root + "authority"
+
+    /// Prefix of all private keys. A secure cluster seals their values.
+    public static let secrets = root + "keys/"
+    /// ``SecretText``: the account's key, the key of its external account, and the authority's key.
+    public static let accountKey = secrets + "account"
+    public static let externalKey = secrets + "external"
+    public static let authorityKey = secrets + "authority"
+
+    /// The `DoorCertificate` of an organisation's own certificate.
+    public static func ownKey(_ name: String, of organisation: String) -> String {
+        "\(secrets)own/\(organisation)/\(name)"
+    }
+
+    /// The `DoorCertificate` that ACME or the authority has issued for a host.
+    public static func issuedKey(_ host: String, by source: CertificateFacts.Source) -> String {
+        "\(secrets)\(source.rawValue)/\(host)"
+    }
+}
+
+/// A private key.
+public struct SecretText: Record {
+    public var text: String
+
+    public init(_ text: String) { self.text = text }
+}
+
+/// The authority that signs the certificates of routes. Nothing in the cluster trusts it.
+public struct RouteAuthority: Record {
+    /// The fingerprint of its key.
+    public var id: String
+    /// In PEM.
+    public var certificate: String
+
+    public init(id: String, certificate: String) {
+        self.id = id
+        self.certificate = certificate
+    }
+}
+
+extension Timestamp {
+    /// Returns a later or an earlier time. The store may hold any number, so the sum wraps and does not trap.
+    package func adding(seconds: Int64) -> Timestamp { Timestamp(milliseconds: milliseconds &+ seconds &* 1_000) }
+}

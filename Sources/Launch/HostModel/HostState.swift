@@ -1,0 +1,40 @@
+import LaunchModel
+
+/// A copy of the keys under ``HostKeys/root``, or of some of them. A value that cannot be read counts as absent.
+package struct HostState: Sendable {
+    /// By assembly.
+    package private(set) var claims: [String: RouteClaim] = [:]
+    package private(set) var hosts: [String: HostRecord] = [:]
+    /// By organisation and name.
+    package private(set) var own: [String: [String: CertificateFacts]] = [:]
+    package private(set) var settings: AcmeSettings?
+    package private(set) var account: AcmeAccount?
+    package private(set) var authority: RouteAuthority?
+    /// The values under ``HostKeys/secrets``, by key.
+    package private(set) var secrets: [String: [UInt8]] = [:]
+    private var revisions: [String: Int64] = [:]
+
+    package init() {}
+
+    /// Whether the cluster has routes or an ACME service.
+    package var isInUse: Bool { !claims.isEmpty || !hosts.isEmpty || settings != nil }
+
+    /// Returns the revision that last wrote a key; 0 if it is absent.
+    package func revision(of key: String) -> Int64 { revisions[key] ?? 0 }
+
+    /// Applies a put, or a deletion for nil.
+    package mutating func apply(_ key: String, _ value: [UInt8]?, at revision: Int64) {
+        func record<Value: Record>() -> Value? { value.flatMap { try? Value(json: $0) } }
+        func rest(after prefix: String) -> String? { key.hasPrefix(prefix) ? String(key.dropFirst(prefix.count)) : nil }
+        revisions[key] = value == nil ? nil : revision
+        if let assembly = rest(after: HostKeys.claims) { claims[assembly] = record() }
+        if let host = rest(after: HostKeys.names) { hosts[host] = record() }
+        if let parts = rest(after: HostKeys.own)?.split(separator: "/").map(String.init), parts.count == 2 {
+            own[parts[0], default: [:]][parts[1]] = record()
+        }
+        if key == HostKeys.acme { settings = record() }
+        if key == HostKeys.account { account = record() }
+        if key == HostKeys.authority { authority = record() }
+        if key.hasPrefix(HostKeys.secrets) { secrets[key] = value }
+    }
+}

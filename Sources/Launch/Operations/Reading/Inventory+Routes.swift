@@ -1,0 +1,86 @@
+import EtcdClient
+import HostModel
+import LaunchModel
+
+/// Turns routes into the addresses that people open.
+extension Inventory {
+    /// The ranges that ``address(of:)`` needs.
+    package static let doorRanges: [KeyRange] = [.prefix(Keys.nodes), .prefix(Keys.doors)]
+
+    /// The reports of the nodes that really are doors, by name.
+    package var checkedDoors: [(key: String, value: DoorStatus)] {
+        doors.filter { nodes[$0.key]?.value.isDoor == true }.sorted { $0.key < $1.key }
+    }
+
+    /// Returns a route's URL with the ports of the first door, such as `https://shop.example.com/api`.
+    package func address(of route: RouteSpecification) -> String {
+        let door = checkedDoors.first
+        if let port = route.tcp {
+            guard let host = door.flatMap({ nodes[$0.key]?.value.address }) else { return route.address }
+            return "tcp://\(host.contains(":") ? "[\(host)]" : host):\(port)"
+        }
+        let isPlain = route.tls == .off
+        let usual = isPlain ? 80 : 443
+        let port = (isPlain ? door?.value.httpPort : door?.value.httpsPort) ?? usual
+        return
+            "\(isPlain ? "http" : "https")://\(route.host ?? "")\(port == usual ? "" : ":\(port)")\(route.path ?? "")"
+    }
+
+    /// Returns the URLs of an assembly in the order of its file; nil if it has no route.
+    func addresses(of specification: AssemblySpecification) -> [String]? {
+        specification.routes.isEmpty ? nil : specification.routes.map(address)
+    }
+
+    /// Returns why the doors do not serve a route as wanted, and why its host lacks its certificate.
+    package func problems(of route: RouteSpecification, in assembly: Assembly) -> [Cause] {
+        let doors = checkedDoors
+        var causes = doors.isEmpty ? [Cause(.noDoor)] : []
+        for (node, status) in doors {
+            for problem in status.problems ?? [] where problem.concerns(route, of: assembly.name) {
+                causes.append(problem.map { $0.node = node })
+            }
+        }
+        if let problem = record(of: route, in: assembly)?.problem { causes.append(problem) }
+        return causes
+    }
+
+    /// Returns the record of a route's host, unless it is another organisation's.
+    package func record(of route: RouteSpecification, in assembly: Assembly) -> HostRecord? {
+        guard let host = route.host, let record = hosts.hosts[host] else { return nil }
+        return record.organisation == assembly.organisation ?? Ownership.standard ? record : nil
+    }
+
+    /// Returns the first problems of an assembly's routes, each once.
+    func routeFindings(of assembly: Assembly) -> [Explanation.Finding] {
+        var seen: Set<Cause> = []
+        let all = assembly.specification.routes.flatMap { problems(of: $0, in: assembly) }
+        return all.filter { seen.insert($0).inserted }.prefix(20).map { cause in
+            let isUnderWay = cause.kind == .certificatePending && cause.causes == nil
+            let steps = cause.nextSteps.isEmpty ? [cause.stepForRoute] : nil
+            return Explanation.Finding(isUnderWay ? .waiting : .notReachable, cause, steps: steps)
+        }
+    }
+}
+
+extension Cause {
+    /// The advice for a route's problem that has none of its own.
+    fileprivate var stepForRoute: NextStep {
+        if kind == .noDoor || first(.certificateNeedsDoor) != nil { return NextStep(.listNodes) }
+        if kind == .routeRefused { return NextStep(.changeRoute) }
+        return node == nil ? NextStep(.wait) : NextStep(.readAgentLog, node: node)
+    }
+
+    /// Whether a door's problem is about this route, or about the whole door.
+    fileprivate func concerns(_ route: RouteSpecification, of assembly: String) -> Bool {
+        if let instance { return instance.assembly == assembly }
+        if let names { return names == [assembly] && name == route.address.shortened }
+        return name == nil || name == route.host
+    }
+}
+
+extension LaunchStore {
+    /// Reads the doors and returns the URLs of an assembly; nil if it has no route.
+    func addresses(of specification: AssemblySpecification) async throws -> [String]? {
+        specification.routes.isEmpty ? nil : try await inventory(Inventory.doorRanges).addresses(of: specification)
+    }
+}

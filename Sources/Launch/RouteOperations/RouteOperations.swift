@@ -1,0 +1,104 @@
+// # RouteOperations: routes, host names and certificates, for people
+//
+// `RouteStore` reads and writes the store, and a gateway offers the same calls. No answer has a private key, and none of
+// these calls contacts an ACME service: the leading engine does that.
+import HostModel
+import LaunchModel
+
+/// The calls of `megam routes` and `megam certificates`.
+package protocol RouteAccess: Sendable {
+    func routes(of assembly: String?) async throws -> [RouteSummary]
+    /// Frees a host name that no route has any more, and deletes its certificate from ACME.
+    func release(_ host: String) async throws -> RouteSummary
+
+    func certificates() async throws -> [CertificateSummary]
+    func addCertificate(_ upload: CertificateUpload) async throws -> CertificateSummary
+    func removeCertificate(_ name: String, organisation: String?) async throws -> CertificateSummary
+    /// Asks for a new certificate, and ends the back-off.
+    func renew(_ host: String) async throws -> CertificateSummary
+
+    func authority() async throws -> RouteAuthority
+    /// Deletes the authority, so that the engine makes another and signs all its certificates again. Returns the old one.
+    func rotateAuthority() async throws -> RouteAuthority
+
+    func acme() async throws -> AcmeStatus
+    func setAcme(_ choice: AcmeChoice) async throws -> AcmeStatus
+    func removeAcme() async throws -> AcmeStatus
+}
+
+/// A route, or a host name that is reserved for its organisation without one.
+package struct RouteSummary: Codable, Sendable {
+    /// `HOST`, `HOST/PATH` or `tcp:PORT`.
+    package var address: String
+    package var organisation: String
+    package var url: String?
+    package var assembly, component, port: String?
+    /// The number of instances that get its traffic.
+    package var servers: Int?
+    package var certificate: CertificateFacts?
+    /// Set for a host name without a route.
+    package var reservedUntil: Timestamp?
+    /// The things that keep it from being served as wanted, and their sentences.
+    package var problems: [Cause] = []
+    package var messages: [String] = []
+}
+
+/// The certificate of a host, or an organisation's own that no host uses.
+package struct CertificateSummary: Codable, Sendable {
+    package var host: String?
+    package var organisation: String
+    package var certificate: CertificateFacts?
+    /// Absent for an organisation's own, which only a person renews.
+    package var renewsAt: Timestamp?
+    package var problem: Cause?
+    /// The sentence of the problem.
+    package var message: String?
+    package var warnings: [String]?
+}
+
+/// An organisation's own certificate.
+package struct CertificateUpload: Codable, Sendable {
+    /// The certificate, its issuers and its private key, in any order.
+    package var pem: String
+    /// By default it follows from the first host name. A certificate of the same name is replaced.
+    package var name: String?
+    package var organisation: String?
+
+    package init(pem: String, name: String?, organisation: String?) {
+        self.pem = pem
+        self.name = name
+        self.organisation = organisation
+    }
+}
+
+/// An admin's choice of an ACME service.
+package struct AcmeChoice: Codable, Sendable {
+    /// The URL of its directory, `letsencrypt` or `letsencrypt-staging`.
+    package var directory: String
+    /// The admin agrees to the service's terms.
+    package var agree: Bool
+    package var contact: String?
+    /// The authorities that sign a private service's own certificate, in PEM.
+    package var trusted: String?
+    /// The id and the key of an external account.
+    package var externalID, externalKey: String?
+
+    package init(directory: String, agree: Bool) {
+        self.directory = directory
+        self.agree = agree
+    }
+}
+
+/// The ACME service and the cluster's account there. All fields are absent until an admin has chosen one.
+package struct AcmeStatus: Codable, Sendable {
+    package var settings: AcmeSettings?
+    /// The account's address, once the service has accepted it.
+    package var account: String?
+    /// The address of the service's terms.
+    package var terms: String?
+    /// Why the last registration has failed, and when the next begins.
+    package var problem: Cause?
+    package var message: String?
+    package var retryAt: Timestamp?
+    package var warnings: [String]?
+}

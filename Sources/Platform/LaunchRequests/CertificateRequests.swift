@@ -1,0 +1,11 @@
+import REST
+import RouteOperations
+
+extension CertificateUpload: Exemplified {
+    package static var examples: [String] { [#"{"pem": "-----BEGIN CERTIFICATE-----…", "name": "shop-example-com"}"#] }
+}
+
+/// Tools send the examples as they are, so this one does not agree.
+extension AcmeChoice: Exemplified {
+    package static var examples: [String] { [#"{"directory": "letsencrypt", "agree": false}"#] }
+}
