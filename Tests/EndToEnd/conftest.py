@@ -98,7 +98,8 @@ def pytest_collection_modifyitems(config, items):
         mark = item.get_closest_marker("needs_root")
         if mark and not is_root():
             item.add_marker(pytest.mark.skip(reason=f"needs root: {mark.args[0]}"))
-        if IS_SECURE and (reason := reason_to_skip(item.path.name, item.originalname, "running_site" in vars(item.module))):
+        has_site = not {"running_site", "site_with_doors"}.isdisjoint(vars(item.module))
+        if IS_SECURE and (reason := reason_to_skip(item.path.name, item.originalname, has_site)):
             item.add_marker(pytest.mark.skip(reason=f"not with GULP_SECURE=1: {reason}"))
     if config.getoption("--server-kind") == "etcd":
         for item in items:

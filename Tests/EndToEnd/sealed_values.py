@@ -13,7 +13,7 @@ from pathlib import Path
 MARK = b"\0sealed:"
 SET_TAG = 0x11
 SCOPES = [
-    (r"/megam/agents/([^/]*)/(?:assignments|preflights)/.*", "node"),
+    (r"/megam/agents/([^/]*)/(?:assignments|preflights|certificates)/.*", "node"),
     (r"/megam/reports/([^/]*)/.*", "node"),
     (r"/megam/assemblies/([^/]*)/events/.*", "events"),
     (r"/megam/assemblies/([^/]*)/.*", "assembly"),
@@ -23,6 +23,7 @@ SCOPES = [
     (r"/megam/requests/.*", "requests"),
     (r"/megam/analytics/.*", "analytics"),
     (r"/megam/cloud/(?:credentials|clusters)/.*", "cloud"),
+    (r"/megam/hosts/keys/.*", "certificates"),
     (r"/camp/.*", "plans"),
     (r"(?:catalogue|signing key|upload) .*", "catalogue"),
 ]
