@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from certificates import Authority
 from cloud_scene import TIME, delete, fake_cloud, put, put_machine, without_engines
 from gateway_rights import REFUSED, Probes
 from harness import Processes, Server, clean_environment
@@ -33,6 +34,7 @@ components:
   web:
     command: [sh, -c, 'echo ${word}; echo URL=here > "$MEGAM_OUTPUTS"; exec sleep 600']
     ports: [http]
+    routes: [shop.example.com]
     volumes: [data]
     ready-after: 10ms
   worker:
@@ -165,6 +167,24 @@ def tour_clouds(tour: Tour, site: Site) -> None:
         delete(site, "/megam/cloud/machines/")
         tour_clusters(tour, site)
         tour.call(f"DELETE {cloud}")
+        # No engine runs here, so nothing calls this address.
+        tour.call("PUT /v2/acme", {"directory": tour.client.url.replace("http:", "https:") + "/directory", "agree": True})
+        tour.call("GET /v2/acme")
+        tour.call("DELETE /v2/acme")
+
+
+def tour_certificates(tour: Tour, site: Site) -> None:
+    def wait_for_authority() -> None:
+        wait_for(lambda: not tour.client.get("/v2/route-authority").ok, 60, "the authority of routes")
+
+    wait_for_authority()
+    tour.call("POST /v2/hosts/{host}/renew")
+    tour.call("POST /v2/route-authority/rotate")
+    wait_for_authority()
+    own = Authority(site.processes.directory / "own-authority").issue("own", (f"DNS:{site.name('shop')}.example.com",))
+    tour.call("POST /v2/certificates", {"pem": own.cert.read_text() + own.key.read_text()})
+    tour.call("GET /v2/certificates")
+    tour.call("DELETE /v2/certificates/{certificate}", organisation="default")
 
 
 def tour_workflows(tour: Tour, site: Site) -> None:
@@ -197,6 +217,7 @@ def tour(platform: Platform) -> Tour:
     wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")
     wait_for(lambda: not call("GET /v2/search/logs")["items"], 60, "the analytics to have lines")
     call("GET /v2/search/logs/around", id=call("GET /v2/search/logs")["items"][0]["id"])
+    tour_certificates(tour, platform.site)
     call(f"GET {shop}/progress/stream", launch=launch, after=launch)
     change(f"PUT {shop}/policies/{{policy}}")
     replay = f"/v2/assemblies/{platform.site.name('shop')}/policy-test"
@@ -221,6 +242,8 @@ def tour(platform: Platform) -> Tour:
     call("DELETE /v2/nodes/{node}/drain")
     change(f"DELETE {shop}")
     tour_workflows(tour, platform.site)
+    wait_for(lambda: not any("reservedUntil" in each for each in call("GET /v2/routes")["items"]), 60, "the host name without a route")
+    call("POST /v2/hosts/{host}/release")
     volume = next(each for each in call("GET /v2/volumes")["items"] if each["kind"] == "volume")
     call("POST /v2/volumes/delete", {"directories": [volume["directory"]], "node": volume["node"]})
     wait_for(lambda: call("POST /v2/nodes/{node}/retire", {"abandonVolumes": True})["stage"] != "retired", 60, "the retirement")
@@ -284,7 +307,8 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     document["components"]["schemas"]["PoolChange"]["properties"]["minimum"] = {"const": 0}
     for line, operation in operations(document).items():
         method, path = line.split()
-        if stream_of(operation) or line == "DELETE /v2/session":
+        # The engine would contact a random ACME service.
+        if stream_of(operation) or line in ("DELETE /v2/session", "PUT /v2/acme"):
             del document["paths"][path][method.lower()]
         operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in ("wait", "upload")]
         for parameter in operation["parameters"]:

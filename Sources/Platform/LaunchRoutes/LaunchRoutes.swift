@@ -50,7 +50,7 @@ public final class Launches: Sendable {
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
             workflowRoutes,
             nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes, cloudRoutes,
-            poolRoutes, machineRoutes,
+            poolRoutes, machineRoutes, certificateRoutes, issuerRoutes,
             ClusterRoutes(client: client).routes,
         ].flatMap(\.self)
     }

@@ -22,7 +22,7 @@ struct Megam: ParsableCommand {
             LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
             DestroyCommand.self, EventsCommand.self, LogsCommand.self, SearchCommand.self, NodesCommand.self,
             VolumesCommand.self, SecretsCommand.self, CloudsCommand.self, PoolsCommand.self, MachinesCommand.self,
-            ClustersCommand.self,
+            ClustersCommand.self, RoutesCommand.self, CertificatesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
             TopCommand.self, PolicyCommand.self, WorkflowCommand.self, QueuesCommand.self,
