@@ -1,5 +1,6 @@
 import CloudModel
 import HostPort
+import LaunchModel
 
 /// The places from which a machine fetches its packages.
 enum PackageSources {
@@ -80,6 +81,7 @@ struct BootScript {
     private func text(_ steps: String) -> String {
         let services = MachineTemplate.Service.allCases.filter(services.contains)
         var starts = services.isEmpty ? [] : ["start_units " + services.map(\.unit).joined(separator: " ")]
+        if labels[NodeRecord.doorLabel] == "true" { starts.insert(Self.doorPackage, at: 0) }
         if services.contains(.analytics) { starts.insert(Self.analyticsSetting, at: 0) }
         return """
             set -eu
@@ -99,6 +101,12 @@ struct BootScript {
 
             """
     }
+
+    /// The agent tries again until HAProxy is there.
+    private static let doorPackage = """
+        test -x /usr/sbin/haproxy || { apt_get update; apt_get install haproxy; } ||
+            say "cannot install haproxy, which a door needs"
+        """
 
     /// Gateways on other machines must reach the analytics, which by default listens on loopback.
     private static let analyticsSetting = #"""

@@ -101,7 +101,9 @@ package actor MachineBoot {
         }
         let addresses = voters.map { HostAndPort(host: $0.host, port: $0.port).description }
         let script = BootScript(
-            name: machine.name, zone: machine.zone, labels: url == nil ? machine.nodeLabels : [:],
+            name: machine.name, zone: machine.zone,
+            // The URL has the labels, but the agent must also know that it is a door.
+            labels: machine.nodeLabels.filter { url == nil || $0.key == NodeRecord.doorLabel },
             services: machine.template.services, patienceSeconds: joinSeconds)
         let text = try await script.joining(
             url?.text ?? addresses.joined(separator: ","), packages: packages, from: sources(near: voters))

@@ -87,6 +87,11 @@ import Trust
             try await boot.release("p-1", by: client)
             await #expect(throws: TrustRefusal.unknownURL) { try await join() }
             #expect(try await client.get(.key(CloudKeys.userData("p-1"))).first == nil)
+
+            var door = machine("p-3")
+            door.template.labels[NodeRecord.doorLabel] = "true"
+            let script = try await CloudConfig.read(boot.userData(for: door, joinSeconds: 60, by: client).text).script
+            #expect(script.contains("door=true") && script.contains("haproxy") && !config.script.contains("haproxy"))
         }
     }
 
