@@ -318,7 +318,8 @@ addWing(
         .target(
             name: "AssemblySources",
             dependencies: [
-                "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Lifecycle", "Operations", "SecretHiding",
+                "ComposeFile", "Archives", "AssemblyFile", "Bundles", "LaunchModel", "Lifecycle", "Operations",
+                "SecretHiding",
                 "TOSCA", "TOSCAMapping", "TOSCAModel", "TextFile", yams,
             ]),
         .target(name: "EventStream", dependencies: ["Sealing", "EtcdClient", "LaunchModel", "MessageQueues"]),
@@ -338,6 +339,11 @@ addWing(
                 "GoValues", "LaunchModel", "NearestName", "SizeText", "StoredSecrets", "TextFile", "TimeText",
                 "Timetable", yams,
             ]),
+        .target(
+            name: "ComposeFile",
+            dependencies: ["AssemblyFile", "GoValues", "LaunchModel", "SecretHiding", "TextFile", yams]),
+        .testTarget(
+            name: "ComposeFileTests", dependencies: ["AssemblyFile", "ComposeFile", "LaunchModel", "SeededRandom"]),
         .target(name: "Lifecycle", dependencies: ["LaunchModel", "TOSCAModel"]),
         .target(
             name: "TOSCAMapping",
@@ -438,7 +444,7 @@ addWing(
         .target(
             name: "Operations",
             dependencies: [
-                "SecretHiding", "TOSCAModel", "CloudModel", "PoolPlanning", "HostModel",
+                "BundleTransfer", "SecretHiding", "TOSCAModel", "CloudModel", "PoolPlanning", "HostModel",
                 "AdmissionReader", "AgentAPI", "AssemblyFile", "EtcdClient", "Feedback", "FeedbackClient", "GRPC",
                 "LaunchModel", "Lifecycle", "MessageQueues", "Placement", "Planning", "Policy", "Refusals", "Retry",
                 "StoredSecrets",
@@ -524,7 +530,7 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
-                "Sealing",
+                "ImageBuilds", "Sealing",
                 "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
                 "HostPort", "Isolation", "LaunchModel", "Lifecycle", "LifecycleRunner", "NodeFiles", "NodeKit",
                 "NodeMessaging",
@@ -539,6 +545,9 @@ addWing(
             ]),
         .testTarget(
             name: "IsolationTests", dependencies: ["Certificates", "Isolation", "LaunchModel", "NodeKit", "Trust"]),
+        .target(
+            name: "ImageBuilds",
+            dependencies: ["BundleTransfer", "Bundles", "Docker", "GRPC", "LaunchModel", "NodeFiles", "NodeKit"] + nio),
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["Guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),

@@ -28,7 +28,7 @@ REFUSED = {
         GET="""/v2/assemblies /v2/audit /v2/catalogue /v2/engine /v2/events /v2/keys /v2/nodes /v2/nodes/{node} /v2/organisations
             /v2/overview /v2/queues /v2/requests /v2/search/logs /v2/search/logs/download /v2/search/samples /v2/secrets /v2/session
             /v2/search/logs/around /v2/ssh-keys /v2/stream /v2/top /v2/volumes""",
-        POST="/v2/check /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
+        POST="/v2/check /v2/convert /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
     **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/workflows"),

@@ -207,6 +207,7 @@ def tour(platform: Platform) -> Tour:
     made = {name: call(f"POST /v2/{name}") for name in ("organisations", "people", "keys", "ssh-keys", "catalogue", "check")}
     call("POST /v2/session", {"token": call("POST /v2/people/{email}/link")["token"]})
     tour.client.cookies.clear()
+    call("POST /v2/convert", {"text": "name: shop\nservices: {web: {image: web, tty: true}}"})
     call("PUT /v2/uploads/{id}")
     call("PUT /v2/secrets/{name}/{secret}")
     call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})

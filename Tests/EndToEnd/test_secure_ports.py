@@ -197,6 +197,7 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Files/Verify": ({"gateway", "w1"}, field(digest)),
         "/megam.Files/Keep": ({"w1", "w2"}, field(digest)),
         "/megam.Images/LookUp": ({"gateway"}, b""),
+        "/megam.Images/Build": ({"gateway"}, b""),
     }
     served = {path for file in (ROOT / "Sources").rglob("*.swift") for path in re.findall(r'"(/megam\.\w+/\w+)"', file.read_text())}
     assert served == set(rows), "every method needs a row, here and in AgentAccess.swift"

@@ -26,12 +26,13 @@ public enum AssemblyFile {
     /// The largest file that is read, and the most that inputs may make of one.
     public static let maximumBytes = 1 << 20
 
-    /// Packs the folder or archive that a field `files` names. The text of its error is shown at that field.
+    /// Packs the files of a field, named by the key of a ``FileRequest``. The text of its error is shown at that field.
     public typealias FilePacker = (_ path: String) throws -> FileBundle
 
     /// The packer for an assembly's file that has no folder around it.
     public static func refuseFiles(_ path: String) throws -> FileBundle {
-        throw RecordError("\(path) cannot be read from here; launch the file with megam from its folder")
+        let shown = FileRequest(key: path).paths.joined(separator: ", ")
+        throw RecordError("\(shown) cannot be read from here; launch the file with megam from its folder")
     }
 
     /// Reads an assembly's file.

@@ -11,6 +11,14 @@ public struct AssemblyFileError: Error, Hashable, Sendable, CustomStringConverti
     /// Says what is wrong and what to do.
     public var text: String
 
+    package init(file: String, line: Int?, column: Int?, field: String, text: String) {
+        self.file = file
+        self.line = line
+        self.column = column
+        self.field = field
+        self.text = text
+    }
+
     public var description: String {
         let place = [line, column].compactMap { $0.map { ":\($0)" } }.joined()
         // A quoted key or value may hold line feeds and worse.

@@ -26,7 +26,7 @@ extension FileReader {
                     "requirements", "depends-on", "on-disconnect", "ready-after", "stop-grace",
                     "stop-signal", "schedule",
                 ] + Self.partNames)
-        let hasImage = fields["image"]?.isNull == false
+        let hasImage = fields["image"]?.isNull == false || fields["build"]?.isNull == false
         let written = try choice(fields["kind"], WrittenKind.self)
         let kind: ComponentSpecification.Kind =
             switch written {

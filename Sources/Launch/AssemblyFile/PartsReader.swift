@@ -9,7 +9,7 @@ extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
         "aliases", "expose", "shm-size", "mounts",
-        "routes", "backup",
+        "routes", "backup", "build",
     ]
 
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
@@ -24,10 +24,7 @@ extension FileReader {
         if let field = fields["backup"] { component.backup = try backup(field) }
         if let field = fields["routes"] { component.routes = try routes(field) }
         if let field = fields["update"] { component.update = try updateRule(field, ofJob: component.isJob == true) }
-        if let field = fields["files"] {
-            let path = try text(field)
-            do { component.files = try packFiles(path) } catch { throw complaint(about: field, "\(error)") }
-        }
+        component.files = try fields["files"].map(files)
     }
 
     /// Reads a list of names, or a mapping from names to details. A name in a list has null for its details.
@@ -50,14 +47,18 @@ extension FileReader {
     }
 
     private func container(_ fields: [String: Field]) throws(AssemblyFileError) -> ContainerSpecification? {
-        guard let image = try optionalText(fields["image"]) else {
+        if fields["build"] != nil, let field = fields["image"] ?? fields["pull"] {
+            throw complaint(at: field.mark, field.path, "does not go with `build`, which makes the image; remove one")
+        }
+        guard let image = try optionalText(fields["image"]) ?? fields["build"].map({ _ in ImageBuild.imageName }) else {
             let own = ["network", "pull", "limits", "expose", "shm-size", "mounts"]
             guard let field = own.compactMap({ fields[$0] }).first else { return nil }
             throw complaint(at: field.mark, field.path, "only a container has this field; add `image`, or remove it")
         }
         var container = ContainerSpecification(image: image)
         container.network = try choice(fields["network"]) ?? container.network
-        container.pull = try choice(fields["pull"]) ?? container.pull
+        container.imageBuild = try fields["build"].map(build)
+        container.pull = try choice(fields["pull"]) ?? (container.imageBuild == nil ? container.pull : .never)
         container.sharedMemoryBytes = try quantity(fields["shm-size"], Quantity.bytes)
         container.mounts = try named(fields["mounts"], mount)
         if let field = fields["limits"] {

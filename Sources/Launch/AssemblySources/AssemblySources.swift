@@ -5,7 +5,7 @@ import Operations
 // # AssemblySources: from a path or an upload to a specification with its bundles
 //
 //   path ───── Disk ───────┐                ┌─ AssemblyFile, ComponentFiles ─┐   CheckResult
-//                          ├─ SourceFile ───┤                                ├─▶ or
+//                          ├─ SourceFile ───┼─ ComposeFile, ComponentFiles ──┼─▶ or
 //   Upload ─── FileTree ───┘                └─ TemplateSource (TOSCA) ───────┘   LoadedAssembly
 //
 // megam names a path, and its file may use anything that the user can read. An upload comes from a stranger and is read

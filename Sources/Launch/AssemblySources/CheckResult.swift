@@ -3,7 +3,7 @@ import LaunchModel
 import SecretHiding
 import TOSCAModel
 
-/// The document of `megam check`. It has one shape for both forms of file.
+/// The document of `megam check`. It has one shape for all forms of file.
 public struct CheckResult: Codable, Sendable {
     public struct Node: Codable, Sendable {
         public var name: String
@@ -32,7 +32,7 @@ public struct CheckResult: Codable, Sendable {
     }
 
     public var file: String
-    /// `tosca` or `assembly`; nil if the file cannot be read.
+    /// `tosca`, `compose` or `assembly`; nil if the file cannot be read.
     public var form: String?
     /// Only for an upload: the name that a launch would take.
     public var name: String?

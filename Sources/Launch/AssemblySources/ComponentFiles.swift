@@ -1,13 +1,16 @@
 import Archives
+import AssemblyFile
 import Bundles
 import LaunchModel
 
-/// Packs the paths that the fields `files` of one assembly's file name, each once.
+/// Packs the paths that the fields `files` and `build` of one assembly's file name, each once.
 final class ComponentFiles {
     private let folder: String
-    private let tree: FileTree?
+    let tree: FileTree?
     private let stored: (String) -> FileBundle?
-    private let allowance = Allowance(isUpload: true)
+    let allowance = Allowance(isUpload: true)
+    /// The cleaned paths of files with secrets. A bundle that holds one gets a warning.
+    var privateFiles: Set<String> = []
     private let noRules: IgnoreRules
     /// The digests of the bundles from folders that no `.megamignore` above them covers.
     private var unfiltered: Set<String> = []
@@ -25,7 +28,39 @@ final class ComponentFiles {
 
     var bundles: [PackedBundle] { packed.sorted { $0.key < $1.key }.compactMap { try? $0.value.get() } }
 
-    func pack(_ path: String) throws -> FileBundle {
+    /// - Parameter key: that of a `FileRequest`.
+    func pack(_ key: String) throws -> FileBundle {
+        switch FileRequest(key: key) {
+        case .contents(let path): return try pack(contents: path)
+        case .selection(let paths):
+            let unwanted = privateFiles.subtracting(paths).map(FileRequest.place)
+            return try pack(key, without: unwanted, by: IgnoreRules.fileName) { try pack(selection: paths) }
+        case .context(let path, let dockerfile):
+            let root = FileRequest.cleaned(path).map { $0 == "." ? "" : $0 + "/" } ?? path
+            let unwanted = privateFiles.filter { $0.hasPrefix(root) }.map { String($0.dropFirst(root.count)) }
+            return try pack(key, without: unwanted, by: ".dockerignore") {
+                try pack(context: path, dockerfile: dockerfile)
+            }
+        }
+    }
+
+    private func pack(
+        _ key: String, without unwanted: [String], by ignoreFile: String, _ make: () throws -> PackedBundle
+    )
+        throws -> FileBundle
+    {
+        if let known = packed[key] { return try known.get().bundle }
+        let result = Result(catching: make)
+        packed[key] = result
+        let made = try result.get()
+        advice[made.bundle.digest] = made.advice(onLeavingOut: Set(unwanted), by: ignoreFile)
+        return made.bundle
+    }
+
+    /// Returns a path of the file as it leads from the working directory, or from the root of the upload.
+    func location(of path: String) -> String { path.hasPrefix("/") || folder.isEmpty ? path : "\(folder)/\(path)" }
+
+    private func pack(contents path: String) throws -> FileBundle {
         guard !path.isEmpty, !path.contains("://"), !path.utf8.contains(0) else {
             throw BundleError(
                 "name a folder, an archive or a file \(tree == nil ? "on this machine" : "in the upload")")
@@ -37,16 +72,16 @@ final class ComponentFiles {
             }
             return bundle
         }
-        let whole = path.hasPrefix("/") || folder.isEmpty ? path : "\(folder)/\(path)"
+        let whole = location(of: path)
         let result = packed[whole] ?? Result { try pack(path, at: whole) }
         packed[whole] = result
         return try result.get().bundle
     }
 
-    /// Suggests a `.megamignore` for a bundle that was packed here, if it would help.
+    /// Suggests an ignore file for a bundle that was packed here, if it would help.
     func advice(on bundle: FileBundle) -> String? {
-        guard unfiltered.contains(bundle.digest) else { return nil }
         if let known = advice[bundle.digest] { return known }
+        guard unfiltered.contains(bundle.digest) else { return nil }
         let text = bundles.first { $0.bundle == bundle }?.adviceOnClutter()
         advice.updateValue(text, forKey: bundle.digest)
         return text
@@ -63,7 +98,7 @@ final class ComponentFiles {
     }
 
     /// Reads each `.megamignore` on the way from the assembly's folder down to a path. A path outside that folder has none.
-    private func rules(above path: String) throws -> IgnoreRules {
+    func rules(above path: String) throws -> IgnoreRules {
         let names = path.split(separator: "/").filter { $0 != "." }.map(String.init)
         var rules = noRules
         guard !path.hasPrefix("/"), !names.contains(".."), names.count <= 256 else { return rules }

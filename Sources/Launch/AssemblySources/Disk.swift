@@ -13,6 +13,11 @@ enum Disk {
         } catch { throw SourceError(file: shownName(of: path), "\(path) cannot be read: \(error)") }
     }
 
+    /// Reads a regular file; nil if there is nothing at the path.
+    static func contents(ofFile path: String) throws -> [UInt8]? {
+        try files(in: path.hasPrefix("/") ? "" : ".").read(path)
+    }
+
     static func shownName(of path: String) -> String { path == "-" ? "standard input" : path }
 
     private struct ReadError: Error, CustomStringConvertible {

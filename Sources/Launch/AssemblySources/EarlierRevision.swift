@@ -97,8 +97,8 @@ public struct EarlierRevision: Sendable {
         // An update that changed nothing may have replaced the file, and given an old default as an input.
         let defaults = try open(text: file.text).outline().inputs
         let differing = specification.inputs.filter { name, value in
-            // A template's default may be computed from other inputs.
-            file.package == nil ? defaults[name] != value : defaults[name] == .some(nil)
+            // The default of a template or of a compose file may be computed from other inputs.
+            file.package == nil && file.compose == nil ? defaults[name] != value : defaults[name] == .some(nil)
         }
         earlier.givenInputs = (earlier.givenInputs ?? []) + differing.keys
         return earlier

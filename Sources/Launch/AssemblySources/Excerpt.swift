@@ -31,6 +31,8 @@ public struct Excerpt: Codable, Sendable {
     var content: Data
     /// nil for our own form.
     var template: Template?
+    /// Only for a compose file.
+    var compose: ComposeExcerpt?
     /// The bundle for each value of a field `files`. The content travels apart, because it may have 512 MiB.
     var bundles: [String: FileBundle] = [:]
 }
@@ -47,6 +49,13 @@ final class ExcerptRecorder: Sendable {
     fileprivate let template = Mutex(Excerpt.Template(root: ""))
     fileprivate let packed = Mutex<[String: PackedBundle]>([:])
     fileprivate let bundles = Mutex<[String: FileBundle]>([:])
+    fileprivate let compose = Mutex<ComposeExcerpt?>(nil)
+
+    func noteCompose(_ change: (inout ComposeExcerpt) -> Void) {
+        var excerpt = compose.withLock { $0.take() } ?? ComposeExcerpt()
+        change(&excerpt)
+        compose.withLock { [excerpt] in $0 = excerpt }
+    }
 
     func recording(_ around: TemplateFiles) -> TemplateFiles {
         TemplateFiles(
@@ -93,6 +102,7 @@ extension SourceFile {
 
     func excerpt(recordedBy recorder: ExcerptRecorder) -> Excerpt {
         var excerpt = Excerpt(fileName: shownName, content: Data(bytes), bundles: recorder.bundles.withLock { $0 })
+        excerpt.compose = recorder.compose.withLock { $0 }
         guard case .template(let root, let folder, let entry) = form else { return excerpt }
         var template = recorder.template.withLock { $0 }
         (template.root, template.entry) = (root, entry)
@@ -129,9 +139,10 @@ extension SourceFile {
         } else if let known = received?.bundles[path] {
             bundle = known
         } else {
+            let shown = FileRequest(key: path).paths.joined(separator: ", ")
             throw BundleError(
                 isKept
-                    ? "\(path) is not among the assembly's files; run megam update FILE from its folder, or send an archive"
+                    ? "\(shown) is not among the assembly's files; run megam update FILE from its folder, or send an archive"
                     : "megam could not find these files without the secret inputs; give those again by --input")
         }
         recorder?.bundles.withLock { $0[path] = bundle }

@@ -59,10 +59,7 @@ package struct FileTree: Sendable {
                 ? try Archive.entries(ofUpload: bytes, unwraps: true)
                 : [BundleEntry(path: String(path.split(separator: "/").last ?? ""), content: content)]
         }
-        let prefix = real.isEmpty ? [] : Array("\(real)/".utf8)
-        let entries = contents.filter { $0.key.utf8.starts(with: prefix) }.map {
-            BundleEntry(path: String(decoding: $0.key.utf8.dropFirst(prefix.count), as: UTF8.self), content: $0.value)
-        }
+        let entries = entries(below: real)
         var rules = ["": outer]
         try addIgnoreFile(in: real, to: &rules["", default: outer])
         // Each folder sorts before its contents. An ignored folder gets no rules, which leaves its contents out.
@@ -80,6 +77,14 @@ package struct FileTree: Sendable {
             try addIgnoreFile(in: real.isEmpty ? entry.path : "\(real)/\(entry.path)", to: &inner)
             rules[entry.path] = inner
             return true
+        }
+    }
+
+    /// Returns the contents of a resolved folder, with paths from there, in no order.
+    func entries(below folder: String) -> [BundleEntry] {
+        let prefix = folder.isEmpty ? [] : Array("\(folder)/".utf8)
+        return contents.filter { $0.key.utf8.starts(with: prefix) }.map {
+            BundleEntry(path: String(decoding: $0.key.utf8.dropFirst(prefix.count), as: UTF8.self), content: $0.value)
         }
     }
 

@@ -1,3 +1,4 @@
+import AssemblyFile
 import Bundles
 import Foundation
 import LaunchModel
@@ -34,11 +35,15 @@ public struct KeptFile: Record {
     var bundles: [String: FileBundle]
     /// nil for our own form.
     var package: Package?
+    /// Only for a compose file.
+    var compose: ComposeExcerpt?
 
     /// The paths that the file refers to, and that are kept with it.
     public var otherFiles: [String] {
-        let paths = package.map { Array($0.files.keys) + $0.packed.keys } ?? Array(bundles.keys)
-        return paths.filter { !$0.hasPrefix("bundle:") }.sorted()
+        var paths =
+            package.map { Array($0.files.keys) + $0.packed.keys } ?? bundles.keys.flatMap { FileRequest(key: $0).paths }
+        if let compose { paths += compose.files.keys }
+        return Set(paths).filter { !$0.hasPrefix("bundle:") }.sorted()
     }
 
     /// The file without the names that only messages use.
@@ -55,6 +60,7 @@ public struct KeptFile: Record {
         var content = excerpt.content
         fileName = SourceFile.split(excerpt.fileName).name
         bundles = excerpt.bundles
+        compose = excerpt.compose
         text = ""
         if let template = excerpt.template, let path = loaded.templatePath {
             var files = template.files
@@ -97,6 +103,7 @@ public struct KeptFile: Record {
     /// Returns the excerpt that reads a text in this file's place.
     func excerpt(text: String, packedFiles: [String: Data]) -> Excerpt {
         var excerpt = Excerpt(fileName: fileName, content: Data(text.utf8), bundles: bundles)
+        excerpt.compose = compose
         guard let package else { return excerpt }
         var files = package.files.merging(packedFiles) { own, _ in own }
         files[package.template] = excerpt.content

@@ -5,6 +5,8 @@ import TOSCAModel
 public struct SourceError: Error, Sendable, CustomStringConvertible {
     /// At least one. The reader of our own form stops at the first.
     public var errors: [Remark]
+    /// What has the errors, if there are several.
+    var subject = "the template"
 
     public init(_ errors: [Remark]) { self.errors = errors }
 
@@ -22,7 +24,7 @@ public struct SourceError: Error, Sendable, CustomStringConvertible {
         }
     }
 
-    public var description: String { errors.count == 1 ? errors[0].message : "the template has \(errors.count) errors" }
+    public var description: String { errors.count == 1 ? errors[0].message : "\(subject) has \(errors.count) errors" }
 }
 
 /// An error or a warning, with its place.

@@ -16,6 +16,7 @@ extension SourceFile {
         let names = files.list("").filter {
             !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
         }
+        let entry = try entry ?? Self.composePath(in: "", exists: files.exists)
         guard entry != nil || hasMetadata || names.count == 1 else {
             let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
             throw SourceError(

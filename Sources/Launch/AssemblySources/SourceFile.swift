@@ -4,10 +4,10 @@ import Bundles
 import LaunchModel
 import TOSCA
 
-/// A file of either form, with the files around it. Everything here throws ``SourceError``.
+/// A file of any form, with the files around it. Everything here throws ``SourceError``.
 public struct SourceFile: Sendable {
     enum Form {
-        /// Our own form, at this path.
+        /// Our own form or a compose file, at this path.
         case assembly(path: String)
         /// A template whose paths start from `folder`, shown as `root`. A CSAR names its entry itself.
         case template(root: String, folder: String, entry: String?)
@@ -46,6 +46,8 @@ public struct SourceFile: Sendable {
         var result = CheckResult(file: shownName)
         if let template {
             template.check(name: name, inputs: inputs, into: &result)
+        } else if isCompose {
+            checkCompose(name: name, given: inputs, into: &result)
         } else {
             do { try checkAssembly(name: name, given: inputs, into: &result) } catch { result.errors = [Remark(error)] }
         }
@@ -55,6 +57,7 @@ public struct SourceFile: Sendable {
     /// Reads only the name and the declared inputs.
     public func outline() throws -> AssemblyOutline {
         if let template { return template.outline }
+        if isCompose { return try composeFile(name: nil, inputs: [:]).outline }
         do { return try AssemblyFile.outline(bytes, file: shownName) } catch { throw SourceError([Remark(error)]) }
     }
 
@@ -89,12 +92,13 @@ public struct SourceFile: Sendable {
             knownFolders: Set((received?.template?.folders ?? [:]).keys), importMap: importMap)
     }
 
-    private func componentFiles() -> ComponentFiles {
+    func componentFiles() -> ComponentFiles {
         let path = if case .assembly(let path) = form { path } else { "" }
         return ComponentFiles(beside: path, in: tree, stored: storedBundle)
     }
 
     private func loadAssembly(name: String?, inputs: [String: String]) throws -> LoadedAssembly {
+        if isCompose { return try loadCompose(name: name, inputs: inputs) }
         let files = componentFiles()
         do {
             let read = try AssemblyFile.read(bytes, file: shownName, name: name, inputs: inputs) {
@@ -103,7 +107,7 @@ public struct SourceFile: Sendable {
             var loaded = LoadedAssembly(specification: read)
             loaded.bundles = files.bundles
             loaded.warnings = warnings(about: read, among: files).map(\.message)
-            if received != nil { loaded.sentAhead = Set(read.components.compactMap(\.files)) }
+            if received != nil { loaded.sentAhead = read.packedFiles }
             return loaded
         } catch { throw SourceError([Remark(error)]) }
     }
@@ -151,8 +155,10 @@ public struct SourceFile: Sendable {
 }
 
 extension SourceFile {
-    /// Opens a file of either form, a CSAR, or the folder of an unpacked one. `-` is standard input.
+    /// Opens a file of any form, a CSAR, or a folder with an unpacked CSAR or a compose file. `-` is standard input.
     public init(path: String) throws {
+        let path =
+            try Disk.isFolder(path) ? Self.composePath(in: path, exists: Disk.files(in: path).exists) ?? path : path
         let (bytes, shown) = (try Disk.contents(of: path, limit: TOSCA.maximumFileBytes), Disk.shownName(of: path))
         var (form, tree): (Form, FileTree?) = (.assembly(path: path), nil)
         if Disk.isFolder(path) {
@@ -173,6 +179,8 @@ extension SourceFile {
     }
 
     /// Whether a path holds something that ``init(path:)`` takes. A folder counts only if it is an unpacked CSAR.
+    ///
+    /// A compose file does not make it count, because its assembly is named after the folder.
     public static func exists(at path: String) -> Bool {
         guard Disk.isFolder(path) else { return Disk.files(in: ".").exists(path) }
         let files = Disk.files(in: path)

@@ -71,6 +71,18 @@ public struct Upload: Codable, Sendable {
         } catch { return CheckResult(file: shownName, errors: SourceError(error, file: shownName).errors) }
     }
 
+    /// Translates a compose file into our own form.
+    ///
+    /// - Throws: ``SourceError``.
+    public func convert() async throws -> SourceFile.Conversion {
+        try await ReadingThreads.run {
+            let source = try open()
+            do { return try source.convert(name: name, inputs: inputs ?? [:]) } catch let error as SourceError {
+                throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
+            }
+        }
+    }
+
     /// Reads the file as a new assembly.
     ///
     /// - Throws: ``SourceError``.

@@ -54,11 +54,15 @@ package struct BundleDraft {
     /// Adds everything below a folder that no `.megamignore` leaves out. It reads no content, so a folder that is too large
     /// is refused quickly.
     ///
-    /// - Parameter outer: the rules of the folders above it.
-    package mutating func addContents(of root: String, ignoring outer: IgnoreRules = IgnoreRules()) throws {
-        var waiting = [(BundlePath.root, outer)]
-        while case (let parent, var rules)? = waiting.popLast() {
-            let folder = try OpenFile(parent == .root ? root : "\(root)/\(parent)", flags: O_DIRECTORY)
+    /// - Parameters:
+    ///   - base: where the contents go in the tree.
+    ///   - outer: the rules of the folders above it.
+    package mutating func addContents(
+        of root: String, at base: BundlePath = .root, ignoring outer: IgnoreRules = IgnoreRules()
+    ) throws {
+        var waiting = [(base, root, outer)]
+        while case (let parent, let source, var rules)? = waiting.popLast() {
+            let folder = try OpenFile(source, flags: O_DIRECTORY)
             try rules.addFile(in: folder.name)
             try folder.forEachName { name in
                 let path = try BundlePath(parent == .root ? name : "\(parent)/\(name)")
@@ -69,12 +73,22 @@ package struct BundleDraft {
                     let line = Clutter.name(in: path) ?? "it"
                     throw BundleError("\(error), or list \(line) in \(root)/\(IgnoreRules.fileName) to leave it out")
                 }
-                if isFolder { waiting.append((path, rules.entering(name))) }
+                if isFolder { waiting.append((path, "\(source)/\(name)", rules.entering(name))) }
             }
         }
     }
 
-    private mutating func addEntry(_ name: String, of folder: OpenFile, _ status: stat, at path: BundlePath)
+    /// Adds a file, or a folder with its contents, at a path of the tree.
+    package mutating func add(_ source: String, at place: String, ignoring outer: IgnoreRules) throws {
+        let path = try BundlePath(place)
+        var status = stat()
+        guard stat(source, &status) == 0 else { throw BundleError(cannot: "read", source) }
+        guard status.st_mode & S_IFMT == S_IFDIR else { return try addFile(source, status, at: path) }
+        try add(.folder, at: path)
+        try addContents(of: source, at: path, ignoring: outer)
+    }
+
+    mutating func addEntry(_ name: String, of folder: OpenFile, _ status: stat, at path: BundlePath)
         throws(BundleError)
     {
         switch status.st_mode & S_IFMT {

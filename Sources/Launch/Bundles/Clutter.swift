@@ -11,6 +11,16 @@ enum Clutter {
 }
 
 extension PackedBundle {
+    /// Suggests lines for an ignore file if the bundle holds clutter, or one of these paths.
+    package func advice(onLeavingOut unwanted: Set<String>, by ignoreFile: String) -> String? {
+        let paths = (try? readIndex().entries.map(\.path)) ?? []
+        let names = Set(paths.compactMap { unwanted.contains($0.description) ? $0.description : Clutter.name(in: $0) })
+        guard !names.isEmpty else { return nil }
+        return
+            "the folder holds \(names.sorted().prefix(10).joined(separator: ", ")), which would be sent to the nodes "
+            + "unsealed; list what is not needed in \(ignoreFile)"
+    }
+
     /// Suggests a `.megamignore` if the bundle holds clutter. It says nothing if the bundle has such a file.
     package func adviceOnClutter() -> String? {
         guard let paths = try? readIndex().entries.map(\.path),

@@ -1,5 +1,6 @@
 import Containers
 import Door
+import ImageBuilds
 import NodeFiles
 import NodeKit
 import NodeMessaging
@@ -14,9 +15,10 @@ enum Parts {
 
     /// Returns the parts, in the order in which they prepare and amend a run.
     static func all(_ context: NodeContext) throws -> [any AgentPart] {
-        var always: [any AgentPart] = [NodeFiles(context), NodeMessaging(context), try Telemetry(context)]
+        let files = NodeFiles(context)
+        var always: [any AgentPart] = [files, NodeMessaging(context), try Telemetry(context)]
         if let door = Door(context) { always.append(door) }
-        guard let images = NodeImages(context) else { return always }
-        return always + [images]
+        guard let builds = ImageBuilds(context, files: files), let images = NodeImages(context) else { return always }
+        return always + [builds, images]
     }
 }

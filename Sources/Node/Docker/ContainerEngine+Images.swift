@@ -52,9 +52,13 @@ extension ContainerEngine {
         var request = Request(
             method: .POST, path: "/images/create", query: ["fromImage": "\(image)"], patience: .minutes(10))
         if let login { request.headers.add(name: "X-Registry-Auth", value: try login.header) }
-        // The status is sent before the work is done, so a failure is one of the lines of progress.
+        try await lines(of: request) { _ in }
+    }
+
+    /// Passes on the lines of progress. The status is sent before the work is done, so a failure is one of these lines.
+    func lines(of request: Request, receive: (Data) -> Void) async throws {
         func check(_ line: Data) throws {
-            guard let text = Complaint(line)?.error else { return }
+            guard let text = Complaint(line)?.error else { return receive(line) }
             throw DockerError.refused(status: 200, message: Complaint.shortened(text))
         }
         var rest = Data()
@@ -63,7 +67,7 @@ extension ContainerEngine {
             rest += bytes.readableBytesView
             var lines = rest.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
             rest = Data(lines.popLast() ?? Data())
-            try lines.forEach(check)
+            for line in lines { try check(line) }
             if rest.count > 1 << 20 { throw noAnswer("a line of its answer is longer than 1 MiB") }
         }
         try check(rest)

@@ -16,6 +16,8 @@ package final class ContainerEngine: Sendable {
         var bodyMayIdle = false
         /// A tar archive to send in place of ``body``.
         var archive: [UInt8]?
+        /// A large tar archive to send in place of either.
+        var upload: TarStream?
     }
 
     /// The most bytes of an answer that is read whole.
@@ -99,16 +101,20 @@ package final class ContainerEngine: Sendable {
     private func exchange(_ request: Request, receive: (WebClient.Piece) throws -> Void) async throws {
         let body = try request.body.map { Array(try JSONEncoder.engine.encode($0)) } ?? request.archive ?? []
         let query = request.query.map { "\($0)=\(Self.escape($1))" }.joined(separator: "&")
+        let length = request.upload?.bytes ?? body.count
         var head = HTTPRequestHead(
             version: .http1_1, method: request.method,
             uri: Self.escape(request.path) + (query.isEmpty ? "" : "?\(query)"),
-            headers: ["Host": "localhost", "Content-Type": "application/json", "Content-Length": "\(body.count)"])
-        if request.archive != nil { head.headers.replaceOrAdd(name: "Content-Type", value: "application/x-tar") }
+            headers: ["Host": "localhost", "Content-Type": "application/json", "Content-Length": "\(length)"])
+        if request.archive != nil || request.upload != nil {
+            head.headers.replaceOrAdd(name: "Content-Type", value: "application/x-tar")
+        }
         head.headers.add(contentsOf: request.headers)
         var (status, complaint) = (0, Data())
         do {
             try await client.stream(
-                head, body: body, to: peer, patience: request.patience, bodyMayIdle: request.bodyMayIdle
+                head, body: body, moreBody: request.upload?.next, to: peer, patience: request.patience,
+                bodyMayIdle: request.bodyMayIdle
             ) { piece in
                 if case .head(let code, _) = piece { status = code }
                 if status / 100 == 2 { return try receive(piece) }

@@ -19,7 +19,7 @@ package struct BundleNeeds {
         for assembly in orders.preflights[digest] ?? [] {
             let value = try await client.get(.key(Keys.specification(assembly))).first?.value ?? []
             let components = (try? AssemblySpecification(json: value))?.components ?? []
-            if components.contains(where: { $0.files?.digest == digest }) { return true }
+            if components.flatMap(\.neededBundles).contains(where: { $0.digest == digest }) { return true }
         }
         return false
     }
@@ -36,11 +36,12 @@ package struct BundleNeeds {
         var preflights: [String: Set<String>] = [:]
         for stored in try await client.get(.prefix(Keys.agent(node))).kvs {
             if case .assignment = ParsedKey(key: stored.key) {
-                if let files = try? Assignment(json: stored.value).component.files { assigned.insert(files.digest) }
+                let bundles = (try? Assignment(json: stored.value).component.neededBundles) ?? []
+                assigned.formUnion(bundles.map(\.digest))
             } else if let id = Preflight.ID(key: String(decoding: stored.key, as: UTF8.self)),
-                let files = try? Preflight(json: stored.value).component.files
+                let bundles = try? Preflight(json: stored.value).component.neededBundles
             {
-                preflights[files.digest, default: []].insert(id.instance.assembly)
+                for bundle in bundles { preflights[bundle.digest, default: []].insert(id.instance.assembly) }
             }
         }
         return (assigned, preflights)

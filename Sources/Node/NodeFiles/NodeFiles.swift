@@ -48,6 +48,9 @@ package struct NodeFiles: AgentPart, Preflighting {
         }
     }
 
+    /// Returns an intact copy of a bundle, from the shelf or from a peer.
+    package func obtain(_ bundle: FileBundle) async throws -> PackedBundle { try await fetcher.obtain(bundle.digest) }
+
     package func run() async {
         async let fetching: Void = fetcher.run()
         var upkeep = ShelfUpkeep(context, shelf: shelf, fetcher: fetcher)

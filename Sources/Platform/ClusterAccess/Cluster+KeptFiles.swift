@@ -10,6 +10,7 @@ public struct GivenInputs: Sendable {
     let name: String
     let inputs: [String: String]
     let reset: [String]
+    public var progress: BuildProgress = { _ in }
 
     /// - Parameter reset: inputs that return to the file's default.
     public init(name: String, inputs: [String: String], reset: [String]) {
@@ -32,7 +33,7 @@ extension LaunchStore {
 
     public func update(_ inputs: GivenInputs, warn: Warn) async throws -> Revised {
         let (loaded, earlier) = try await loadKept(inputs)
-        return try await update(loaded, after: earlier, warn: warn)
+        return try await update(loaded, after: earlier, warn: warn, progress: inputs.progress)
     }
 
     public func keptFile(of name: String) async throws -> ShownFile {
@@ -56,7 +57,9 @@ extension RemoteCluster {
     }
 
     func update(_ inputs: GivenInputs, warn: Warn) async throws -> Revised {
-        try await gateway.send(.put, ["assemblies", inputs.name], body: body(inputs))
+        try await waitingForBuilds(inputs.progress) {
+            try await gateway.send(.put, ["assemblies", inputs.name], body: body(inputs))
+        }
     }
 
     func keptFile(of name: String) async throws -> ShownFile {

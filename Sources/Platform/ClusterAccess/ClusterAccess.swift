@@ -97,6 +97,7 @@ public struct GivenFile: Sendable {
     let reset: [String]
     /// Whether a launch, or its plan, gives each component a machine of its own.
     public var hasOwnMachines = false
+    public var progress: BuildProgress = { _ in }
 
     /// - Parameter reset: inputs that return to the file's default in an update.
     public init(_ source: SourceFile, name: String?, inputs: [String: String], reset: [String]) {

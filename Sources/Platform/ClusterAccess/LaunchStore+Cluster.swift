@@ -21,8 +21,11 @@ extension LaunchStore: Cluster {
         var loaded = try file.source.load(name: file.name, inputs: file.inputs)
         if file.hasOwnMachines { loaded.specification.reserveMachines() }
         loaded.warnings.forEach(warn)
-        return try await launch(loaded.specification, source: loaded.source, organisation: organisation) {
-            try await BundleUpload(client).send(loaded.bundles).forEach(warn)
+        var unsent = loaded.bundles
+        return try await waitingForBuilds(file.progress) {
+            try await launch(loaded.specification, source: loaded.source, organisation: organisation) {
+                try await BundleUpload(client).send(exchange(&unsent, with: [])).forEach(warn)
+            }
         }
     }
 
@@ -40,12 +43,17 @@ extension LaunchStore: Cluster {
 
     public func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
         let (loaded, earlier) = try await loadNext(file)
-        return try await update(loaded, after: earlier, warn: warn)
+        return try await update(loaded, after: earlier, warn: warn, progress: file.progress)
     }
 
-    func update(_ loaded: LoadedAssembly, after earlier: AssemblySpecification?, warn: Warn) async throws -> Revised {
-        var revised = try await update(loaded.specification, source: loaded.source, inputsFrom: earlier) {
-            try await BundleUpload(client).send(loaded.bundles).forEach(warn)
+    func update(_ loaded: LoadedAssembly, after earlier: AssemblySpecification?, warn: Warn, progress: BuildProgress)
+        async throws -> Revised
+    {
+        var unsent = loaded.bundles
+        var revised = try await waitingForBuilds(progress) {
+            try await update(loaded.specification, source: loaded.source, inputsFrom: earlier) {
+                try await BundleUpload(client).send(exchange(&unsent, with: [])).forEach(warn)
+            }
         }
         revised.warnings = loaded.warnings + revised.warnings
         return revised

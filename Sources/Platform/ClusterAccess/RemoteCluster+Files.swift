@@ -17,7 +17,9 @@ extension RemoteCluster {
         var body = Upload(inputs: file.inputs, name: read.name, organisation: organisation)
         body.excerpt = read.excerpt
         body.ownMachines = file.hasOwnMachines ? true : nil
-        var launched: Launched = try await gateway.send(.post, ["assemblies"], body: body)
+        var launched: Launched = try await waitingForBuilds(file.progress) {
+            try await gateway.send(.post, ["assemblies"], body: body)
+        }
         launched.warnings.removeAll(where: read.warnings.contains)
         return launched
     }
@@ -32,7 +34,9 @@ extension RemoteCluster {
     func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
         let (read, body) = try await readNext(file)
         try await send(read.bundles, warn)
-        return try await gateway.send(.put, ["assemblies", read.name], body: body)
+        return try await waitingForBuilds(file.progress) {
+            try await gateway.send(.put, ["assemblies", read.name], body: body)
+        }
     }
 
     private func readNext(_ file: GivenFile) async throws -> (read: Excerpt.Reading, body: NextFile) {

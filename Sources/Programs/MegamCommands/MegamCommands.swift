@@ -37,6 +37,10 @@ public enum MegamCommands {
                 try check.run(on: console)
                 return .done
             }
+            if let convert = command as? ConvertCommand {
+                try convert.run(on: console)
+                return .done
+            }
             if let change = command as? any LoginChange {
                 try await change.run(environment, console)
                 return .done

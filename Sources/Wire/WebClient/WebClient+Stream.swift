@@ -20,15 +20,17 @@ extension WebClient {
     /// the server down.
     ///
     /// - Parameters:
+    ///   - moreBody: returns the next piece after `body`, and no bytes at the end. The head must give the whole length.
     ///   - patience: the longest wait for the next piece.
     ///   - bodyMayIdle: whether the patience applies only to the head.
     /// - Throws: ``Failure``, `CancellationError` or the error of `receive`.
     public func stream(
-        _ head: HTTPRequestHead, body: [UInt8] = [], to peer: Peer, patience: TimeAmount, bodyMayIdle: Bool = false,
+        _ head: HTTPRequestHead, body: [UInt8] = [], moreBody: (() async throws -> [UInt8])? = nil, to peer: Peer,
+        patience: TimeAmount, bodyMayIdle: Bool = false,
         receive: (Piece) throws -> Void
     ) async throws {
         let timeout = Timeout(patience, of: bodyMayIdle ? .head : .eachPiece)
-        try await exchange(head, body, timeout, connect: { try await connect(to: peer) }, receive: receive)
+        try await exchange(head, body, moreBody, timeout, connect: { try await connect(to: peer) }, receive: receive)
     }
 
     /// Streams the answer of a URL in the same way, with TLS for `https` and through the URL's proxy.
@@ -79,7 +81,7 @@ extension WebClient {
             return connection
         }
         do {
-            try await exchange(head, body, timeout, connect: connectToURL) { piece in
+            try await exchange(head, body, nil, timeout, connect: connectToURL) { piece in
                 if let forwarder, case .head(407, _) = piece { throw ProxyError(forwarder, refuses: url, status: 407) }
                 try await receive(piece)
             }
@@ -90,7 +92,8 @@ extension WebClient {
     }
 
     private func exchange(
-        _ head: HTTPRequestHead, _ body: [UInt8], _ timeout: Timeout, connect: () async throws -> Connection,
+        _ head: HTTPRequestHead, _ body: [UInt8], _ moreBody: (() async throws -> [UInt8])?, _ timeout: Timeout,
+        connect: () async throws -> Connection,
         receive: (Piece) async throws -> Void
     ) async throws {
         let hasTimedOut = NIOLockedValueBox(false)
@@ -109,12 +112,19 @@ extension WebClient {
                 // A server may refuse a long body before its end. Its answer then says more than the failed write.
                 do {
                     try await request.write(.head(head))
-                    for start in stride(from: 0, to: body.count, by: 1 << 16) {
-                        try await request.write(.body(.byteBuffer(.init(bytes: body[start...].prefix(1 << 16)))))
-                        guard timeout.scope != .wholeAnswer else { continue }
-                        timer.cancel()
-                        timer = startTimer()
-                    }
+                    var piece = body
+                    repeat {
+                        for start in stride(from: 0, to: piece.count, by: 1 << 16) {
+                            try await request.write(.body(.byteBuffer(.init(bytes: piece[start...].prefix(1 << 16)))))
+                            guard timeout.scope != .wholeAnswer else { continue }
+                            timer.cancel()
+                            timer = startTimer()
+                        }
+                        do { piece = try await moreBody?() ?? [] } catch {
+                            result = .failure(error)
+                            return
+                        }
+                    } while !piece.isEmpty
                     try await request.write(.end(nil))
                 } catch {}
                 for try await part in parts {

@@ -39,6 +39,9 @@ extension AssemblyFile {
             if let advice = component.files.flatMap(adviceOnFiles) {
                 found.append(SettingWarning(field: "components.\(component.name).files", text: advice))
             }
+            if let advice = (component.container?.imageBuild?.context).flatMap(adviceOnFiles) {
+                found.append(SettingWarning(field: "components.\(component.name).build", text: advice))
+            }
         }
         found += specification.policyWarnings(now: now)
         let located = found.filter { !([$0.field] + $0.related).contains(where: written.uncertain.contains) }.map {

@@ -33,6 +33,7 @@ extension LaunchStore {
         let addresses = try await addresses(of: specification)
         try await prepare()
         var specification = specification
+        try await buildImages(of: &specification)
         let pinWarnings = try await pinImages(of: &specification, replacing: nil)
 
         var request = newRequest(.launch, name)

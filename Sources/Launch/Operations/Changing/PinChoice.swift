@@ -68,9 +68,9 @@ struct ImageUse: Hashable, Sendable {
     var image: String
     var mayPull: Bool
 
-    /// Returns nil for a component that is not pinned.
+    /// Returns nil for a component that is not pinned, or that its own build pins.
     init?(_ component: ComponentSpecification) {
-        guard let container = component.container, container.isPinnable else { return nil }
+        guard let container = component.container, container.isPinnable, container.imageBuild == nil else { return nil }
         image = container.image
         mayPull = container.pull != .never
     }

@@ -20,10 +20,13 @@ extension LaunchStore {
     )
         async throws -> [String]
     {
+        let built = specification
         specification = specification.withoutPins
+        specification.reuseBuilds(of: built)
+        specification.reuseBuilds(of: current)
         var seen: Set<ImageUse> = []
         let uses = specification.components.compactMap { ImageUse($0) }.filter { seen.insert($0).inserted }
-        guard !uses.isEmpty else { return [] }
+        guard !uses.isEmpty else { return specification.buildWarnings }
         let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents), .key(Keys.engineStatus)])
         let survey = ImageSurvey(cluster, as: client, file: specification, current: current)
         var choices: [ImageUse: PinChoice] = [:]
@@ -40,7 +43,8 @@ extension LaunchStore {
             }
         }
         try Task.checkCancellation()
-        return uses.compactMap { choices[$0]?.apply(to: &specification, $0, replacing: current) }
+        let warnings = uses.compactMap { choices[$0]?.apply(to: &specification, $0, replacing: current) }
+        return warnings + specification.buildWarnings
     }
 }
 

@@ -11,7 +11,10 @@ extension LaunchStore {
         _ specification: AssemblySpecification, source: RevisionSource = RevisionSource(),
         inputsFrom earlier: AssemblySpecification? = nil, prepare: () async throws -> Void = {}
     ) async throws -> Revised {
-        try await writeRevision(of: specification.name, cause: .update, prepare: prepare) { assembly in
+        var specification = specification
+        let isPrepared = try await buildImages(ofUpdate: &specification, prepare: prepare)
+        func prepareOnce() async throws { if !isPrepared { try await prepare() } }
+        return try await writeRevision(of: specification.name, cause: .update, prepare: prepareOnce) { assembly in
             if let earlier, ![earlier.inputs, specification.inputs].contains(assembly.specification.inputs) {
                 throw OperationError(
                     .refused, "the inputs of \(assembly.name) were changed meanwhile; see megam history, and try again",

@@ -68,7 +68,12 @@ extension ComponentSpecification {
     fileprivate var fields: [String: String] {
         var whole = self
         whole.update = update ?? UpdateRule()
+        whole.container?.imageBuild?.archive = nil
         var fields = flatten(whole)
+        fields["build.context"] = container?.imageBuild.map {
+            "\($0.context.digest.prefix(12)) (\($0.context.bytes) bytes)"
+        }
+        for told in ["build.context.digest", "build.context.bytes"] { fields[told] = nil }
         fields["command"] = ([command] + arguments).map { $0.isEmpty || $0.contains(" ") ? "\"\($0)\"" : $0 }.joined(
             separator: " ")
         fields["restart.attempts"] = restart.limit.map(String.init)
@@ -93,13 +98,13 @@ extension JSONTree {
     /// Stored keys that the file spells differently. The file has no level for the empty ones.
     private static let spellings = [
         "environment": "env", "resources": "", "container": "", "millicores": "cores", "memoryBytes": "memory",
-        "number": "",
+        "number": "", "imageBuild": "build",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {
         switch self {
         case .object(let children):
-            let hasUsersKeys = parent == "env" || parent == "requirements.labels"
+            let hasUsersKeys = parent == "env" || parent == "requirements.labels" || parent == "build.args"
             for (key, child) in children {
                 let place = path(parent, hasUsersKeys ? key : Self.spelling(of: key))
                 if case .whole(let number) = child {

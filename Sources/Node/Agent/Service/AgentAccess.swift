@@ -42,6 +42,7 @@ enum AgentAccess {
         BundleTransfer.Method.verify.rawValue: [.program(.gateway), .workerForItsBundle],
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
         ImageLookup.method: [.program(.gateway)],
+        BuildOrder.method: [.program(.gateway)],
     ]
 
     /// By the first part of the path.

@@ -16,6 +16,7 @@ extension Launches {
         let routes: [Route] = [
             .json(.post, "/v2/check", "Checks a file, and lists its inputs.", body: NextFile.self, handler: check)
                 .unaudited(),
+            .json(.post, "/v2/convert", "Translates a compose file.", body: Upload.self, handler: convert).unaudited(),
             .json(
                 .post, "/v2/plan", "Shows what a launch or an update would do.", access: access, body: NextFile.self,
                 handler: plan
@@ -139,6 +140,10 @@ extension Launches {
             try await EarlierRevision(grant.assemblySnapshot().assembly, in: grant.store)
         }
         return await file.upload.check(among: earlier)
+    }
+
+    private func convert(_ call: Call, _ upload: Upload) async throws -> SourceFile.Conversion {
+        try await explaining(hiding: upload.redaction) { try await upload.convert() }
     }
 
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {

@@ -33,6 +33,7 @@ struct LaunchCommand: StoreCommand {
     func run(in session: Session) async throws {
         var file = try source.open()
         file.hasOwnMachines = ownMachines
+        file.progress = { session.progress(printable($0)) }
         let launched = try await session.cluster.launch(file, organisation: organisation) {
             session.warn([$0])
         }

@@ -3,16 +3,16 @@ import AssemblySources
 
 /// It has no session, whose client would call the store.
 struct CheckCommand: ParsableCommand {
-    private struct Output: Printing {
+    struct Output: Printing {
         var console: any Console
         var format: OutputFormat
     }
 
     static let configuration = CommandConfiguration(
-        commandName: "check", abstract: "Check an assembly file or a TOSCA template, without a cluster.",
+        commandName: "check", abstract: "Check an assembly, compose or TOSCA file, without a cluster.",
         discussion: """
-            FILE may also be a CSAR, or the folder of an unpacked one. A required input without a value is listed, \
-            and is no error. The exit code is 0 for a valid file, also with warnings, and 2 for any other.
+            FILE may also be a CSAR, or a folder with an unpacked one or with a compose file. A required input without a \
+            value is listed, and is no error. The exit code is 0 for a valid file, also with warnings, and 2 for any other.
             """)
 
     @OptionGroup var source: AssemblySource

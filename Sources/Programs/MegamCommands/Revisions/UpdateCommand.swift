@@ -41,7 +41,9 @@ struct UpdateSource: ParsableArguments {
     func open(in session: Session) async throws -> Next {
         if let subject, name != nil || Names.complaint(about: subject) != nil || SourceFile.exists(at: subject) {
             let source = try imports.open(subject)
-            return .file(try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: resetInput))
+            var file = try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: resetInput)
+            file.progress = { session.progress(printable($0)) }
+            return .file(file)
         }
         let name = subject ?? name ?? ""
         guard imports.importMap.isEmpty else {
@@ -56,9 +58,12 @@ struct UpdateSource: ParsableArguments {
             guard subject != nil, let failure = CommandFailure(known: error), failure.status == .failed else {
                 throw error
             }
-            throw CommandFailure(.usage, "there is no file \(name), and \(failure.text)")
+            let hint = SourceFile.isComposeFolder(name) ? "; write ./\(name) for the folder" : ""
+            throw CommandFailure(.usage, "there is no file \(name), and \(failure.text)\(hint)")
         }
-        return .inputs(GivenInputs(name: name, inputs: try inputs.values(for: known), reset: resetInput))
+        var given = GivenInputs(name: name, inputs: try inputs.values(for: known), reset: resetInput)
+        given.progress = { session.progress(printable($0)) }
+        return .inputs(given)
     }
 }
 

@@ -65,6 +65,7 @@ struct CommandFailure: Error {
         case .notFound, .refused, .tooLarge: self.init(.failed, error.description)
         case .unreachable: self.init(.storeUnreachable, "\(error); is gulpd running, and --endpoints right?")
         }
+        if error.cause.isFailedBuild { showLog(in: error.description) }
     }
 
     init(_ error: SourceError) {
@@ -80,6 +81,14 @@ struct CommandFailure: Error {
         default: self.init(error.isOutage ? .storeUnreachable : .failed, text)
         }
         if error.faults.count > 1 { details = error.faults.map(printable) }
+        if error.cause?.isFailedBuild == true { showLog(in: error.description) }
+    }
+
+    /// The log of a failed build follows the first line of its error. It is printed before that line.
+    private mutating func showLog(in description: String) {
+        let lines = description.split(separator: "\n").map { printable(String($0)) }
+        text = lines.first ?? text
+        details = lines.dropFirst().map { "| \($0)" }
     }
 
     init(_ error: EtcdError, isChange: Bool = false) { self.init(OperationError(error, isChange: isChange)) }

@@ -1,0 +1,44 @@
+import AssemblyFile
+import Bundles
+
+/// Packs a list of paths, and the context of a build.
+extension ComponentFiles {
+    func pack(selection paths: [String]) throws -> PackedBundle {
+        var draft = BundleDraft()
+        var entries: [BundleEntry] = []
+        for path in paths {
+            let (source, place) = (location(of: path), FileRequest.place(of: path))
+            if let tree {
+                guard let real = tree.resolve(source) else { throw Self.notInUpload(path) }
+                let content = tree.contents[real] ?? .folder
+                let inner = content == .folder ? try tree.bundleEntries(at: source, ignoring: rules(above: path)) : []
+                try allowance.spend(128 * tree.contents.count)
+                if place != "." { entries.append(BundleEntry(path: place, content: content)) }
+                entries += inner.map { BundleEntry(path: "\(place)/\($0.path)", content: $0.content) }
+            } else {
+                let outer = try rules(above: path)
+                try draft.add(source, at: place, ignoring: outer)
+            }
+        }
+        return tree == nil ? try PackedBundle(file: draft.pack()) : try allowance.pack(entries)
+    }
+
+    func pack(context path: String, dockerfile: String) throws -> PackedBundle {
+        let source = location(of: path)
+        guard let tree else {
+            guard Disk.isFolder(source) else { throw BundleError("\(source) is no folder; name the one to build from") }
+            return try BuildContext(dockerfile: dockerfile, isUpload: false) {
+                try Disk.contents(ofFile: "\(source)/\($0)")
+            }
+            .pack(source)
+        }
+        guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw Self.notInUpload(path) }
+        let context = try BuildContext(dockerfile: dockerfile, isUpload: true) { tree.file(at: "\(source)/\($0)") }
+        try allowance.spend(8 << 20)
+        return try allowance.pack(tree.entries(below: real).filter { try context.includes($0.path) })
+    }
+
+    private static func notInUpload(_ path: String) -> BundleError {
+        BundleError("\(path) is not in the upload; send a zip or tar archive that holds it beside this file")
+    }
+}

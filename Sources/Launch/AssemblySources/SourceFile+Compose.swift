@@ -1,0 +1,175 @@
+import AssemblyFile
+import Bundles
+import ComposeFile
+import Foundation
+import LaunchModel
+
+/// The answers that the reading of a compose file has got. With them a gateway, or a later update, reads it the same way.
+struct ComposeExcerpt: Record {
+    /// The content of `.env`, of each `env_file` and of each secret's file, by path.
+    var files: [String: Data] = [:]
+    /// For the source of each bind mount, whether it is a folder.
+    var folders: [String: Bool] = [:]
+    /// The shell's variables that the file uses.
+    var variables: [String: String] = [:]
+}
+
+/// Reads a file of Docker Compose.
+extension SourceFile {
+    /// Our own form of a compose file.
+    public struct Conversion: Codable, Sendable {
+        public var text: String
+        /// The inputs that a launch of the text must be given, because their values are secret or unknown.
+        public var requiredInputs: [String]
+        public var warnings: [Remark]
+    }
+
+    var isCompose: Bool { if case .assembly = form { ComposeFile.isMeant(bytes) } else { false } }
+
+    /// Translates a compose file. The paths in the result are relative to the file's folder, as before.
+    public func convert(name: String?, inputs: [String: String]) throws -> Conversion {
+        guard isCompose else {
+            throw SourceError(file: shownName, "\(shownName) is no compose file; it needs `services` at its top")
+        }
+        let compose = try composeFile(name: name, inputs: inputs)
+        let (text, required) = compose.converted()
+        let lacking = compose.missing.filter { !required.contains($0.key) || compose.dependsOnMissing }
+        try refuse(compose.errors + lacking.sorted { $0.key < $1.key }.map(\.value))
+        // Without a required value, only a launch can tell whether the result is sound.
+        let warnings = compose.missing.isEmpty ? try read(compose, among: componentFiles()).warnings : compose.warnings
+        return Conversion(text: text, requiredInputs: required, warnings: warnings.map(Remark.init))
+    }
+
+    func loadCompose(name: String?, inputs: [String: String]) throws -> LoadedAssembly {
+        let compose = try composeFile(name: name, inputs: inputs)
+        try refuse(compose.errors + compose.missing.sorted { $0.key < $1.key }.map(\.value))
+        let files = componentFiles()
+        let (specification, warnings) = try read(compose, among: files)
+        var loaded = LoadedAssembly(specification: specification)
+        loaded.bundles = files.bundles
+        loaded.warnings = warnings.map(\.description)
+        if received != nil { loaded.sentAhead = specification.packedFiles }
+        return loaded
+    }
+
+    func checkCompose(name: String?, given: [String: String], into result: inout CheckResult) {
+        result.form = "compose"
+        do {
+            let compose = try composeFile(name: name, inputs: given)
+            result.inputs = compose.outline.inputs.sorted { $0.key < $1.key }.map { name, value in
+                CheckResult.Input(name: name, required: value == nil, missing: value == nil)
+            }
+            result.warnings = compose.warnings.map(Remark.init)
+            try refuse(compose.errors)
+            do {
+                let (specification, warnings) = try read(compose, among: componentFiles())
+                result.describe(specification)
+                result.warnings = warnings.map(Remark.init)
+            } catch {
+                // The error may come from the lack of a value.
+                guard var reason = compose.missing.min(by: { $0.key < $1.key })?.value else { throw error }
+                reason.text = "the check ends here: \(reason.text)"
+                result.warnings.append(Remark(reason))
+            }
+        } catch { result.errors = SourceError(error, file: shownName).errors }
+    }
+
+    func composeFile(name: String?, inputs: [String: String]) throws -> ComposeFile {
+        do { return try ComposeFile(bytes, file: shownName, name: name, inputs: inputs, in: surroundings) } catch {
+            throw SourceError(error, file: shownName)
+        }
+    }
+
+    /// Whether a path is a folder with a compose file.
+    public static func isComposeFolder(_ path: String) -> Bool {
+        ComposeFile.usualNames.contains(where: Disk.files(in: path).exists)
+    }
+
+    /// Returns the path of the compose file in a folder; nil if it has none.
+    static func composePath(in folder: String, exists: (String) -> Bool) throws -> String? {
+        let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
+        guard !["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: exists),
+            let name = ComposeFile.usualNames.first(where: exists)
+        else { return nil }
+        // Compose merges this file when none is named, so passing over it would launch something else.
+        if let extra = ComposeFile.usualNames.map({ $0.replacing(".y", with: ".override.y") }).first(where: exists) {
+            throw SourceError(
+                file: prefix + extra,
+                "\(prefix + extra) cannot be merged; name \(prefix + name) to launch that alone, or launch what "
+                    + "`docker compose config` prints")
+        }
+        return prefix + name
+    }
+
+    private func refuse(_ errors: [AssemblyFileError]) throws {
+        guard !errors.isEmpty else { return }
+        var error = SourceError(errors.map(Remark.init))
+        error.subject = shownName
+        throw error
+    }
+
+    private func read(_ compose: ComposeFile, among files: ComponentFiles) throws -> (
+        specification: AssemblySpecification, warnings: [AssemblyFileError]
+    ) {
+        files.privateFiles = compose.privateFiles
+        do {
+            let (specification, warnings) = try compose.read(advice: files.advice) { try bundle(at: $0, among: files) }
+            return (specification, compose.warnings + warnings)
+        } catch { throw SourceError([Remark(error)]) }
+    }
+
+    /// Only a file on disk sees the shell's variables. An upload must not read those of the gateway.
+    private var surroundings: ComposeFile.Surroundings {
+        var folder = ""
+        if case .assembly(let path) = form { folder = Self.split(path).folder }
+        func whole(_ path: String) -> String { path.hasPrefix("/") ? path : "./" + folder + path }
+        var found = ComposeFile.Surroundings()
+        if let received {
+            let known = received.compose ?? ComposeExcerpt()
+            found.read = { known.files[$0].map { Array($0) } }
+            found.isFolder = { known.folders[$0] }
+            found.variable = { known.variables[$0] }
+        } else if let tree {
+            found.folderName = folder.split(separator: "/").last.map(String.init)
+            found.read = { tree.file(at: whole($0)) }
+            found.isFolder = { path in tree.resolve(whole(path)).map { tree.contents[$0]?.bytes == nil } }
+        } else {
+            found.folderName = URL(fileURLWithPath: whole(".")).standardizedFileURL.lastPathComponent
+            // Python's virtual environment is often a folder named `.env`.
+            found.read = { path in Disk.isFolder(whole(path)) ? nil : try Disk.contents(ofFile: whole(path)) }
+            found.isFolder = { access(whole($0), F_OK) == 0 ? Disk.isFolder(whole($0)) : nil }
+            found.variable = { getenv($0).map { String(cString: $0) } }
+        }
+        return recorder.map { found.recorded(by: $0) } ?? found
+    }
+}
+
+extension ComposeFile.Surroundings {
+    fileprivate func recorded(by recorder: ExcerptRecorder) -> Self {
+        recorder.noteCompose { _ in }
+        var recording = self
+        recording.read = { path in
+            let bytes = try read(path)
+            recorder.noteCompose { $0.files[path] = bytes.map { Data($0) } }
+            return bytes
+        }
+        recording.isFolder = { path in
+            let answer = isFolder(path)
+            recorder.noteCompose { $0.folders[path] = answer }
+            return answer
+        }
+        recording.variable = { name in
+            let value = variable(name)
+            recorder.noteCompose { $0.variables[name] = value }
+            return value
+        }
+        return recording
+    }
+}
+
+extension AssemblySpecification {
+    /// The bundles that were packed from the user's files.
+    var packedFiles: Set<FileBundle> {
+        Set(components.compactMap(\.files) + components.compactMap(\.container?.imageBuild?.context))
+    }
+}

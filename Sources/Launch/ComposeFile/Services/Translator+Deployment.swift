@@ -1,0 +1,137 @@
+/// Translates how many instances run, with which resources, when they restart, and in which order they start.
+extension Translator {
+    func readDeployment(of service: Service) {
+        let known = ["replicas", "resources", "restart_policy", "mode", "labels", "endpoint_mode"]
+        let deploy =
+            attempt {
+                try service.keys["deploy"].map { try keys(of: $0, known: known, refused: ComposeKeys.refusedInDeploy) }
+                    ?? [:]
+            } ?? [:]
+        attempt {
+            if let mode = deploy["mode"], try string(mode) != "replicated" {
+                throw mode.error("cannot be kept; write `replicas`, and a policy `apart: node` in x-megam")
+            }
+        }
+        for element in [deploy["labels"], deploy["endpoint_mode"]].compactMap(\.self) { warn(element, "has no effect") }
+        if let count = deploy["replicas"] ?? service.keys["scale"] {
+            attempt {
+                let number = try number(count)
+                if number > 1, let volume = volumeUsers.filter({ $0.value == service.name }).keys.min() {
+                    throw count.error(
+                        "replicas cannot share the volume \(volume); run one, or keep the data in a database")
+                }
+                set("count", to: .init(try text(count)), of: service, from: count)
+            }
+        }
+        attempt { try readResources(deploy["resources"], of: service) }
+        attempt { try readRestart(deploy["restart_policy"], of: service) }
+    }
+
+    private func readResources(_ element: Element?, of service: Service) throws {
+        let groups = try element.map { try keys(of: $0, known: ["limits", "reservations"]) } ?? [:]
+        let refused = [
+            "pids": "remove it", "devices": "a container gets no devices; remove it", "generic_resources": "remove it",
+        ]
+        for (group, field, shortKey) in [
+            ("limits", "limits", "mem_limit"), ("reservations", "requirements", "mem_reservation"),
+        ] {
+            let keys =
+                try groups[group].map { try self.keys(of: $0, known: ["cpus", "memory"], refused: refused) } ?? [:]
+            if let cores = keys["cpus"] ?? (group == "limits" ? service.keys["cpus"] : nil) {
+                set(field, "cores", to: .init(try string(cores)), of: service, from: cores)
+            }
+            if let memory = keys["memory"] ?? service.keys[shortKey] {
+                set(field, "memory", to: try size(memory), of: service, from: memory)
+            }
+        }
+        if let memory = service.keys["shm_size"] { set("shm-size", to: try size(memory), of: service, from: memory) }
+    }
+
+    /// Compose restarts nothing unless it is told to, and then without a limit.
+    private func readRestart(_ policy: Element?, of service: Service) throws {
+        var (when, attempts) = ("never", 0)
+        let origin = policy ?? service.keys["restart"] ?? Element(content: .null, place: service.place)
+        if let policy {
+            let keys = try keys(of: policy, known: ["condition", "delay", "max_attempts", "window"])
+            let condition = try keys["condition"].map(string) ?? "any"
+            guard let word = ["none": "never", "on-failure": "on-failure", "any": "always"][condition] else {
+                throw policy.error("its condition must be none, on-failure or any")
+            }
+            when = word
+            attempts = try keys["max_attempts"].map(number) ?? 0
+            for element in [keys["delay"], keys["window"]].compactMap(\.self) {
+                warn(element, "has no effect, as in Compose; write `x-megam: {restart: {backoff: 5s}}`")
+            }
+        } else if let restart = service.keys["restart"] {
+            let parts = try string(restart).split(separator: ":", maxSplits: 1).map(String.init)
+            let words = [
+                "no": "never", "false": "never", "always": "always", "unless-stopped": "always",
+                "on-failure": "on-failure",
+            ]
+            guard let word = words[parts.first ?? "no"], let limit = parts.count == 2 ? UInt16(parts[1]) : 0 else {
+                throw restart.error("must be no, always, unless-stopped, on-failure or on-failure:NUMBER")
+            }
+            (when, attempts) = (word, Int(limit))
+        }
+        guard when == "on-failure" else {
+            if when == "never" { set("restart", to: .text(when), of: service, from: origin) }
+            return
+        }
+        set("restart", "when", to: .text(when), of: service, from: origin)
+        set("restart", "attempts", to: .text("\(attempts == 0 ? 1_000_000 : attempts)"), of: service, from: origin)
+    }
+
+    /// - Parameter all: the names of all services, also of the inactive ones.
+    func readDependencies(of service: Service, among all: Set<String>) {
+        var awaited: [String] = []
+        func depend(on name: String, _ details: Element, _ keys: Keys) throws {
+            guard let other = services[name] else {
+                if try truth(keys["required"]) == false { return }
+                throw details.error(
+                    all.contains(name)
+                        ? "\(name) is not active; add its profile to COMPOSE_PROFILES"
+                        : "there is no service \"\(name)\"")
+            }
+            if !awaited.contains(other.component) { awaited.append(other.component) }
+            switch try keys["condition"].map(string) ?? "service_started" {
+            case "service_started": break
+            case "service_completed_successfully":
+                guard !["always", "unless-stopped"].contains(try other.keys["restart"].map(string)) else {
+                    throw details.error("\(name) never completes, because it is always restarted; remove its `restart`")
+                }
+                set("kind", to: .text("job"), of: other, from: details)
+            case "service_healthy":
+                guard other.keys["healthcheck"] == nil else { break }
+                warn(
+                    details,
+                    "waits only until \(name) runs, because an image's HEALTHCHECK is not run; give it a `healthcheck`")
+            default:
+                throw details.error(
+                    "its condition must be service_started, service_healthy or service_completed_successfully")
+            }
+            if let restart = keys["restart"], try truth(restart) == true {
+                warn(restart, "has no effect; \(service.name) runs on while \(name) is replaced")
+            }
+        }
+        if let list = service.keys["depends_on"] {
+            let entries = attempt {
+                list.isMap ? try list.entries() : try list.items().map { (key: try string($0), value: $0) }
+            }
+            for (name, details) in entries ?? [] {
+                attempt {
+                    let known = ["condition", "required", "restart"]
+                    try depend(on: name, details, list.isMap ? keys(of: details, known: known) : [:])
+                }
+            }
+        }
+        for link in items(of: service.keys["links"]) {
+            attempt {
+                let parts = try string(link).split(separator: ":", maxSplits: 1).map(String.init)
+                try depend(on: parts.first ?? "", link, [:])
+                if parts.count == 2 { aliases[parts[0], default: []].append((parts[1], link.place)) }
+            }
+        }
+        guard !awaited.isEmpty, let origin = service.keys["depends_on"] ?? service.keys["links"] else { return }
+        set("depends-on", to: .list(awaited.map(OwnForm.Value.text)), of: service, from: origin)
+    }
+}

@@ -1,0 +1,161 @@
+import LaunchModel
+
+/// Translates ports, networks and the names by which services reach each other.
+extension Translator {
+    /// A single service has nobody to call, and names would need root on its node.
+    var needsNames: Bool { services.count > 1 }
+
+    func readNetwork(of service: Service) {
+        let mode = service.keys["network_mode"]
+        let word = attempt { try mode.map(string) ?? "bridge" } ?? "bridge"
+        if let mode, !["host", "bridge", "default", ""].contains(word) {
+            return note(mode.error("cannot be kept; write host, or remove it and use the other service's name"))
+        }
+        let origin = mode ?? Element(content: .null, place: service.place)
+        if word == "host" {
+            if let ports = service.keys["ports"] { warn(ports, "has no effect on the host's network, as in Compose") }
+        } else {
+            set("network", to: .text("bridge"), of: service, from: origin)
+            exposed[service.name] = []
+            readPorts(of: service)
+        }
+        aliases[service.name, default: []].append((service.name, service.place))
+        for key in ["container_name", "hostname"] {
+            guard let element = service.keys[key], let name = attempt({ try string(element) }) else { continue }
+            aliases[service.name, default: []].append((name, element.place))
+            if key == "hostname" {
+                warn(element, "only lets other services use this name; the container's own host name differs")
+            }
+        }
+        attempt { try readNetworks(of: service) }
+    }
+
+    private func readPorts(of service: Service) {
+        let hasRoutes = (try? service.keys["x-megam"]?.entries().contains { $0.key == "routes" }) == true
+        var names: Set<String> = []
+        func publish(_ mapping: PortMapping, from item: Element) {
+            var name = mapping.name ?? "\(mapping.port.protocolName)-\(mapping.port.number)"
+            if !names.insert(name).inserted { name += "-\(mapping.published ?? 0)" }
+            var details = OwnForm()
+            details.set("port", .text(mapping.published.map(String.init) ?? "auto"), from: item.place)
+            details.set("inside", .text("\(mapping.port.number)"), from: item.place)
+            if mapping.port.isUDP { details.set("protocol", .text("udp"), from: item.place) }
+            set("ports", name, to: .map(details), of: service, from: item)
+        }
+        var seen: Set<PortMapping> = []
+        for item in items(of: service.keys["ports"]) {
+            for var mapping in attempt({ try mappings(item) }) ?? [] where seen.insert(mapping).inserted {
+                if !mapping.isLoopback {
+                    publish(mapping, from: item)
+                } else if hasRoutes {
+                    warn(
+                        item, "gets a free port at the node's address in place of loopback, so that the doors reach it")
+                    mapping.published = nil
+                    publish(mapping, from: item)
+                } else {
+                    warn(
+                        item,
+                        "is not published, because a node's loopback is not yours; only the other services reach it")
+                    exposed[service.name]?.insert(mapping.port)
+                }
+            }
+        }
+        for item in items(of: service.keys["expose"]) {
+            for mapping in attempt({ try PortMapping.parse(string(item), at: item.place, isExposed: true) }) ?? [] {
+                exposed[service.name]?.insert(mapping.port)
+                // A route needs a port at the node's address.
+                if hasRoutes, names.isEmpty { publish(mapping, from: item) }
+            }
+        }
+    }
+
+    private func mappings(_ item: Element) throws -> [PortMapping] {
+        try variables.spend(512, at: item.place)
+        guard item.isMap else { return try PortMapping.parse(string(item), at: item.place) }
+        let keys = try keys(
+            of: item, known: ["target", "published", "host_ip", "protocol", "name", "mode", "app_protocol"])
+        let texts = try keys.mapValues(string)
+        let short =
+            "\(texts["host_ip"] ?? ""):\(texts["published"] ?? ""):\(texts["target"] ?? "")/\(texts["protocol"] ?? "tcp")"
+        var mappings = try PortMapping.parse(short, at: item.place)
+        if mappings.count == 1 { mappings[0].name = texts["name"].map(Self.ownName) }
+        return mappings
+    }
+
+    private func readNetworks(of service: Service) throws {
+        guard let list = service.keys["networks"], !list.isIdle else {
+            networks[service.name] = ["default"]
+            return
+        }
+        let entries = list.isMap ? try list.entries() : try list.items().map { (key: try string($0), value: $0) }
+        networks[service.name] = Set(entries.map(\.key))
+        for (name, use) in entries {
+            if name != "default" { _ = try declaration(of: name, in: "networks", usedAt: use) }
+            guard list.isMap else { continue }
+            let keys = try keys(
+                of: use, known: ["aliases", "priority", "gw_priority"], refused: ComposeKeys.refusedInNetwork)
+            for alias in try keys["aliases"]?.items() ?? [] {
+                aliases[service.name, default: []].append((try string(alias), alias.place))
+            }
+        }
+    }
+
+    /// Checks the networks in use, and warns if they keep two services apart.
+    func checkNetworks(of active: [Service]) {
+        for name in Set(networks.values.joined()).sorted() {
+            guard let network = declarations["networks"]?[name] else { continue }
+            attempt {
+                let keys = try keys(
+                    of: network, known: ["name", "driver", "labels", "attachable"],
+                    refused: ComposeKeys.refusedInNetwork)
+                if let driver = keys["driver"], !["bridge", "overlay"].contains(try string(driver)) {
+                    throw driver.error("cannot be kept; remove it, and the services get a bridge on each node")
+                }
+            }
+        }
+        // Comparing each pair is too slow for a hostile file, and the first few services show the pattern.
+        for service in active.prefix(100) {
+            guard let own = networks[service.name], let list = service.keys["networks"],
+                let other = active.prefix(100).first(where: { networks[$0.name].map(own.isDisjoint) == true })
+            else { continue }
+            return warn(
+                list, "does not keep \(service.name) from \(other.name); all services of a file reach each other")
+        }
+    }
+
+    /// Writes the aliases and the exposed ports, when all services are read.
+    func writeNames(of active: [Service]) {
+        guard needsNames else { return }
+        var owners: [String: String] = [:]
+        for service in active {
+            var seen: Set = [service.component]
+            let all = aliases[service.name] ?? []
+            for alias in all.map(\.name) + [service.component] { owners[alias.lowercased()] = service.name }
+            let further = all.filter { !$0.name.isEmpty && seen.insert($0.name.lowercased()).inserted }
+            guard let last = further.last else { continue }
+            let origin = Element(content: .null, place: last.origin)
+            set("aliases", to: .list(further.map { .init($0.name) }), of: service, from: origin)
+        }
+        for (host, port) in calledAddresses {
+            if let owner = owners[host.lowercased()] { exposed[owner]?.insert(NetworkPort(port)) }
+        }
+        for service in active {
+            guard let ports = exposed[service.name], !ports.isEmpty else { continue }
+            let origin = service.keys["expose"] ?? Element(content: .null, place: service.place)
+            set("expose", to: .list(ports.sorted().map { .text($0.description) }), of: service, from: origin)
+        }
+    }
+
+    /// Notes each `HOST:PORT` in a value. Compose lets services call any port, but a cluster must know the ports.
+    func noteAddresses(in text: Text) {
+        let words = text.string.unicodeScalars.split { !Template.isInName($0) && !".-:".unicodeScalars.contains($0) }
+        for word in words {
+            let parts = word.split(separator: ":").map { String($0) }
+            for (host, port) in zip(parts, parts.dropFirst()) { noteAddress(host: host, port: port) }
+        }
+    }
+
+    func noteAddress(host: String, port: String) {
+        if let number = UInt16(port), number > 0 { calledAddresses.append((host, Int(number))) }
+    }
+}

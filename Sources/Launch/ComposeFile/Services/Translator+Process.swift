@@ -1,0 +1,180 @@
+import SecretHiding
+
+/// Translates what a service runs: its image, command, variables and health check.
+extension Translator {
+    private static let idleKeys: KeyValuePairs = [
+        "platform": "has no effect; each node pulls the image for its own architecture",
+        "logging": "has no effect; the nodes keep and rotate the output, and megam logs shows it",
+        "tty": "has no effect; a container has no terminal, so a bare shell ends at once",
+        "stdin_open": "has no effect; a container's standard input is empty",
+    ]
+
+    func readImage(of service: Service) throws {
+        // Compose lets a service run the image that another one builds.
+        let image = service.keys["image"]
+        if let build = service.keys["build"] ?? (try? image.map(string)).flatMap({ builds[$0] }) {
+            return try readBuild(build, of: service)
+        }
+        guard let image else { throw service.place.error("needs an `image`, or a `build`") }
+        let name = try text(image)
+        guard name.isKnown else { throw UnknownValue() }
+        set("image", to: .init(name), of: service, from: image)
+        guard let policy = service.keys["pull_policy"] else { return }
+        let word = try string(policy)
+        guard ["always", "never", "missing", "if_not_present"].contains(word) else {
+            throw policy.error("cannot be kept; write always, never or missing")
+        }
+        if word == "always" || word == "never" { set("pull", to: .text(word), of: service, from: policy) }
+    }
+
+    private func readBuild(_ build: Element, of service: Service) throws {
+        let idle = ["cache_from", "cache_to", "labels", "tags"]
+        let known = ["context", "dockerfile", "target", "args"] + idle
+        let keys =
+            build.isMap ? try keys(of: build, known: known, refused: ComposeKeys.refusedInBuild) : ["context": build]
+        set("build", "context", to: .init(try keys["context"].map(string) ?? "."), of: service, from: build)
+        for key in ["dockerfile", "target"] {
+            if let value = keys[key] { set("build", key, to: .init(try string(value)), of: service, from: value) }
+        }
+        for argument in try keys["args"].map(assignments) ?? [] {
+            guard let value = argument.value else { continue }
+            set("build", "args", argument.name, to: .init(value), of: service, from: argument.origin)
+        }
+        for value in idle.compactMap({ keys[$0] }) { warn(value, "has no effect; the image stays in the cluster") }
+    }
+
+    func readCommand(of service: Service) throws {
+        let (entrypoint, command) = (service.keys["entrypoint"], service.keys["command"])
+        var program = try entrypoint.map(words) ?? []
+        var arguments = try command.map(words) ?? []
+        for word in program + arguments { noteAddresses(in: word) }
+        if let entrypoint {
+            // An empty entry point leaves the command to name the program.
+            if program.allSatisfy({ $0.isKnown && $0.string.isEmpty }) { (program, arguments) = (arguments, []) }
+            guard !program.isEmpty else { throw entrypoint.error("is empty, so the service needs a `command`") }
+            set("command", to: .list(program.map { .init($0) }), of: service, from: entrypoint)
+        }
+        if let command, !arguments.isEmpty {
+            set("arguments", to: .list(arguments.map { .init($0) }), of: service, from: command)
+        }
+    }
+
+    func readProcess(of service: Service) {
+        for (key, field) in [("user", "user"), ("working_dir", "working-directory"), ("stop_signal", "stop-signal")] {
+            guard let element = service.keys[key] else { continue }
+            attempt {
+                if try !string(element).isEmpty { set(field, to: .init(try text(element)), of: service, from: element) }
+            }
+        }
+        if let grace = service.keys["stop_grace_period"] {
+            attempt { set("stop-grace", to: duration(milliseconds: try milliseconds(grace)), of: service, from: grace) }
+        }
+        for (key, text) in Self.idleKeys {
+            if let element = service.keys[key], !element.isIdle { warn(element, text) }
+        }
+        if let labels = service.keys["labels"], !labels.isIdle {
+            warn(labels, "has no effect; for a proxy's host name write `x-megam: {routes: [HOST]}`")
+        }
+    }
+
+    func readEnvironment(of service: Service) {
+        var values: [String: (value: Text, origin: Element)] = [:]
+        let own = attempt { try service.keys["environment"].map(assignments) ?? [] } ?? []
+        var written: [String: Text] = [:]
+        for (name, value, _) in own { written[name] = value }
+        for item in attempt({ try service.keys["env_file"]?.oneOrMore() ?? [] }) ?? [] {
+            attempt {
+                try variables.spend(8 * values.count, at: item.place)
+                let earlier = values.mapValues(\.value)
+                let read = try self.values(ofEnvFile: item, after: earlier, under: written)
+                for (name, value) in read { values[name] = (value, item) }
+            }
+        }
+        for (name, _, _) in own { values[name] = nil }
+        for (name, entry) in values where entry.value.inputs.isEmpty && holdsSecret(name, entry.value) {
+            values[name]?.value = variables.secret("\(service.component)-\(name)", value: entry.value.string)
+        }
+        for (name, value, origin) in own { values[name] = value.map { ($0, origin) } }
+        for (name, entry) in values.sorted(by: { $0.key < $1.key }) {
+            guard attempt({ try variables.spend(entry.value.string.utf8.count, at: entry.origin.place) }) != nil else {
+                return
+            }
+            // In `POSTGRES_PASSWORD: ${PG}` only the variable's use shows that it is a secret.
+            if entry.value.pieces.count == 1, let input = entry.value.inputs.first, holdsSecret(name, entry.value),
+                !holdsSecret(input, entry.value)
+            {
+                variables.inputs[input]?.isSecret = true
+            }
+            noteAddresses(in: entry.value)
+            if name.hasSuffix("HOST"), let port = values[name.dropLast(4) + "PORT"] {
+                noteAddress(host: entry.value.string, port: port.value.string)
+            }
+            set("env", name, to: .init(entry.value), of: service, from: entry.origin)
+        }
+    }
+
+    private func holdsSecret(_ name: String, _ text: Text) -> Bool {
+        SecretInputs.holdsSecret(name, value: text.isKnown ? text.string : nil, declared: nil)
+    }
+
+    /// Returns the variables of a file, together with those of the service's earlier files.
+    ///
+    /// - Parameter written: the service's `environment`. A line that uses a variable prefers it to the lines above.
+    private func values(ofEnvFile item: Element, after earlier: [String: Text], under written: [String: Text]) throws
+        -> [String: Text]
+    {
+        let refused = ["format": "remove it, and put the values in single quotes"]
+        let keys = item.isMap ? try keys(of: item, known: ["path", "required"], refused: refused) : ["path": item]
+        guard let path = try keys["path"].map(string) else { throw item.error("needs a `path`") }
+        guard let entries = try envFile(path, at: item.place) else {
+            if try truth(keys["required"]) == false { return [:] }
+            throw item.error("there is no file \(path); create it, or write `{path: …, required: false}`")
+        }
+        var values = earlier
+        for entry in entries {
+            guard let template = entry.value else {
+                if let passed = variables.passing(entry.name) { values[entry.name] = passed }
+                continue
+            }
+            namedVariables += variables.names(inEnvFile: template).filter { written[$0] == nil && values[$0] == nil }
+            let value = try variables.expand(template, at: entry.place, isInEnvFile: true) { written[$0] ?? values[$0] }
+            values[entry.name] = value
+        }
+        return values
+    }
+
+    func readHealth(of service: Service) throws {
+        guard let check = service.keys["healthcheck"] else { return }
+        let keys = try keys(
+            of: check, known: ["test", "interval", "timeout", "retries", "start_period", "start_interval", "disable"])
+        if try truth(keys["disable"]) == true { return }
+        guard let test = keys["test"] else {
+            return warn(check, "has no effect without a `test`, because the image's own HEALTHCHECK is not run")
+        }
+        let words = test.isList ? try test.items().map(text) : [Text("CMD-SHELL"), try text(test)]
+        let kind = words.first?.string
+        if kind == "NONE" { return }
+        guard kind == "CMD" || kind == "CMD-SHELL", words.count > 1 else {
+            throw test.error("write [CMD, PROGRAM, …], [CMD-SHELL, \"…\"], [NONE] or one text")
+        }
+        let command = (kind == "CMD" ? [] : [Text("/bin/sh"), Text("-c")]) + words.dropFirst()
+        set("health", "command", to: .list(command.map { .init($0) }), of: service, from: test)
+
+        // Docker reads 0 as its default.
+        func setting(_ key: String, default usual: Int, _ read: (Element) throws -> Int) throws -> Int {
+            try keys[key].map(read).flatMap { $0 == 0 ? nil : $0 } ?? usual
+        }
+        let interval = try setting("interval", default: 30_000, milliseconds)
+        let retries = try setting("retries", default: 3, number)
+        let timeout = try setting("timeout", default: 30_000, milliseconds)
+        // A new run is probed more often than Docker does, so the grace covers the time that the retries would take there.
+        let grace = min(try setting("start_period", default: 0, milliseconds) + retries * interval, 86_400_000)
+        for (key, time) in [("interval", interval), ("timeout", timeout), ("grace", grace)] {
+            set("health", key, to: duration(milliseconds: time), of: service, from: keys[key] ?? check)
+        }
+        set("health", "threshold", to: .text("\(retries)"), of: service, from: keys["retries"] ?? check)
+        if grace > 120_000 {
+            set("update", "healthy-within", to: duration(milliseconds: grace), of: service, from: check)
+        }
+    }
+}

@@ -1,0 +1,256 @@
+import AssemblyFile
+import LaunchModel
+
+/// Translates one compose file, and collects its refusals and warnings. The folder `Services` has the keys of a service.
+final class Translator {
+    /// The keys of a mapping that have a value.
+    typealias Keys = [String: Element]
+
+    /// A service whose profile is active.
+    struct Service {
+        var name: String
+        /// The name of its component.
+        var component: String
+        var place: Place
+        var keys: Keys
+    }
+
+    /// A value needs a variable that is not set. ``Variables/missing`` has the error.
+    struct UnknownValue: Error {}
+
+    let around: ComposeFile.Surroundings
+    let variables: Variables
+    private let file: String
+    private let given: [String: String]
+    private(set) var errors: [AssemblyFileError] = []
+    private(set) var warnings: [AssemblyFileError] = []
+    /// Whether a step has met an ``UnknownValue``.
+    private(set) var skippedValues = false
+    /// The active services by their names in the file.
+    private(set) var services: [String: Service] = [:]
+    /// The top-level `volumes`, `networks`, `secrets` and `configs`, each by name.
+    private(set) var declarations: [String: Keys] = [:]
+    /// The files of variables and of secrets that were read.
+    private(set) var privateFiles: Set<String> = []
+    private var components = OwnForm()
+    /// The service that mounts each named volume.
+    var volumeUsers: [String: String] = [:]
+    /// The variables that files of `env_file` name.
+    var namedVariables: [String] = []
+    /// The further host names of each service.
+    var aliases: [String: [(name: String, origin: Place)]] = [:]
+    /// The ports of each service on a bridge that only other services call.
+    var exposed: [String: Set<NetworkPort>] = [:]
+    /// The addresses that occur in the services' variables and commands.
+    var calledAddresses: [(host: String, port: Int)] = []
+    var networks: [String: Set<String>] = [:]
+    /// The `build` of each image that a service builds.
+    var builds: [String: Element] = [:]
+
+    init(file: String, given: [String: String], around: ComposeFile.Surroundings) {
+        self.file = file
+        self.given = given
+        self.around = around
+        variables = Variables(given: given, shell: around.variable)
+    }
+
+    /// Returns the fields of our own form after `name` and `inputs`.
+    func translate(_ root: Element, name: String?) throws -> OwnForm {
+        if let entries = try envFile(".env", at: root.place) { try variables.readDotenv(entries) }
+        let sections = ["volumes", "networks", "secrets", "configs"]
+        let top = try keys(
+            of: root, known: ["version", "name", "services", "x-megam"] + sections, refused: ComposeKeys.refusedInFile)
+        attempt { try chooseName(name, written: top["name"]) }
+        for section in sections {
+            attempt { declarations[section] = Keys(try top[section]?.entries() ?? []) { first, _ in first } }
+        }
+        let list = top["services"] ?? Element(content: .null, place: Place(file: file, path: "services"))
+        let active: [Service] = try list.entries().compactMap { entry in attempt { try service(entry) } ?? nil }
+        guard active.count <= AssemblySpecification.maximumInstances else {
+            throw list.error(
+                "an assembly has at most \(AssemblySpecification.maximumInstances) services; divide the file")
+        }
+        if active.isEmpty, errors.isEmpty, variables.missing.isEmpty {
+            errors.append(
+                list.error("no service is active; add one, or name a profile by --input COMPOSE_PROFILES=NAME"))
+        }
+        translate(active, all: Set(try list.entries().map(\.key)))
+        var body = OwnForm()
+        if needsNames { body.set("names", .text("true"), from: list.place) }
+        body.set("components", .map(components), from: list.place)
+        for (key, value) in entries(of: top["x-megam"]) {
+            attempt {
+                guard !["name", "inputs", "components"].contains(key) else {
+                    throw value.error(
+                        "follows from the compose file; a component's fields go into its service's x-megam")
+                }
+                body.set(key, try ownValue(value), from: value.place)
+            }
+        }
+        declareInputs(of: root)
+        return body
+    }
+
+    private func translate(_ active: [Service], all: Set<String>) {
+        for service in active {
+            if components[service.component] != nil {
+                errors.append(
+                    service.place.error("another service becomes the component \(service.component) too; rename one"))
+            }
+            services[service.name] = service
+            components.set(service.component, .map(OwnForm()), from: service.place)
+            if let build = service.keys["build"], let image = try? service.keys["image"].map(string) {
+                builds[image] = build
+            }
+        }
+        for service in active {
+            attempt { try readImage(of: service) }
+            attempt { try readCommand(of: service) }
+            readProcess(of: service)
+            readEnvironment(of: service)
+            readNetwork(of: service)
+            readStorage(of: service)
+            attempt { try readHealth(of: service) }
+            readDeployment(of: service)
+            readDependencies(of: service, among: all)
+        }
+        checkNetworks(of: active)
+        writeNames(of: active)
+        for service in active {
+            for (key, value) in entries(of: service.keys["x-megam"]) {
+                attempt { set(key, to: try ownValue(value), of: service, from: value) }
+            }
+        }
+    }
+
+    private func chooseName(_ name: String?, written: Element?) throws {
+        variables.projectName = name
+        // It is read in either case, so that its variables are the same inputs with and without --name.
+        let own = try written.map(text)
+        guard name == nil else { return }
+        // An update must know its assembly before it knows the inputs.
+        if let written, let own, !own.isKnown || own.inputs.contains(where: { given[$0] != nil }) {
+            throw written.error("an input cannot choose the name; give --name NAME, or set the variable in .env")
+        }
+        // Compose drops other characters from the name of a folder.
+        let folder = around.folderName?.lowercased().filter {
+            $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
+        }
+        let chosen = variables.value(of: "COMPOSE_PROJECT_NAME") ?? own?.string ?? folder
+        variables.projectName = chosen.map(Self.ownName).flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// Returns nil if none of the service's profiles is active.
+    private func service(_ entry: Element.Entry) throws -> Service? {
+        let profiles = try entry.value.entries().first { $0.key == "profiles" }?.value.items().map(string) ?? []
+        if !profiles.isEmpty {
+            let active = (variables.passing("COMPOSE_PROFILES")?.string ?? "").split { $0 == "," || $0 == " " }
+            guard active.contains(where: { $0 == "*" || profiles.contains(String($0)) }) else { return nil }
+        }
+        let component = Self.ownName(entry.key)
+        if let complaint = Names.complaint(about: component) { throw entry.value.error(complaint) }
+        let keys = try keys(of: entry.value, known: ComposeKeys.taken, refused: ComposeKeys.refusedInService)
+        return Service(name: entry.key, component: component, place: entry.value.place, keys: keys)
+    }
+
+    /// Every variable in the file is an input, also in an inactive service, so that an update keeps a value for it.
+    private func declareInputs(of root: Element) {
+        root.forEachScalar { text in
+            guard text.utf8.contains(UInt8(ascii: "$")), let template = try? Template(text, at: root.place) else {
+                return
+            }
+            namedVariables += template.references.map(\.name)
+        }
+        variables.declare(namedVariables)
+        for name in given.keys.filter({ variables.inputs[$0] == nil }).sorted().prefix(10) {
+            let hint = Spelling.nearest(to: name, among: variables.inputs.keys.sorted()).map { "did you mean \($0)?" }
+            errors.append(
+                Place(file: file, path: "inputs").error(
+                    "the file uses no variable \"\(name)\", which --input gives; \(hint ?? "leave it out")"))
+        }
+    }
+
+    /// Makes a name of our own form from one of Compose, which also allows capitals, dots and underscores.
+    static func ownName(_ name: String) -> String {
+        var own = name.lowercased().map { "._/ ".contains($0) ? "-" : $0 }.drop { $0 == "-" }
+        while own.last == "-" { own.removeLast() }
+        return String(own)
+    }
+
+    // MARK: Results
+
+    /// Notes the error of a step, so that the next step can report its own.
+    @discardableResult
+    func attempt<Value>(_ step: () throws -> Value) -> Value? {
+        guard errors.count < 1_000 else { return nil }
+        do { return try step() } catch let error as AssemblyFileError { errors.append(error) } catch {
+            skippedValues = true
+        }
+        return nil
+    }
+
+    func note(_ error: AssemblyFileError) { errors.append(error) }
+
+    func warn(_ element: Element, _ text: String) { warnings.append(element.error(text)) }
+
+    /// Sets a field of a service's component.
+    func set(_ path: String..., to value: OwnForm.Value, of service: Service, from origin: Element) {
+        components.set([service.component] + path, value, from: origin.place)
+    }
+
+    /// Takes a value of `x-megam`, which is our own form already.
+    private func ownValue(_ element: Element) throws -> OwnForm.Value {
+        if element.isList { return .list(try element.items().map(ownValue)) }
+        if element.isNull { return .null }
+        guard element.isMap else { return .text(try text(element).ownForm(isOwnForm: true)) }
+        var map = OwnForm()
+        for (key, value) in try element.entries() { map.set(key, try ownValue(value), from: value.place) }
+        return .map(map)
+    }
+
+    // MARK: Structure
+
+    /// Returns the known keys that have a value, and notes an error for each other one. Extensions, `x-…`, are skipped.
+    ///
+    /// - Parameter refused: the fix for each key of Compose that cannot be kept.
+    func keys(of element: Element, known: [String], refused: [String: String] = [:]) throws -> Keys {
+        var keys: Keys = [:]
+        for (key, value) in try element.entries() {
+            try variables.spend(8, at: element.place)
+            if known.contains(key) {
+                if !value.isNull { keys[key] = value }
+            } else if let fix = refused[key] {
+                if !value.isIdle { errors.append(value.error("cannot be kept; \(fix)")) }
+            } else if !key.hasPrefix("x-") || key.lowercased().contains("megam"), errors.count < 1_000 {
+                let hint = Spelling.nearest(to: key, among: known).map { "did you mean \($0)?" }
+                errors.append(value.error("megam does not know this key; \(hint ?? "remove it")"))
+            }
+        }
+        return keys
+    }
+
+    /// Returns no items for a key that is missing, or after noting that it is no list.
+    func items(of element: Element?) -> [Element] { element.flatMap { attempt($0.items) } ?? [] }
+
+    private func entries(of element: Element?) -> [Element.Entry] { element.flatMap { attempt($0.entries) } ?? [] }
+
+    /// Returns the entry of a top-level section that a service refers to.
+    func declaration(of name: String, in section: String, usedAt use: Element) throws -> Element {
+        if let found = declarations[section]?[name] { return found }
+        throw use.error("\"\(name)\" is not declared; add it under the top-level `\(section)`")
+    }
+
+    /// Returns nil if there is no such file.
+    func read(_ path: String, at place: Place) throws -> [UInt8]? {
+        let bytes: [UInt8]?
+        do { bytes = try around.read(path) } catch { throw place.error("\(path) cannot be read: \(error)") }
+        try variables.spend(64 + (bytes?.count ?? 0), at: place)
+        if bytes != nil, let cleaned = FileRequest.cleaned(path) { privateFiles.insert(cleaned) }
+        return bytes
+    }
+
+    func envFile(_ path: String, at place: Place) throws -> [EnvFile.Entry]? {
+        let folder = path.hasPrefix("/") ? "" : file.lastIndex(of: "/").map { String(file[...$0]) } ?? ""
+        return try read(path, at: place).map { try EnvFile.entries(of: $0, file: folder + path.trimmingPrefix("./")) }
+    }
+}

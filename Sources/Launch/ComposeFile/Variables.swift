@@ -1,0 +1,158 @@
+import AssemblyFile
+
+/// Puts variables into texts, and turns each into an input.
+///
+/// A given input wins over the shell's variable, and that over `.env`.
+final class Variables {
+    struct Input {
+        /// nil for a required variable that is not set.
+        var value: String?
+        /// The value is not written in the compose file, so a converted file must not reveal it if it is a secret.
+        var isFromOutside = false
+        /// nil if the name decides.
+        var isSecret: Bool?
+    }
+
+    private let given: [String: String]
+    private let shell: (String) -> String?
+    /// The values of `.env`, each with the variables that it names.
+    private var dotenv: [String: (value: String, names: [String])] = [:]
+    private var bytesLeft = 4 * AssemblyFile.maximumBytes
+    /// The value of `COMPOSE_PROJECT_NAME`, which is no input.
+    var projectName: String?
+    var inputs: [String: Input] = [:]
+    /// An error for each required variable that is not set.
+    private(set) var missing: [String: AssemblyFileError] = [:]
+    /// A warning for each other variable that is not set and has no default.
+    private(set) var unset: [String: AssemblyFileError] = [:]
+
+    init(given: [String: String], shell: @escaping (String) -> String?) {
+        self.given = given
+        self.shell = shell
+    }
+
+    func value(of name: String) -> String? { given[name] ?? shell(name) ?? dotenv[name]?.value }
+
+    func readDotenv(_ entries: [EnvFile.Entry]) throws {
+        for entry in entries {
+            guard let template = entry.value else { continue }
+            let text = try expand(template, at: entry.place, isInEnvFile: true)
+            dotenv[entry.name, default: ("", [])].names += names(inEnvFile: template)
+            dotenv[entry.name]?.value = text.string
+            // A later line may set the variable again, and only the compose file's own uses make inputs.
+            inputs = [:]
+        }
+    }
+
+    /// A bare name that is not set may be the rest of a password with a dollar sign, so it must not name an input.
+    func names(inEnvFile template: Template) -> [String] {
+        template.references.filter { $0.hasBraces || value(of: $0.name) != nil }.map(\.name)
+    }
+
+    /// Makes inputs of these variables too, and of those that their lines in `.env` name. They count for other values.
+    func declare(_ names: [String]) {
+        var waiting = names + Array(inputs.keys) + Array(missing.keys)
+        var seen: Set<String> = ["COMPOSE_PROJECT_NAME"]
+        while let name = waiting.popLast() {
+            guard seen.insert(name).inserted else { continue }
+            if inputs[name] == nil { inputs[name] = Input(value: value(of: name) ?? "", isFromOutside: true) }
+            if missing[name] != nil { inputs[name]?.value = nil }
+            waiting += dotenv[name]?.names ?? []
+        }
+    }
+
+    /// Returns a variable that is passed on under its own name; nil if it is not set.
+    func passing(_ name: String) -> Text? {
+        guard !name.isEmpty, name.unicodeScalars.allSatisfy(Template.isInName) else {
+            return value(of: name).map { Text($0) }
+        }
+        let found = value(of: name)
+        let text = use(name, value: found ?? "", isFromOutside: true)
+        return found == nil ? nil : text
+    }
+
+    /// Returns a variable that must be set.
+    func require(_ name: String, at place: Place) throws -> Text {
+        guard !name.isEmpty, name.unicodeScalars.allSatisfy(Template.isInName) else {
+            throw place.error("must be the name of a variable, without a dollar sign")
+        }
+        let reference = Template.Reference(name: name, action: .require)
+        let text = try resolve(reference, at: place, isInEnvFile: false) { _ in nil }
+        try spend(text.string.utf8.count, at: place)
+        return text
+    }
+
+    /// Makes an input for a value from a file beside the compose file.
+    func secret(_ name: String, value: String) -> Text {
+        let name = String(name.unicodeScalars.map { Template.isInName($0) ? Character($0) : "-" })
+        return use(name, value: given[name] ?? value, isFromOutside: true)
+    }
+
+    /// Bounds the text that variables, aliases and files make of a small compose file.
+    func spend(_ bytes: Int, at place: Place) throws {
+        bytesLeft -= bytes
+        guard bytesLeft >= 0 else { throw place.error("the file grows beyond 4 MiB with its variables; use fewer") }
+    }
+
+    /// - Parameter local: the service's own variables, which a line of an `env_file` may use.
+    func expand(
+        _ template: Template, at place: Place, isInEnvFile: Bool = false, local: (String) -> Text? = { _ in nil }
+    ) throws -> Text {
+        var text = Text()
+        for part in template.parts {
+            switch part {
+            case .literal(let literal):
+                try spend(literal.utf8.count + 1, at: place)
+                text.append(.literal(literal))
+            case .reference(let reference):
+                let value = try resolve(reference, at: place, isInEnvFile: isInEnvFile, local: local)
+                try spend(value.string.utf8.count + 8 * value.pieces.count, at: place)
+                text.append(value)
+            }
+        }
+        return text
+    }
+
+    private func resolve(_ reference: Template.Reference, at place: Place, isInEnvFile: Bool, local: (String) -> Text?)
+        throws -> Text
+    {
+        func argument() throws -> Text {
+            try expand(reference.argument, at: place, isInEnvFile: isInEnvFile, local: local)
+        }
+        let name = reference.name
+        let own = name == "COMPOSE_PROJECT_NAME" ? projectName.map { Text($0) } : nil
+        let found = own ?? value(of: name).map { use(name, value: $0, isFromOutside: true) } ?? local(name)
+        if let found, !(reference.skipsEmpty && found.isKnown && found.string.isEmpty) {
+            return reference.action == .ifSet ? try argument() : found
+        }
+        switch reference.action {
+        case .ifSet: return Text()
+        case .orElse:
+            let usual = try argument()
+            return usual.inputs.isEmpty ? use(name, value: usual.string, isFromOutside: false) : usual
+        case .require:
+            let reason = try argument().pieces.compactMap { if case .literal(let text) = $0 { text } else { nil } }
+            let note = reason.isEmpty ? "" : " (\(reason.joined().prefix(200)))"
+            missing[name] = missing[name] ?? place.error("\(name) needs a value\(note); \(Self.advice(name))")
+            if inputs[name] == nil { inputs[name] = Input(isFromOutside: true) }
+            return Text(input: name, value: nil)
+        case nil:
+            // In a file of variables the name may be the rest of a password with a dollar sign.
+            let text =
+                isInEnvFile
+                ? "uses a variable that is not set; put the value in single quotes if its $ is meant as it is"
+                : "\(name) is not set, so it is empty; \(Self.advice(name))"
+            unset[name] = unset[name] ?? place.error(text)
+            return isInEnvFile ? Text() : use(name, value: "", isFromOutside: false)
+        }
+    }
+
+    /// An input has one value. A use of the variable with another default gets that default as plain text.
+    private func use(_ name: String, value: String, isFromOutside: Bool) -> Text {
+        if name == "COMPOSE_PROJECT_NAME" { return Text(value) }
+        if inputs[name] == nil { inputs[name] = Input(value: value, isFromOutside: isFromOutside) }
+        return inputs[name]?.value == value ? Text(input: name, value: value) : Text(value)
+    }
+
+    private static func advice(_ name: String) -> String { "set it in .env, or give --input \(name)=VALUE" }
+}

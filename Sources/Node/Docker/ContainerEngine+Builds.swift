@@ -1,0 +1,75 @@
+import Foundation
+
+/// A tar archive for the engine, which is read piece by piece because it may be larger than memory.
+package struct TarStream {
+    let bytes: Int
+    /// Returns no bytes at the end.
+    let next: () async throws -> [UInt8]
+
+    package init(bytes: Int, next: @escaping () async throws -> [UInt8]) {
+        self.bytes = bytes
+        self.next = next
+    }
+}
+
+/// A line of the answer to a build or a load.
+private struct ProgressLine: Decodable {
+    struct Image: Decodable {
+        enum CodingKeys: String, CodingKey { case id = "iD" }
+        var id: String?
+    }
+    var stream: String?
+    var aux: Image?
+}
+
+extension ContainerEngine {
+    /// Builds an image without a tag on the node's network, and returns its id.
+    ///
+    /// - Parameters:
+    ///   - logins: for the registries of the base images.
+    ///   - log: gets the output as it comes.
+    package func build(
+        _ context: TarStream, dockerfile: String, target: String?, arguments: [String: String], logins: [RegistryLogin],
+        log: (String) -> Void
+    ) async throws -> String {
+        let json = String(decoding: try JSONEncoder().encode(arguments), as: UTF8.self)
+        var request = Request(
+            method: .POST, path: "/build",
+            query: [
+                "dockerfile": dockerfile, "target": target ?? "", "buildargs": json, "networkmode": "host",
+                "forcerm": "1",
+            ],
+            patience: .minutes(30), upload: context)
+        if !logins.isEmpty {
+            let byHost = Dictionary(logins.map { ($0.serveraddress ?? "", $0) }) { first, _ in first }
+            let encoded = try JSONEncoder().encode(byHost).base64EncodedString()
+            request.headers.add(
+                name: "X-Registry-Config", value: encoded.replacing("+", with: "-").replacing("/", with: "_"))
+        }
+        var id: String?
+        try await follow(request) { line in
+            line.stream.map(log)
+            id = line.aux?.id ?? id
+        }
+        guard let id, let image = try await inspect(ImageName(id)) else { throw noAnswer("its build names no image") }
+        return image.id
+    }
+
+    /// Passes on an image as a tar archive. `receive` may be slow.
+    package func save(_ id: String, receive: ([UInt8]) throws -> Void) async throws {
+        try await stream(Request(path: "/images/\(id)/get", patience: .minutes(30))) { piece in
+            if case .body(let bytes) = piece { try receive(Array(bytes.readableBytesView)) }
+        }
+    }
+
+    /// Restores a saved image, which keeps its id.
+    package func load(_ archive: TarStream) async throws {
+        try await follow(Request(method: .POST, path: "/images/load", patience: .minutes(30), upload: archive)) { _ in }
+    }
+
+    private func follow(_ request: Request, receive: (ProgressLine) -> Void) async throws {
+        try await lines(of: request) { json in
+            if let line = try? JSONDecoder.engine.decode(ProgressLine.self, from: json) { receive(line) }
+        }
+    }
+}

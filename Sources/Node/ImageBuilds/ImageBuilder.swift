@@ -1,0 +1,69 @@
+import BundleTransfer
+import Bundles
+import Dispatch
+import Docker
+import LaunchModel
+import NodeFiles
+import NodeKit
+
+/// Builds one image through the node's engine, and stores it on the cluster's holders of bundles.
+struct ImageBuilder: Sendable {
+    /// A bundle has at most 512 MiB.
+    private static let pieceBytes = 256 << 20
+
+    let context: NodeContext
+    let engine: ContainerEngine
+    let files: NodeFiles
+
+    @Sendable func build(_ order: BuildOrder, log: BuildLog) async throws -> (id: String, archive: [FileBundle]) {
+        let recipe = order.recipe
+        let packed = try await files.obtain(recipe.context)
+        let (tar, dockerfile) = try await DispatchQueue.global().result {
+            let file = try packed.files().first { $0.path == recipe.dockerfile }
+            return (try packed.tar(), String(decoding: try file?.read().prefix(1 << 20) ?? [], as: UTF8.self))
+        }
+        let id: String
+        do {
+            id = try await engine.build(
+                TarStream([tar]), dockerfile: recipe.dockerfile, target: recipe.target, arguments: recipe.args ?? [:],
+                logins: Self.logins(for: dockerfile), log: log.add)
+        } catch DockerError.refused(_, let message) {
+            let signs = ["RUN <<", "COPY <<", "--link", "--mount=", "BUILDPLATFORM", "--chmod"]
+            let isRecent = signs.contains { dockerfile.contains($0) }
+            let hint = "; the Dockerfile uses syntax of BuildKit, which the node's engine may lack (docs/compose.md)"
+            throw AgentError(message + (isRecent ? hint : ""))
+        }
+        log.add("\nsending the image to the nodes\n")
+        let pieces = try await save(id)
+        for warning in try await BundleUpload(context.client).send(pieces) { log.add(warning + "\n") }
+        context.logger.info("built an image", metadata: ["assembly": "\(order.assembly.prefix(63))", "id": "\(id)"])
+        return (id, pieces.map(\.bundle))
+    }
+
+    private func save(_ id: String) async throws -> [PackedBundle] {
+        var files: [OpenFile] = []
+        var lastBytes = Self.pieceBytes
+        try await engine.save(id) { bytes in
+            if lastBytes >= Self.pieceBytes {
+                guard files.count < ImageBuild.mostPieces else {
+                    throw AgentError("the image is larger than 8 GiB; build it yourself, and push it to a registry")
+                }
+                files.append(try OpenFile.scratch())
+                lastBytes = 0
+            }
+            try files.last?.append(bytes)
+            lastBytes += bytes.count
+        }
+        return try await DispatchQueue.global().result { [files] in try files.map(PackedBundle.init(file:)) }
+    }
+
+    /// Returns the node's logins for the images that `FROM` lines name.
+    private static func logins(for dockerfile: String) throws -> [RegistryLogin] {
+        let images: [Substring] = dockerfile.split(whereSeparator: \.isNewline).compactMap { line in
+            let words = line.split(whereSeparator: \.isWhitespace)
+            return words.first?.uppercased() == "FROM" ? words.dropFirst().first { !$0.hasPrefix("--") } : nil
+        }
+        let files = LoginFiles()
+        return try images.prefix(32).compactMap { try files.login(for: ImageName(String($0)))?.login }
+    }
+}

@@ -1,0 +1,200 @@
+import AssemblyFile
+import ComposeFile
+import LaunchModel
+import SeededRandom
+import Testing
+
+private func translate(
+    _ text: String, inputs: [String: String] = [:], files: [String: String] = [:], shell: [String: String] = [:]
+) throws -> ComposeFile {
+    var around = ComposeFile.Surroundings()
+    around.folderName = "My Shop"
+    around.read = { files[$0].map { Array($0.utf8) } }
+    around.isFolder = { $0 == "html" ? true : files[$0].map { _ in false } }
+    around.variable = { shell[$0] }
+    return try ComposeFile(Array(text.utf8), file: "compose.yaml", name: nil, inputs: inputs, in: around)
+}
+
+private func pack(_ key: String) -> FileBundle {
+    FileBundle(digest: String(repeating: "0", count: 64), bytes: Int64(key.utf8.count))
+}
+
+extension ComposeFile {
+    fileprivate func specification() throws -> AssemblySpecification {
+        if let error = errors.first ?? missing.values.first { throw error }
+        return try read(advice: { _ in nil }, packFiles: pack).specification
+    }
+
+    /// Reads the converted text, with the values that it leaves out.
+    fileprivate func specificationOfConversion() throws -> AssemblySpecification {
+        let (text, required) = converted()
+        let secrets = outline.inputs.filter { required.contains($0.key) }.compactMapValues { $0 }
+        return try AssemblyFile.read(Array(text.utf8), file: "", inputs: secrets, packFiles: pack)
+    }
+}
+
+private let shop = """
+    x-app: &app
+      build: {context: ., args: [TAG]}
+      env_file: [app.env]
+      depends_on: {db: {condition: service_healthy}}
+    services:
+      web:
+        <<: *app
+        command: serve --password "${PG}" --port ${PORT:-8000} '$$HOME'
+        ports: ["${PORT:-8000}", "127.0.0.1:53:53/udp"]
+        volumes: ["./html:/www:ro"]
+        secrets: [key]
+        x-megam: {routes: ["${HOST:-shop.test}"]}
+      Worker_1: *app
+      db:
+        image: postgres:${TAG:?a version}
+        environment: {POSTGRES_PASSWORD: "${PG}", NOTE: "${UNSET:+x}$${y} ${URL}"}
+        healthcheck: {test: pg_isready, interval: 5s}
+        volumes: [data:/var/lib/postgresql]
+    volumes: {data: }
+    secrets: {key: {file: key.txt}}
+    """
+private let shopFiles = [
+    ".env": "TAG=16\nPG='open sesame'\nURL=\"http://${HOST-web}:8001/\\n\"\n",
+    "app.env": "API_TOKEN=hunter22\nDB_HOST=db\nDB_PORT=5433 # a comment\n", "key.txt": "the key\n",
+]
+
+@Suite struct ComposeFileTests {
+    @Test func variablesBecomeInputsAndAGivenOneWinsOverTheShellAndDotenv() throws {
+        let file = try translate(shop, inputs: ["TAG": "18"], files: shopFiles, shell: ["TAG": "17", "HOST": "a.test"])
+        let specification = try file.specification()
+        #expect(specification.name == "myshop")
+        #expect(specification.component("db")?.container?.image == "postgres:18")
+        #expect(specification.component("db")?.environment["NOTE"] == "${y} http://a.test:8001/\n")
+        #expect(
+            specification.component("web")?.arguments == [
+                "serve", "--password", "open sesame", "--port", "8000", "$HOME",
+            ])
+        #expect(specification.component("web")?.container?.imageBuild?.args == ["TAG": "18"])
+        #expect(specification.inputs["web-API_TOKEN"] == "hunter22")
+        #expect(specification.declaredSecrets == ["PG": true, "secret-key": true])
+    }
+
+    @Test func aLineOfAnEnvFileUsesDotenvThenTheEnvironmentThenTheLinesAbove() throws {
+        let text = "services: {a: {image: a, env_file: a.env, environment: {A: written, B: written, C: }}}"
+        let files = [".env": "A=dotenv", "a.env": "A=above\nB=above\nC=above\nALL=$A $B $C"]
+        let component = try translate(text, files: files).specification().component("a")
+        #expect(component?.environment["ALL"] == "dotenv written above")
+    }
+
+    @Test func portsThatOtherServicesNameAreExposed() throws {
+        let specification = try translate(shop, files: shopFiles).specification()
+        #expect(specification.component("db")?.container?.exposedPorts == [NetworkPort(5433)])
+        #expect(specification.component("web")?.container?.exposedPorts == [NetworkPort(8001)])
+        #expect(specification.component("worker-1")?.hasNames == true)
+    }
+
+    @Test func theConvertedFileLaunchesAlikeAndHoldsNoSecret() throws {
+        let file = try translate(shop, files: shopFiles)
+        #expect(try file.specificationOfConversion().components == file.specification().components)
+        let (text, required) = file.converted()
+        #expect(required == ["PG", "secret-key", "web-API_TOKEN", "worker-1-API_TOKEN"])
+        #expect(!["sesame", "hunter22", "the key"].contains(where: text.contains))
+    }
+
+    @Test func aRequiredVariableIsMissingAndAnUnknownInputIsRefused() throws {
+        let file = try translate(shop, inputs: ["PORRT": "1"], files: shopFiles.filter { $0.key != ".env" })
+        #expect(file.missing.mapValues(\.line) == ["TAG": 15])
+        #expect(file.outline.inputs["TAG"] == .some(nil))
+        #expect(
+            file.errors.map(\.text) == ["the file uses no variable \"PORRT\", which --input gives; did you mean PORT?"])
+    }
+
+    @Test(arguments: [
+        ("privileged: true", "privileged", "no further powers"), ("imagee: x", "imagee", "did you mean image?"),
+        ("command: a > b", "command", "needs a shell"), ("command: a 'b", "command", "not closed"),
+        ("volumes: [/var/run/docker.sock:/s]", "volumes[0]", "no socket"),
+        ("volumes: [/etc/x:/x:ro]", "volumes[0]", "path of the node"),
+        ("volumes: [./html:/x]", "volumes[0]", "add :ro"), ("volumes: [./data:/x]", "volumes[0]", "there is no ./data"),
+        ("volumes: [other:/x]", "volumes[0]", "not declared"),
+        ("volumes: [data:/x]", "volumes[0]", "db mounts data too"),
+        ("ports: ['10.0.0.1:80:80']", "ports[0]", "its address"), ("ports: ['80-90:80']", "ports[0]", "ranges differ"),
+        ("ports: [70000]", "ports[0]", "is no port"), ("network_mode: service:db", "network_mode", "cannot be kept"),
+        ("depends_on: [cache]", "depends_on[0]", "no service"), ("env_file: a.env", "env_file", "no file a.env"),
+        ("environment: [A: b]", "environment[0]", "without the dash"), ("user: ${A", "user", "write $$"),
+        // The reader of our own form finds these, and they still name the compose file's place.
+        ("working_dir: srv", "working_dir", "absolute path"),
+        ("depends_on: [web]", "depends_on", "wait for each other"),
+        ("environment: {MEGAM_X: 1}", "environment.MEGAM_X", "set by the agent"),
+        ("x-megam: {cuont: 2}", "x-megam.cuont", "did you mean count?"),
+        ("build: https://example.com/a.git", "build", "clone the repository"),
+    ])
+    func aRefusalNamesItsKeyItsLineAndTheFix(line: String, key: String, fix: String) throws {
+        let text =
+            "volumes: {data: }\nservices:\n  db: {image: db, volumes: [data:/d]}\n  web:\n    image: a\n    \(line)\n"
+        let error = try #require(throws: AssemblyFileError.self) { try translate(text).specification() }
+        #expect(error.line == 6 && error.field == "services.web.\(key)" && error.text.contains(fix), "\(error)")
+    }
+
+    @Test func allRefusalsComeTogether() throws {
+        let text =
+            "include: [a]\nvolumes: {v: }\nservices:\n  a:\n    image: a\n    scale: 2\n    volumes: [v:/v]\n    pid: host\n"
+        #expect(try translate(text).errors.map(\.field) == ["include", "services.a.scale", "services.a.pid"])
+    }
+
+    @Test func noMessageQuotesAPasswordOfDotenv() throws {
+        let text = "services: {a: {image: a, environment: [PASSWORD]}}"
+        let file = try translate(text, files: [".env": "PASSWORD=abc$hunter"])
+        #expect(file.warnings.map(\.field) == ["PASSWORD"] && !"\(file.warnings) \(file.outline)".contains("hunter"))
+        for line in ["PASSWORD='hunter", "hunter two", "PASSWORD=${hunter", "PASSWORD='a'hunter"] {
+            let error = try #require(throws: AssemblyFileError.self) { try translate(text, files: [".env": line]) }
+            #expect(error.file == ".env" && error.line == 1 && !error.description.contains("hunter"))
+        }
+    }
+
+    @Test func aliasesAndVariablesCannotGrowAFileWithoutLimit() {
+        let aliases = (1...12).map { "x-\($0): &a\($0) [" + String(repeating: "*a\($0 - 1), ", count: 9) + "]\n" }
+        #expect(throws: AssemblyFileError.self) { try translate("x-0: &a0 a\n" + aliases.joined() + "services:") }
+        let doubling = "A=aaaaaaaa\n" + String(repeating: "A=$A$A$A$A\n", count: 40)
+        #expect(throws: AssemblyFileError.self) {
+            try translate("services: {a: {image: a}}", files: [".env": doubling])
+        }
+        let nested = "services: {a: {image: '" + String(repeating: "${A:-", count: 5_000) + "'}}"
+        #expect(throws: AssemblyFileError.self) { try translate(nested).specification() }
+    }
+
+    @Test func onlyAFileWithServicesIsMeantAsCompose() {
+        #expect(ComposeFile.isMeant(Array("services:\n  a: [".utf8)))
+        #expect(!ComposeFile.isMeant(Array("name: services\ncomponents: {services: {command: a}}".utf8)))
+    }
+
+    /// A damaged file gives an error with a place, or a specification that its conversion gives too.
+    @Test(arguments: 1...4 as ClosedRange<UInt64>) func damagedFilesAreReadOrRefused(seed: UInt64) {
+        var random = SplitMix64(seed: seed)
+        let splinters = [
+            "$", "${", "}", ":-", ":?", "$$", "'", "\"", "\\", " ", "\n", ":", "-", "/", "=", "#", "*app", "[", "é",
+            "\u{301}", "0", "..",
+        ]
+        func damaged(_ text: String) -> String {
+            var scalars = Array(text.unicodeScalars)
+            for _ in 0..<random.next(below: 3) {
+                let start = random.next(below: scalars.count)
+                let end = min(scalars.count - 1, start + random.next(below: 3))
+                scalars.replaceSubrange(
+                    start..<end, with: splinters[random.next(below: splinters.count)].unicodeScalars)
+            }
+            return String(String.UnicodeScalarView(scalars))
+        }
+        var accepted = 0
+        for _ in 0..<120 {
+            let (text, dotenv) = (damaged(shop), damaged(shopFiles[".env"] ?? ""))
+            do {
+                let file = try translate(text, files: shopFiles.merging([".env": dotenv]) { $1 })
+                let components = try file.specification().components
+                accepted += 1
+                #expect((try? file.specificationOfConversion().components) == components, "\(text)\n\(dotenv)")
+            } catch {
+                // The translation itself must always be sound YAML.
+                let error = error as? AssemblyFileError
+                #expect(error != nil && (error?.field != "YAML" || error?.line != nil), "\(text)\n\(dotenv)")
+            }
+        }
+        #expect(accepted > 10)
+    }
+}
