@@ -222,6 +222,11 @@ fi
 if [ "$level" = long ]; then
     install_venv .build-clouds/moto Tests/EndToEnd/moto-requirements.txt
     unpack_openstack
+    # The tests compare megam's reading of compose files with this one. Debian 12 has only the old Python program.
+    if [ ! -x .build-compose/bin/docker-compose ] && command -v micromamba >/dev/null; then
+        micromamba create --quiet --yes --prefix "$PWD/.build-compose" --channel conda-forge docker-compose=5.5.1 </dev/null >/dev/null ||
+            die "micromamba could not install docker-compose"
+    fi
     # A real receiver for the OTLP export.
     unpack_from_debian_13 .build-victoria victoria-metrics victoria-metrics
 fi
