@@ -35,7 +35,7 @@ test_packages+=(ansible-core)
 test_packages+=(pebble tzdata)
 # The keys of Debian 13's archive, which has a newer etcd.
 test_packages+=(debian-archive-keyring)
-long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn lintian wrk)
+long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk)
 # libvirtd without its service, an emulator, and the tools that make a disk image.
 long_test_packages+=(libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils)
 long_test_packages+=(syslinux syslinux-common mtools fdisk e2fsprogs)
