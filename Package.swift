@@ -312,6 +312,11 @@ addWing(
     [
         .target(name: "Bundles", dependencies: ["Digests", "TextFile", "ByteCoding", "CFileSync", "LaunchModel"]),
         .target(name: "Archives", dependencies: ["Bundles", "CArchive", "CZlib"]),
+        .target(name: "CommandModel", dependencies: ["Digests", "LaunchModel"]),
+        .target(
+            name: "CommandClient",
+            dependencies: ["CommandModel", "EtcdClient", "GRPC", "LaunchModel", "Operations", "Refusals", "Trust"] + nio
+        ),
         .target(
             name: "BundleTransfer",
             dependencies: ["AgentAPI", "Bundles", "Digests", "EtcdClient", "GRPC", "LaunchModel", "Trust"] + nio),
@@ -498,6 +503,12 @@ addWing(
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
         .target(name: "Containers", dependencies: ["Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
+        .target(
+            name: "NodeCommands",
+            dependencies: [
+                "AgentCore", "CommandModel", "Containers", "EtcdClient", "GRPC", "Guard", "LaunchModel", "NodeKit",
+                "Retry", "Trust", logging,
+            ] + nio),
         .testTarget(name: "ContainersTests", dependencies: ["Containers", "SeededRandom"]),
         .target(name: "AgentCore", dependencies: ["LaunchModel", "Retry", "RunModel"]),
         .target(
@@ -530,7 +541,7 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
-                "ImageBuilds", "Sealing",
+                "CommandModel", "NodeCommands", "ImageBuilds", "Sealing",
                 "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
                 "HostPort", "Isolation", "LaunchModel", "Lifecycle", "LifecycleRunner", "NodeFiles", "NodeKit",
                 "NodeMessaging",
@@ -549,7 +560,7 @@ addWing(
             name: "ImageBuilds",
             dependencies: ["BundleTransfer", "Bundles", "Docker", "GRPC", "LaunchModel", "NodeFiles", "NodeKit"] + nio),
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
-        .testTarget(name: "GuardTests", dependencies: ["Guard"]),
+        .testTarget(name: "GuardTests", dependencies: ["SeededRandom", "Guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),
         .testTarget(name: "AgentTests", dependencies: ["Agent", "SeededRandom", "TestSupport"] + nio),
     ])
@@ -567,7 +578,8 @@ addWing(
         .target(
             name: "ClusterAccess",
             dependencies: [
-                "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
+                "CommandClient", "CommandModel", "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer",
+                "Bundles", "EtcdClient",
                 "EventStream", "GatewayClient", "LaunchModel", "LaunchRequests", "Operations", "StoredSecrets",
                 "CloudOperations", "HostModel", "RouteOperations",
             ]),
@@ -575,7 +587,8 @@ addWing(
         .target(
             name: "LaunchRequests",
             dependencies: [
-                "AssemblySources", "CloudOperations", "LaunchModel", "Operations", "REST", "RouteOperations", "Voters",
+                "CommandModel", "AssemblySources", "CloudOperations", "LaunchModel", "Operations", "REST",
+                "RouteOperations", "Voters",
             ]),
 
         .target(name: "CPage"),
@@ -592,7 +605,8 @@ addWing(
         .target(
             name: "LaunchRoutes",
             dependencies: [
-                "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer", "Bundles", "EtcdClient",
+                "CommandClient", "CommandModel", "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer",
+                "Bundles", "EtcdClient",
                 "EventStream", "Feedback", "LaunchModel", "LaunchRequests", "LiveView", "MessageQueues", "Operations",
                 "ClusterOperations", "ClusterPlanning", "HostModel", "RouteOperations",
                 "CloudModel", "CloudOperations", "REST", "SecretHiding", "StoredSecrets", "TimeText", logging,
@@ -724,7 +738,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "HostModel", "Lifecycle", "RouteOperations", "Sealing",
+                "CommandModel", "HostModel", "Lifecycle", "RouteOperations", "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC", "CloudModel", "CloudOperations", "ClusterBuilding", "ClusterOperations", "ClusterPlanning",

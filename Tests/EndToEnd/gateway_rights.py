@@ -31,6 +31,7 @@ REFUSED = {
         POST="/v2/check /v2/convert /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
+    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/commands {SHOP}/commands/input"),
     **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/workflows"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/workflows/{{workflow}}/cancel {SHOP}/workflows/{{workflow}}/run"),
     **_rows(

@@ -123,6 +123,7 @@ def every_call(world: World, client: Client, name: str, changes: bool) -> Iterat
         "check": file, "plan": file, "assemblies": file, "{name}": file, "scale": {"counts": {"web": 2}},
         "policies": {"text": GROW}, "{policy}": {"text": GROW}, "delete": {"directories": [f"{name}.web.0:data"]},
         "retry": {"all": True}, "discard": {"all": True}, "stream": {"subject": name},
+        "commands": {"command": ["true"]}, "input": {"id": "unknown"},
     }  # fmt: skip
     for template, methods in admin.ok("GET", "/v2/openapi.json")["paths"].items():
         for method, operation in methods.items() if re.match(f"/v2/({ROOTS})\\b", template) else ():

@@ -187,6 +187,15 @@ def tour_certificates(tour: Tour, site: Site) -> None:
     tour.call("DELETE /v2/certificates/{certificate}", organisation="default")
 
 
+def tour_commands(tour: Tour, site: Site) -> None:
+    commands = "/v2/assemblies/{name}/commands"
+    tour.call(f"POST {commands}")
+    body = {"instance": "web", "command": ["cat"], "input": True}
+    with tour.client.post(commands.format(name=site.name("shop")), json=body, stream=True) as answer:
+        events = Events(answer)
+        tour.call(f"POST {commands}/input", {"id": events.next().data["id"], "data": "aGk="})
+
+
 def tour_workflows(tour: Tour, site: Site) -> None:
     name, released = site.name("flow"), site.processes.directory / "released"
     package = zipped({"flow.yaml": FLOW, "hold.sh": f'until [ -z "$KEEP" ] || [ -e {released} ]; do sleep 0.1; done'})
@@ -219,6 +228,7 @@ def tour(platform: Platform) -> Tour:
     wait_for(lambda: not call("GET /v2/search/logs")["items"], 60, "the analytics to have lines")
     call("GET /v2/search/logs/around", id=call("GET /v2/search/logs")["items"][0]["id"])
     tour_certificates(tour, platform.site)
+    tour_commands(tour, platform.site)
     call(f"GET {shop}/progress/stream", launch=launch, after=launch)
     change(f"PUT {shop}/policies/{{policy}}")
     replay = f"/v2/assemblies/{platform.site.name('shop')}/policy-test"

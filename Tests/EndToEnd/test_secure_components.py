@@ -217,6 +217,12 @@ def test_a_process_has_a_user_of_its_own_and_sees_only_its_own_files(scene: Scen
     assert "GULPD" not in notes("env") and "warning" not in scene.megam("nodes")
 
 
+def test_a_persons_command_has_the_components_user_and_view(scene: Scene, notes: Component) -> None:
+    script = f"id; grep NoNewPrivs /proc/self/status; ls {scene.data('worker')} /proc/{scene.machines['worker'].pid} 2>&1; true"
+    for verb in "exec", "run":
+        assert scene.megam(verb, "notes", "-n", "--", "sh", "-c", script) == notes(script)
+
+
 def test_credentials_end_with_the_run_and_the_assignment(scene: Scene) -> None:
     brief = scene.launch("brief")
     copies = scene.processes.directory / "copies"
@@ -243,8 +249,10 @@ def test_root_needs_a_permission_and_the_volume_follows_the_user(scene: Scene) -
     scene.permit()
     key = "/megam/agents/worker/assignments/database.main.0"
     wait_until(lambda: not json.loads(scene.control("get", key, "--unseal", "--print-value-only"))["permissions"], 60, "the permission to end")
+    assert "lacks the permission root" in scene.megam("exec", "database", "-n", "--", "id", check=False)
     os.kill(database.report["pid"], signal.SIGKILL)
     assert wait_until(lambda: database.report.get("refusals"), 60, "the agent's refusal")[0]["name"] == "root"
+    assert "lacks the permission root" in scene.megam("run", "database", "-n", "--", "id", check=False)
 
     scene.launch("database", verb="update", volumes=["data"])
     assert database('cd "$MEGAM_VOLUME_DATA"; echo two >>own/table; cat own/table; id -un') == "one\ntwo\ngulp-database"
@@ -266,6 +274,9 @@ def test_a_container_runs_as_its_assemblys_user_unless_it_has_the_engines_powers
     assert box("umask 077; echo one >/data/table; cat $ETCDCTL_CERT") == (box.folder / "credentials/client.crt").read_text().strip()
     assert box("echo $ETCDCTL_ENDPOINTS") == f"https://{PLACES['worker'][0] if network == 'bridge' else '127.0.0.1'}:3379"
     assert box.reaches_metadata(port=53) and not box.reaches_metadata()
+    powers = "id -u; grep -E 'Cap(Eff|Bnd)|NoNewPrivs' /proc/self/status"
+    for verb in "exec", "run":
+        assert scene.megam(verb, box.name, "-n", "--", "sh", "-c", powers) == box(powers)
 
     # The packet filter can tell root in a container from the node's own only on a bridge.
     scene.permit("container-engine")
@@ -279,6 +290,7 @@ def test_a_container_runs_as_its_assemblys_user_unless_it_has_the_engines_powers
     scene.permit("container-engine", "metadata")
     scene.launch(box.name, verb="update", user="app", **fields)
     assert box("id -u; cat /data/table") == "4711\none" and box.reaches_metadata()
+    assert scene.megam("run", box.name, "-n", "--", "id", "-u") == "4711"
     scene.megam("destroy", box.name, "--wait")
 
 

@@ -196,6 +196,8 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Files/Write": ({"gateway"}, b""),
         "/megam.Files/Verify": ({"gateway", "w1"}, field(digest)),
         "/megam.Files/Keep": ({"w1", "w2"}, field(digest)),
+        "/megam.Commands/Start": ({"gateway"}, b""),
+        "/megam.Commands/Input": ({"gateway"}, b""),
         "/megam.Images/LookUp": ({"gateway"}, b""),
         "/megam.Images/Build": ({"gateway"}, b""),
     }

@@ -103,13 +103,15 @@ public struct GatewayClient: Sendable {
 
     /// Passes on the name and the data of each server-sent event, until the gateway ends the stream.
     ///
-    /// - Parameter body: makes the call a POST, which must change nothing.
+    /// - Parameters:
+    ///   - body: makes the call a POST.
+    ///   - mayRepeat: whether it does no harm if the call arrives twice.
     public func events(
-        _ path: [String], query: Query = [:], body: (any Encodable)? = nil,
+        _ path: [String], query: Query = [:], body: (any Encodable)? = nil, mayRepeat: Bool = true,
         receive: (_ name: String, _ data: [UInt8]) async throws -> Void
     ) async throws {
         var parser = EventParser()
-        try await stream(Request(body == nil ? .get : .post, path, query, body, mayRepeat: true)) { bytes in
+        try await stream(Request(body == nil ? .get : .post, path, query, body, mayRepeat: mayRepeat)) { bytes in
             for event in try parser.events(endingIn: bytes) where event.name != "heartbeat" {
                 if event.name == "problem" { throw GatewayError(status: 500, body: event.data, from: address) }
                 try await receive(event.name, event.data)

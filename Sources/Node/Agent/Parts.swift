@@ -1,6 +1,7 @@
 import Containers
 import Door
 import ImageBuilds
+import NodeCommands
 import NodeFiles
 import NodeKit
 import NodeMessaging
@@ -17,6 +18,7 @@ enum Parts {
     static func all(_ context: NodeContext) throws -> [any AgentPart] {
         let files = NodeFiles(context)
         var always: [any AgentPart] = [files, NodeMessaging(context), try Telemetry(context)]
+        always.append(NodeCommands(context))
         if let door = Door(context) { always.append(door) }
         guard let builds = ImageBuilds(context, files: files), let images = NodeImages(context) else { return always }
         return always + [builds, images]

@@ -9,6 +9,7 @@
 #include <spawn.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -32,10 +33,11 @@ static enum cguard_step become(const struct cguard_start *start, pid_t parent) {
     if (sigprocmask(SIG_SETMASK, &none, NULL) < 0) return CGUARD_STEP_PREPARE;
     umask(022);
 
-    int nothing = open("/dev/null", O_RDONLY);
-    if (nothing < 0 || dup2(nothing, 0) < 0 || dup2(start->standard_output, 1) < 0 || dup2(start->standard_error, 2) < 0)
+    int input = start->standard_input < 0 ? open("/dev/null", O_RDONLY) : start->standard_input;
+    if (input < 0 || dup2(input, 0) < 0 || dup2(start->standard_output, 1) < 0 || dup2(start->standard_error, 2) < 0)
         return CGUARD_STEP_PREPARE;
-    if (nothing > 2) close(nothing);
+    if (input > 2) close(input);
+    if (start->standard_input >= 0 && isatty(0) && ioctl(0, TIOCSCTTY, 0) < 0) return CGUARD_STEP_PREPARE;
 
     if (start->enclosure && cguard_enclose(start->enclosure) < 0) return CGUARD_STEP_ENCLOSURE;
     if (start->no_new_privileges && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return CGUARD_STEP_IDENTITY;

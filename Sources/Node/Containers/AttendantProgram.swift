@@ -6,8 +6,12 @@ import NodeKit
 
 extension Containers {
     /// Runs `gulpd attend-container RUN-DIRECTORY`, and returns the container's exit code. As with `docker run`, 125
-    /// says that there is none. Returns nil for any other command.
+    /// says that there is none. It also runs `gulpd attend-command`, and returns nil for any other command.
     package static func attendantMain(_ arguments: [String]) async -> Int32? {
+        if arguments.count > 2, arguments[1] == CommandPlan.attendantCommand {
+            NIOSingletons.groupLoopCountSuggestion = 1
+            return await CommandAttendant.main(Array(arguments[2...]))
+        }
         guard arguments.count == 3, arguments[1] == attendantCommand else { return nil }
         let directory = arguments[2]
         NIOSingletons.groupLoopCountSuggestion = 1

@@ -27,7 +27,7 @@ package final class ContainerEngine: Sendable {
 
     /// `unix:///PATH` or `tcp://HOST:PORT`.
     package let address: String
-    private let peer: WebClient.Peer
+    let peer: WebClient.Peer
     private let client = WebClient(connectTimeout: .seconds(5))
     private let minorVersion = Mutex<Int?>(nil)
 

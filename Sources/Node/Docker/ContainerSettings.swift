@@ -20,6 +20,8 @@ package struct ContainerSettings: Codable, Sendable {
         package var shmSize: Int64?
         /// More lines for /etc/hosts, each as `NAME:ADDRESS`.
         package var extraHosts: [String]?
+        /// Whether the engine's own small init is the first process.
+        package var `init`: Bool?
         var memorySwap: Int64 = 0
         var cpuPeriod: Int64 = 0
         var cpuQuota: Int64 = 0
@@ -38,6 +40,10 @@ package struct ContainerSettings: Codable, Sendable {
     package var labels: [String: String] = [:]
     package var hostConfig = Host()
     var exposedPorts: [String: [String: String]] = [:]
+    var tty: Bool?
+    var openStdin: Bool?
+    var stdinOnce: Bool?
+    var attachStdin: Bool?
     var macAddress: String?
     var networkingConfig: [String: [String: [String: String]]]?
 
@@ -54,6 +60,20 @@ package struct ContainerSettings: Codable, Sendable {
         exposedPorts[name] = [:]
         hostConfig.portBindings[name, default: []].append(["HostIp": address, "HostPort": "\(port)"])
     }
+
+    /// Gives the container a standard input, and takes its ports and its MAC address, which a run may be using.
+    package mutating func makeInteractive(hasTerminal: Bool) {
+        tty = hasTerminal
+        openStdin = true
+        stdinOnce = true
+        attachStdin = true
+        exposedPorts = [:]
+        hostConfig.portBindings = [:]
+        macAddress = nil
+        networkingConfig = nil
+    }
+
+    package var hasMACAddress: Bool { macAddress != nil }
 
     /// Connects the container to the engine's bridge with this MAC address.
     package mutating func useBridge(macAddress: String) {

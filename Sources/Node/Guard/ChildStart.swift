@@ -83,9 +83,10 @@ struct ChildStart {
     }
 
     /// Forks. The command is executed when the start pipe ends; a record in it says why it could not be.
-    func fork(startPipe: CInt, output: CInt, errors: CInt) throws(StartFailure) -> pid_t {
+    func fork(startPipe: CInt, input: CInt = -1, output: CInt, errors: CInt) throws(StartFailure) -> pid_t {
         if let user {
             // The child must own the pipes to open /dev/stdout and /dev/stderr, which the kernel checks like files.
+            if input >= 0 { fchown(input, user.uid, user.gid) }
             fchown(output, user.uid, user.gid)
             fchown(errors, user.uid, user.gid)
         }
@@ -100,7 +101,8 @@ struct ChildStart {
                         (user?.groups ?? []).withUnsafeBufferPointer { groups in
                             var start = cguard_start(
                                 path: path, argv: arguments, envp: variables, directory: directory,
-                                standard_output: output, standard_error: errors, start_pipe: startPipe,
+                                standard_input: input, standard_output: output, standard_error: errors,
+                                start_pipe: startPipe,
                                 change_identity: user == nil ? 0 : 1, uid: user?.uid ?? 0, gid: user?.gid ?? 0,
                                 groups: groups.baseAddress, group_count: groups.count,
                                 no_new_privileges: specification.userNumber == nil ? 0 : 1, enclosure: nil)

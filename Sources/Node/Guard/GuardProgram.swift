@@ -6,11 +6,16 @@ public enum GuardProgram {
     /// Guards the run whose directory is the one argument, until it is over. The exit status: 0 when the outcome is
     /// recorded, 1 when that failed (the reason is on the standard error), 2 for a wrong call.
     ///
-    /// With `--check RUN-DIRECTORY MILLISECONDS COMMAND…` it runs a health command instead (`CheckProcess`).
+    /// With `--check RUN-DIRECTORY MILLISECONDS COMMAND…` it runs a health command instead (`CheckProcess`), and with
+    /// `--command` a person's command (`CommandProcess`).
     public static func main(_ arguments: [String]) -> Int32 {
         if arguments.count > 4, arguments[1] == "--check", let timeout = Int64(arguments[3]) {
             CheckProcess.main(
                 arguments[2], timeoutMilliseconds: timeout, command: arguments[4], arguments: Array(arguments[5...]))
+            return 0
+        }
+        if arguments.dropFirst() == ["--command"] {
+            CommandProcess.main()
             return 0
         }
         guard arguments.count == 2, arguments[1] != "--help" else {

@@ -1,3 +1,4 @@
+import CommandClient
 import EtcdClient
 import LiveView
 import Logging
@@ -16,6 +17,7 @@ import REST
 public final class Launches: Sendable {
     let client: EtcdClient
     let view: LiveView
+    let commands: CommandClient
     let broadcast: Broadcast
     let organisationExists: @Sendable (String) async throws -> Bool
     let graphs = SharedAnswers<Encoded<FeedbackSeries>>()
@@ -30,6 +32,7 @@ public final class Launches: Sendable {
         self.organisationExists = organisationExists
         view = LiveView(client: client, logger: logger)
         broadcast = Broadcast(view)
+        commands = CommandClient(as: client)
     }
 
     /// Follows the store and feeds the streams until the task is cancelled.
@@ -48,7 +51,7 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
-            workflowRoutes,
+            workflowRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes, cloudRoutes,
             poolRoutes, machineRoutes, certificateRoutes, issuerRoutes,
             ClusterRoutes(client: client).routes,

@@ -25,7 +25,7 @@ struct Megam: ParsableCommand {
             ClustersCommand.self, RoutesCommand.self, CertificatesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
-            ConvertCommand.self,
+            ConvertCommand.self, ExecCommand.self, RunCommand.self,
             TopCommand.self, PolicyCommand.self, WorkflowCommand.self, QueuesCommand.self,
             LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,

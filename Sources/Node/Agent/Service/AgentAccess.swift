@@ -1,6 +1,7 @@
 import AgentAPI
 import BundleTransfer
 import Certificates
+import CommandModel
 import LaunchModel
 
 /// The table of who may call what on an agent's port in a secure cluster.
@@ -43,6 +44,8 @@ enum AgentAccess {
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
         ImageLookup.method: [.program(.gateway)],
         BuildOrder.method: [.program(.gateway)],
+        CommandMethod.start: [.program(.gateway)],
+        CommandMethod.input: [.program(.gateway)],
     ]
 
     /// By the first part of the path.

@@ -54,6 +54,7 @@ struct cguard_start {
     char *const *argv;
     char *const *envp;
     const char *directory;
+    int standard_input; // -1 for /dev/null; a terminal becomes the child's controlling one
     int standard_output;
     int standard_error;
     int start_pipe; // close-on-exec: end of file means that exec succeeded
@@ -66,7 +67,7 @@ struct cguard_start {
     const struct cguard_enclosure *enclosure; // or NULL
 };
 
-/// Forks and executes: new session, signals as new, /dev/null as standard input, killed when the caller dies.
+/// Forks and executes: new session, signals as new, killed when the caller dies.
 /// Only the fork's own failure is answered here; the rest comes through the start pipe.
 pid_t cguard_start_child(const struct cguard_start *start);
 
@@ -123,6 +124,9 @@ int cguard_next_signal(int descriptor);
 
 /// A pipe whose reading end `ends[0]` does not block; both are closed by exec.
 int cguard_pipe(int ends[2]);
+
+/// A pseudo-terminal whose master `ends[0]` does not block; both are closed by exec.
+int cguard_terminal(int ends[2]);
 
 /// A timer on CLOCK_BOOTTIME, which goes on while the machine sleeps.
 int cguard_timer(void);

@@ -88,12 +88,17 @@ public struct Route: Sendable {
         }
     }
 
-    /// Declares such a stream as a POST, for arguments that are too long for a query. It must change nothing.
+    /// Declares such a stream as a POST, for arguments that are too long for a query. It must change nothing,
+    /// unless it is ``audited()``.
     public static func events<Body: Decodable & SendableMetatype, Event: Codable & SendableMetatype>(
-        posting path: String, _ summary: String, body: Body.Type, of event: Event.Type,
+        posting path: String, _ summary: String, parameters: [any AnyParameter] = [], body: Body.Type,
+        of event: Event.Type,
         handler: @escaping @Sendable (Call, Body) async throws -> EventFeed
     ) -> Route {
-        raw(.post, path, summary, accepts: [jsonType], produces: [eventsType], schema: .of(event)) {
+        raw(
+            .post, path, summary, parameters: parameters, accepts: [jsonType], produces: [eventsType],
+            schema: .of(event)
+        ) {
             reply(streaming: try await handler($0, JSONBody.decode(Body.self, from: $0.body)))
         }.with(\.bodySchema, .of(Body.self)).unaudited()
     }
@@ -113,6 +118,9 @@ public struct Route: Sendable {
 
     /// Marks a POST that changes nothing. It is cancelled when its client leaves.
     public func unaudited() -> Route { with(\.isAudited, false) }
+
+    /// Marks a stream whose start is a change.
+    public func audited() -> Route { with(\.isAudited, true) }
 
     /// Adds a longer text for OpenAPI.
     public func described(_ text: String) -> Route { with(\.details, text) }

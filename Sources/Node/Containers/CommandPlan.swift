@@ -1,0 +1,68 @@
+import AgentCore
+import Docker
+import Foundation
+import Guard
+import LaunchModel
+import NodeKit
+
+/// The orders of a command's attendant, beside the ``ContainerPlan`` of the run.
+struct CommandPlan: Record {
+    /// The running container to enter; nil for a container of its own.
+    var container: String?
+    var labels: [String: String]
+    /// The value of TERM; nil without a terminal.
+    var terminal: String?
+    var reachesMetadata: Bool
+
+    static let variable = "GULP_COMMAND"
+    static let attendantCommand = "attend-command"
+    /// Marks a one-off container with its attendant's pid.
+    static let label = "io.megam.command"
+
+    /// Changes a run's settings into those of a one-off container.
+    func settings(like run: ContainerSettings, words: [String], marker: String) -> ContainerSettings {
+        var settings = run
+        settings.entrypoint = Array(words.prefix(1))
+        settings.cmd = Array(words.dropFirst())
+        settings.labels = labels.merging([Self.label: "\(getpid())"]) { _, own in own }
+        let own = variables(marker: marker)
+        let replaced = own.map { $0.prefix { $0 != "=" } + "=" }
+        settings.env = run.env.filter { variable in !replaced.contains(where: variable.hasPrefix) } + own
+        // The credentials and the socket for metrics go with the run.
+        settings.hostConfig.mounts.removeAll { $0.readOnly && access($0.source, F_OK) != 0 && errno == ENOENT }
+        settings.makeInteractive(hasTerminal: terminal != nil)
+        if reachesMetadata, run.hasMACAddress {
+            let rest = (0..<3).map { _ in String(256 + Int.random(in: 0...255), radix: 16).dropFirst() }
+            settings.useBridge(macAddress: PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":"))
+        }
+        return settings
+    }
+
+    func variables(marker: String) -> [String] { ["GULP_RUN=\(marker)"] + (terminal.map { ["TERM=\($0)"] } ?? []) }
+}
+
+extension Containers {
+    /// Returns the powers of a container's run.
+    package static func powers(of run: RunSpecification) throws -> RunPowers {
+        let plan = try ContainerPlan(environment: run.environment)
+        guard let isConfined = plan.isConfined else { return .unchecked }
+        return isConfined ? .confined : .engine(isOnNodeNetwork: plan.settings.hostConfig.networkMode == "host")
+    }
+
+    /// Returns the specification of an attendant that runs a command in a run's container, or in one like it.
+    package static func attendant(
+        of words: [String], beside run: RunDirectory, isOneOff: Bool, terminal: String?, reachesMetadata: Bool,
+        _ context: NodeContext
+    ) throws(AgentError) -> RunSpecification {
+        let container = isOneOff ? nil : ContainerNote.read(in: run.path)?.id
+        guard isOneOff || container != nil else { throw AgentError("the instance's container has not started yet") }
+        let plan = CommandPlan(
+            container: container, labels: LeftoverContainers.ownLabels(context), terminal: terminal,
+            reachesMetadata: reachesMetadata)
+        var specification = run.specification
+        specification.command = context.configuration.ownExecutable
+        specification.arguments = [CommandPlan.attendantCommand] + words
+        specification.environment[CommandPlan.variable] = String(decoding: plan.json, as: UTF8.self)
+        return specification
+    }
+}
