@@ -456,15 +456,18 @@ addWing(
                 "Trust", "Voters",
             ] + nio),
         .testTarget(name: "PlacementTests", dependencies: ["Placement", "SeededRandom"]),
-        .target(name: "Planning", dependencies: ["CloudModel", "LaunchModel", "Placement", "Retry", "SecretHiding"]),
+        .target(
+            name: "Planning",
+            dependencies: ["CloudModel", "LaunchModel", "Placement", "Retry", "SecretHiding", "Timetable"]),
         .testTarget(
             name: "OperationsTests", dependencies: ["EtcdClient", "Feedback", "LaunchModel", "Operations", "Planning"]),
-        .testTarget(name: "PlanningTests", dependencies: ["CloudModel", "Planning", "SeededRandom"]),
+        .testTarget(name: "PlanningTests", dependencies: ["CloudModel", "Planning", "SeededRandom", "Timetable"]),
         .target(
             name: "Engine",
             dependencies: [
                 "AdmissionReader", "Sealing",
                 "EtcdClient", "LaunchModel", "Planning", "Prometheus", "Retry", "SecretHiding", "StoredSecrets",
+                "Timetable",
                 logging,
             ]),
         .testTarget(name: "BundlesTests", dependencies: ["Bundles", "SeededRandom"]),

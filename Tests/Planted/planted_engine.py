@@ -18,7 +18,7 @@ FOLDERS = {
     "Retry": "Sources/Shared/Retry",
     "SeededRandom": "Sources/Shared/SeededRandom",
     **{name: f"Sources/Launch/{name}" for name in [
-        "LaunchModel", "CloudModel", "SecretHiding", "Placement", "Planning", "PoolPlanning"]},
+        "LaunchModel", "CloudModel", "SecretHiding", "Placement", "Timetable", "Planning", "PoolPlanning"]},
     "PoolSimulation": "Tests/Launch/PoolPlanningTests/Simulation",
     "simulate": "Tests/Launch/PlanningTests/Simulation",
 }
@@ -27,7 +27,8 @@ MAIN = r"""import Foundation
 
 let seed = UInt64(CommandLine.arguments[2]) ?? 0
 let broken = CommandLine.arguments.contains("--pools")
-    ? PoolRun.failure(seed: seed) : SeededRun.failure(seed: seed) ?? SeededRun.failure(seed: seed, hasRules: true)
+    ? PoolRun.failure(seed: seed)
+    : SeededRun.failure(seed: seed) ?? SeededRun.failure(seed: seed, hasRules: true) ?? ScheduledRun.failure(seed: seed)
 let failure = String(decoding: try JSONEncoder().encode(broken), as: UTF8.self)
 print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 """

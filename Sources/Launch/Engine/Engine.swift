@@ -94,6 +94,8 @@ public final class Engine: Sendable {
                 "leading", metadata: ["name": "\(configuration.name)", "token": "\(leadership.fencingToken)"])
             elected()
             counters.change { $0.elections += 1 }
+            var configuration = configuration
+            configuration.store = String(keeper.clusterID, radix: 16)
             let loop = LeaderLoop(
                 client: client, leadership: leadership, configuration: configuration, counters: counters,
                 logger: logger)

@@ -1,6 +1,7 @@
 import EtcdClient
 import LaunchModel
 import Planning
+import Timetable
 
 /// How an engine behaves.
 public struct EngineConfiguration: Sendable {
@@ -20,6 +21,8 @@ public struct EngineConfiguration: Sendable {
     public var brakeWindow: Duration = .seconds(60)
     /// After how long the record of an absent node that has no assignments is deleted.
     public var forgetNodesAfter: Duration = .seconds(86_400)
+    /// The id of the store in which the engine was elected.
+    var store: String?
     /// The least time between two writes about one assembly that only change the reason.
     public var reasonInterval: Duration = .seconds(5)
     /// How long a new run must stay healthy, unless its component sets `update.stable-for`.
@@ -40,6 +43,8 @@ public struct EngineConfiguration: Sendable {
         planner.forgetNodesAfter = forgetNodesAfter.milliseconds
         planner.reasonInterval = reasonInterval.milliseconds
         planner.stableFor = stableFor.milliseconds
+        planner.store = store
+        planner.zones = { ZoneRules.installed($0) }
         return planner
     }
 }

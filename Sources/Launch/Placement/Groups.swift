@@ -34,7 +34,9 @@ struct Groups: Sendable {
         // The policies `by` come first, and the lower number wins a join. So a root tells whether one of them applies.
         var names: [String?] = []
         for policy in all.filter({ $0.place?.by == by }) + all.filter({ by != "node" && $0.place?.by == "node" }) {
-            let tie = Tie(first: parents.count, period: max(1, policy.components.compactMap { counts[$0] }.min() ?? 1))
+            // A component that is scaled to 0 must not gather the others in one place.
+            let period = policy.components.compactMap { counts[$0] }.filter { $0 > 0 }.min() ?? 1
+            let tie = Tie(first: parents.count, period: period)
             parents += tie.first..<tie.first + tie.period
             names += repeatElement(policy.place?.by == by ? policy.name : nil, count: tie.period)
             for component in policy.components {

@@ -20,6 +20,8 @@ struct Clocks: Sendable {
         case unprepared(InstanceID, revision: Int)
         /// An agent of the first release has no run of an instance.
         case halted(InstanceID)
+        /// A scheduled run has not ended.
+        case running(InstanceID, token: Int64)
     }
 
     private let uptime: Int64

@@ -1,5 +1,6 @@
 import LaunchModel
 import Placement
+import Timetable
 
 /// Decides the leading engine's next steps from the store's content, the transactions in flight, and the time. It is
 /// deterministic, does no I/O and reads no clock, so that a simulation can drive it.
@@ -29,6 +30,10 @@ public struct Planner: Sendable {
         var smallestBatch = 0
         /// Rewrites an output before it is published under `/app/`. Bound components get it unchanged in their variables.
         package var outputFilter: (@Sendable (_ output: String, _ assembly: String) -> String)?
+        /// Finds a time zone by its name. A dry run has none, so that no due time comes in it.
+        package var zones: (@Sendable (String) -> ZoneRules?)?
+        /// The id of the store, which a restore changes; nil in a dry run.
+        package var store: String?
 
         public init() {}
     }

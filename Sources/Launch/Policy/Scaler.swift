@@ -60,7 +60,7 @@ struct Scaler: Sendable {
 
     private func observe(_ situation: Situation, _ feedback: Windows, now: Timestamp) -> Round {
         let count = min(
-            max(1, situation.steering.counts[component.name] ?? ownCount), AssemblySpecification.maximumInstances)
+            max(0, situation.steering.counts[component.name] ?? ownCount), AssemblySpecification.maximumInstances)
         let schedule = schedules.filter { $0.span.contains(now) }.map(\.schedule).max { $0.minimum < $1.minimum }
         let minimum = schedule?.minimum ?? rule.minimum
         let instances = (0..<count).map { InstanceID(assembly: assembly, component: component.name, index: $0) }
@@ -192,6 +192,6 @@ struct Scaler: Sendable {
     }
 
     private static func words(_ bounds: ClosedRange<Int>) -> String {
-        "\(bounds.lowerBound) to \(bounds.upperBound) instances"
+        bounds.upperBound == 0 ? "no instance" : "\(bounds.lowerBound) to \(bounds.upperBound) instances"
     }
 }

@@ -91,7 +91,7 @@ extension Situation {
         hasOtherNodes = view.alive.count > 1
         for (instance, places) in assembly.assignments {
             guard let (node, stored) = places.max(by: { $0.value.createRevision < $1.value.createRevision }),
-                let assignment = stored.value, assignment.instance == instance
+                let assignment = stored.value, assignment.instance == instance, assignment.scheduled == nil
             else { continue }
             var placed = Placed(
                 node: node, token: stored.createRevision, assignment: assignment,

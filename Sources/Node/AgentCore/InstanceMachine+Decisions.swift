@@ -217,6 +217,11 @@ extension InstanceMachine {
         token: Int64, _ assignment: Assignment, _ now: Now, _ authority: Authority, _ volumes: Volumes
     ) -> [Effect] {
         guard authority.standing == .sole else { return state.dropPreparation() }
+        if assignment.scheduled?.isFromSnapshot == true {
+            record?.enter(.failed, now, reason: "does not start, because it may have run before the store was restored")
+            record?.hasFailedForGood = true
+            return state.dropPreparation()
+        }
         let refusals = authority.isolates ? refusals(of: assignment) : []
         if let first = refusals.first {
             record?.enter(.waiting, now, reason: first.sentence)

@@ -167,9 +167,13 @@ extension InstanceMachine {
         record.lastEnd?.lastLines = notes.lastLines
         guard record.token == key.token, let assignment = record.assignment, isWanted(token: key.token) else { return }
         let upMilliseconds = wasUp ? record.startedAt.map { outcome.endedAt - $0.milliseconds } : nil
-        let sequel = RestartRules.sequel(
+        var sequel = RestartRules.sequel(
             of: outcome, upMilliseconds: upMilliseconds, failures: record.failuresInRow,
             policy: assignment.component.restart)
+        // A due time gets one start, unless the job asks for more attempts.
+        if assignment.scheduled != nil, assignment.component.restart.when == .never, outcome.cause != .byItself {
+            sequel = .failed(reason: outcome.words, isFinal: true)
+        }
         if outcome.cause == .byItself, sequel != .completed { record.countCrash(outcome, upMilliseconds) }
         follow(record.runnerSequel(of: outcome, runnerFailure) ?? sequel, &record, now)
     }

@@ -94,6 +94,14 @@ private func scaling(_ more: String = "", count: Int = 1) throws -> Bench {
         expect(bench.run(200), "60 scales web from 2 to 8", "120 scales web from 8 to 2")
     }
 
+    @Test func aScheduleScalesToZeroAndBackWithOrWithoutAMetric() throws {
+        let schedules = "schedules: [{from: '0:01', until: '0:02', maximum: 0}]"
+        var measured = try scaling(schedules, count: 2)
+        expect(measured.run(200, load: 2), "60 scales web from 2 to 0", "120 scales web from 0 to 2")
+        var plain = try Bench("scale: {maximum: 3, \(schedules)}", web: "count: 2")
+        expect(plain.run(200), "60 scales web from 2 to 0", "120 scales web from 0 to 2")
+    }
+
     @Test(arguments: [true, false]) func aReplayDecidesAsTheManagerDid(scales: Bool) throws {
         var bench = try scales ? scaling() : Bench("heal: {}")
         bench.sick = scales ? [] : [0]

@@ -130,7 +130,10 @@ func volumesStay(of instance: InstanceID, on node: String) -> Cause {
 
 extension Holding {
     /// Says why a job is left to finish where it is; nil for any other run.
-    var runsOnlyOnce: Cause? { assignment.run && component.restart.when == .never ? cause(.runsOnlyOnce) : nil }
+    var runsOnlyOnce: Cause? {
+        if isScheduled { return cause(.runStays) }
+        return assignment.run && component.restart.when == .never ? cause(.runsOnlyOnce) : nil
+    }
 }
 
 extension Wanted {

@@ -58,7 +58,10 @@ extension AssemblyPlanning {
         return all.filter { view.newestVolume(of: $0, $1) != nil } + all.filter { view.newestVolume(of: $0, $1) == nil }
     }
 
-    private mutating func placeAnew(_ instance: InstanceID, _ component: ComponentSpecification) -> Bool {
+    /// - Parameter preferred: a node that is known to fit. Volumes come before it.
+    mutating func placeAnew(
+        _ instance: InstanceID, _ component: ComponentSpecification, preferring preferred: String? = nil
+    ) -> Bool {
         // The advice on volumes would mislead if the rules are the reason.
         if let refusal = refusalByRules(instance, component) {
             progress.refusals[instance] = refusal
@@ -69,7 +72,7 @@ extension AssemblyPlanning {
         let order = goal.wanted.moves?["\(instance)"].flatMap { $0.withoutData && $0.token == volume?.token ? $0 : nil }
         let pin = order == nil ? volume?.node : nil
         let left = order != nil && order?.node == nil ? volume?.node : nil
-        switch findNode(for: instance, component, only: pin ?? order?.node, leaving: left) {
+        switch findNode(for: instance, component, only: pin ?? order?.node ?? preferred, leaving: left) {
         case .failure(let refusal):
             progress.refusals[instance] = pin.map { refusal.pinned(instance, to: $0) } ?? refusal.cause
             return false

@@ -4,6 +4,7 @@ import Placement
 /// Goes through the components in the order of their prerequisites, and brings each instance a step closer to the goal.
 extension AssemblyPlanning {
     mutating func reconcile() {
+        dropFormerSchedules()
         keepJobsCompleted()
         markJobs()
         placeMissing()
@@ -25,6 +26,7 @@ extension AssemblyPlanning {
                 progress.updated.insert(component.name)
             }
         }
+        followSchedules()
         removeSurplus()
     }
 
@@ -157,14 +159,16 @@ extension AssemblyPlanning {
 
     // MARK: Instances that are no longer wanted
 
-    var surplus: [InstanceID] { roster.holdings.keys.filter { !goal.wants($0) }.sorted() }
+    var surplus: [InstanceID] {
+        roster.holdings.filter { !goal.wants($0.key) && !$0.value.contains(where: \.isScheduled) }.keys.sorted()
+    }
 
     /// Removes them last in an update, because old runs may still use them and the way back may need them.
     private mutating func removeSurplus() {
         let surplus = surplus
         guard !surplus.isEmpty else { return }
         let isTime = !goal.isUpdating || progress.updated.count == goal.components.count || progress.needsRoomOfSurplus
-        let needed = view.neededComponents(alive: nodes.alive) { goal.components[$0] == nil }
+        let needed = view.neededComponents(alive: nodes.alive) { (goal.components[$0]?.count ?? 0) == 0 }
         for (name, instances) in Dictionary(grouping: surplus, by: \.component).inOrder {
             guard let component = instances.first.flatMap({ roster[$0].last?.component }) else { continue }
             var turn = beginTurn(of: component, instances)

@@ -60,6 +60,10 @@ extension AssemblyPlanning {
     ) -> Outcome {
         var outcome = Outcome(state)
         guard draft.old != state else { return outcome }
+        if all.isEmpty {
+            outcome.emit(state, Cause(.nothingToRun))
+            return outcome
+        }
         var passed: [AssemblyState]
         switch draft.old {
         case nil, .initializing, .preerror, .stopping, .stopped, .destroying, .destroyed:

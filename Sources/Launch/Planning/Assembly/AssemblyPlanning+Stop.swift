@@ -3,6 +3,8 @@ import LaunchModel
 /// Stops an assembly. A component ends before its prerequisites.
 extension AssemblyPlanning {
     mutating func stop() -> Outcome {
+        dropFormerSchedules()
+        followSchedules()
         let needed = view.neededComponents(alive: nodes.alive)
         let running = roster.holdings.inOrder.flatMap(\.value).filter(\.assignment.run)
         let isStopping =
@@ -16,7 +18,7 @@ extension AssemblyPlanning {
         draft.unpublish(except: needed)
         draft.edits += roster.edits
 
-        let wasPlaced = !roster.holdings.isEmpty
+        let wasPlaced = !roster.holdings.isEmpty || goal.settled != nil
         var outcome = Outcome(isStopping ? .stopping : .stopped)
         outcome.isStateFirst = true
         if draft.old != .stopping, isStopping || (wasPlaced && draft.old != .stopped) {

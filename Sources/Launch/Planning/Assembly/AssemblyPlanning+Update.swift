@@ -10,6 +10,7 @@ extension AssemblyPlanning {
             guard let component = goal.components[holding.instance.component], component.restart.when != .always,
                 directory.completion(of: holding) != nil
             else { continue }
+            if component.count == 0 { continue }
             roster.change(holding) {
                 $0.assignment.component = component
                 if !holding.isCompleted { ($0.assignment.run, $0.notes.isExcused) = (false, true) }

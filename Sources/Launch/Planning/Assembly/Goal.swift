@@ -11,6 +11,8 @@ struct Goal {
     /// The notes of the latest revisions up to this one, in ascending order.
     let notes: [RevisionNote]
     let components: [String: ComponentSpecification]
+    /// The jobs with a schedule, with their own counts. In ``specification`` they have none.
+    let scheduledJobs: [ComponentSpecification]
     /// The counts without scaling.
     private let ownCounts: [String: Int]
 
@@ -27,6 +29,7 @@ struct Goal {
         settled = view.currentRecord?.lastRevisionThatRan
         notes = view.history.notes.filter { $0.number < stored.revisionNumber } + (stored.revision.map { [$0] } ?? [])
         components = Dictionary(specification.components.map { ($0.name, $0) }) { first, _ in first }
+        scheduledJobs = stored.components.filter { $0.schedule != nil }
         ownCounts = Dictionary(stored.components.map { ($0.name, $0.count) }) { first, _ in first }
     }
 

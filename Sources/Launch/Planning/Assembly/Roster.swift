@@ -101,6 +101,6 @@ struct Roster {
             let revision = view.reports[instance]?[holding.node]?.modRevision ?? 0
             edit.compares.append(.init(key: Keys.report(holding.node, instance), modRevision: revision))
         }
-        return edit.puts.isEmpty && edit.deletes.isEmpty ? nil : edit
+        return edit.puts.isEmpty && edit.deletes.isEmpty && edit.amendments.isEmpty ? nil : edit
     }
 }

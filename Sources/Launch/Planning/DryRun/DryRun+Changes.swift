@@ -65,10 +65,21 @@ extension DryRun {
             }
         }
         for instance in Set(old?.assignments.map(\.key) ?? []).subtracting(goal.instances) {
+            if components[instance.component]?.schedule != nil, holdings(of: instance).contains(where: \.isScheduled) {
+                continue
+            }
             fates.append(Fate(instance: instance, action: .remove, from: holdings(of: instance).last?.node))
         }
+        for job in file.components where job.count > 0 {
+            guard let schedule = job.schedule else { continue }
+            let isKnown = old?.specification?.value?.component(job.name)?.schedule != nil
+            fates.append(
+                Fate(
+                    instance: InstanceID(assembly: name, component: job.name, index: 0), action: isKnown ? .keep : .add,
+                    cause: Cause(.runsOnSchedule, name: schedule.timing)))
+        }
         let changing = Set(fates.filter { $0.action != .keep }.map(\.instance.component))
-        for (index, fate) in fates.enumerated() where fate.action == .keep {
+        for (index, fate) in fates.enumerated() where fate.action == .keep && fate.cause == nil {
             guard holdings(of: fate.instance).first?.isCompleted == false else { continue }
             let bound = components[fate.instance.component]?.restartingBindings.first(where: changing.contains)
             fates[index].cause = bound.map { Cause(.mayRebind, component: $0) }
@@ -124,6 +135,9 @@ extension DryRun {
             let findings = end.findings(of: name)
             return (view.assemblies[name]?.assignments.keys.sorted() ?? []).compactMap { instance in
                 guard holdings(of: instance).contains(where: { $0.node == node && !$0.hasEnded }) else { return nil }
+                if let run = holdings(of: instance).first(where: \.isScheduled) {
+                    return Fate(instance: instance, action: .blocked, from: node, cause: run.runsOnlyOnce)
+                }
                 let after = end.holdings(of: instance)
                 let blocker = findings.blockers[instance] ?? findings.refusals[instance]
                 guard let blocker, after.contains(where: { $0.node == node }) else {

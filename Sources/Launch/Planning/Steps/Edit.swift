@@ -10,6 +10,7 @@ struct Edit {
         case told(String, Timestamp)
         case removedJob(InstanceID, isRemoved: Bool)
         case volumeOrder(node: String)
+        case schedule(String, ScheduleRecord?)
     }
 
     struct Event {
@@ -57,6 +58,10 @@ extension AssemblyRecord {
             let jobs = (notes.removedJobs ?? []).filter { $0 != instance } + (isRemoved ? [instance] : [])
             notes.removedJobs = jobs.suffix(AssemblySpecification.maximumInstances)
         case .volumeOrder(let node): notes.volumeOrders = (notes.volumeOrders ?? []) + [node]
+        case .schedule(let component, let record):
+            var all = schedules ?? [:]
+            all[component] = record
+            schedules = all.isEmpty ? nil : all
         }
         self.notes = notes == Notes() ? nil : notes
     }

@@ -187,7 +187,8 @@ struct StepDraft {
         guard let specification = view.specification?.value, specification.complaint(named: name) == nil else {
             return Cause(.launched)
         }
-        return Cause(.launched, names: specification.components.map(\.name), count: specification.instances.count)
+        let count = specification.components.filter { $0.schedule == nil }.map(\.count).reduce(0, +)
+        return Cause(.launched, names: specification.components.map(\.name), count: count)
     }
 
     /// The number of edits that fit into one step; at least one, if there are any.

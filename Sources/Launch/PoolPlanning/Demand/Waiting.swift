@@ -25,7 +25,7 @@ struct Waiting {
         }
         let findings = dryRun.findings(of: name)
         guard findings.placementRefusals.values.contains(where: \.cause.isForLackOfNode) else { return nil }
-        specification = stored.steered(by: assembly.currentSteering)
+        specification = stored.steered(by: assembly.currentSteering).withOpenRuns(of: assembly.currentRecord)
         isLaunch = assembly.assignments.isEmpty && assembly.currentRecord?.lastRevisionThatRan == nil
         if isLaunch, !findings.refusals.values.allSatisfy(\.isForLackOfNode) { return nil }
 
@@ -91,7 +91,7 @@ struct Waiting {
         guard let record, record.state == .running, record.rollout == nil, wanted.moves?.isEmpty != false,
             record.revision ?? 1 == specification.revisionNumber
         else { return true }
-        return specification.steered(by: assembly.currentSteering).instances.contains {
+        return specification.steered(by: assembly.currentSteering).withOpenRuns(of: record).instances.contains {
             assembly.assignments[$0] == nil
         }
     }

@@ -71,7 +71,9 @@ package struct ClusterFacts: Sendable {
         guard let stored = assembly.specification?.value, assembly.wanted?.value?.state != .destroyed,
             stored.components.contains(where: { $0.requirements.machine != nil }), stored.complaint() == nil
         else { return }
-        for component in stored.steered(by: assembly.currentSteering).components {
+        for component in stored.steered(by: assembly.currentSteering).withOpenRuns(of: assembly.currentRecord)
+            .components
+        {
             for index in 0..<max(0, component.count) {
                 let instance = InstanceID(assembly: stored.name, component: component.name, index: index)
                 if let reservation = Reservation(of: instance, component) { reservations.insert(reservation) }

@@ -54,6 +54,7 @@ struct RunSetup: Sendable {
     /// Completes a run just before it is created.
     func finish(_ run: inout PreparedRun, _ assignment: Assignment) throws(AgentError) {
         run.variables["MEGAM_REVISION"] = String(assignment.revision ?? 1)
+        if let due = assignment.scheduled?.due { run.variables["MEGAM_DUE"] = "\(due)" }
         if run.component.runsLifecycle == true {
             run.variables[LifecycleContract.launchVariable] = String(assignment.launch)
             run.variables[LifecycleContract.attemptVariable] = "\(assignment.generation).\(assignment.revision ?? 1)"

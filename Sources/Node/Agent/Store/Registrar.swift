@@ -259,7 +259,7 @@ struct Registrar: Sendable {
             var preflights: [InstanceID: KeyValue?] = [:]
             for kv in own {
                 switch content(of: kv) {
-                case .assignment(let instance): wishes[instance] = Wish(kv, of: instance)
+                case .assignment(let instance): wishes[instance] = Wish(kv, of: instance, in: registration.keeper)
                 case .deletion(let subject): deletions[subject] = kv.modRevision
                 case .preflight(let instance): preflights[instance] = kv
                 case .other: break
@@ -294,7 +294,7 @@ struct Registrar: Sendable {
                     let isThere = event.kind == .put
                     switch content(of: event.kv) {
                     case .assignment(let instance):
-                        wishes[instance] = isThere ? Wish(event.kv, of: instance) : .absent
+                        wishes[instance] = isThere ? Wish(event.kv, of: instance, in: registration.keeper) : .absent
                     case .deletion(let subject):
                         deletions.updateValue(isThere ? event.kv.modRevision : nil, forKey: subject)
                     case .preflight(let instance): preflights.updateValue(isThere ? event.kv : nil, forKey: instance)
@@ -332,17 +332,22 @@ struct Registrar: Sendable {
 
 extension Wish {
     /// Parses and validates an assignment, since anybody may have written the value.
-    init(_ kv: KeyValue, of instance: InstanceID) {
+    ///
+    /// - Parameter lease: the node's lease, which names the store.
+    init(_ kv: KeyValue, of instance: InstanceID, in lease: LeaseKeeper) {
         func unreadable(_ reason: String) -> Wish {
             .unreadable(
                 token: kv.createRevision,
                 reason:
                     "its assignment cannot be used: \(reason); destroy the assembly, fix its file and launch it again")
         }
-        let assignment: Assignment
+        var assignment: Assignment
         do throws(RecordError) { assignment = try Assignment(json: kv.value) } catch {
             self = unreadable(error.description)
             return
+        }
+        if let store = assignment.scheduled?.store, lease.clusterID != 0, store != String(lease.clusterID, radix: 16) {
+            assignment.scheduled?.isFromSnapshot = true
         }
         // Validate the component alone. Its dependencies are the engine's concern.
         let component = assignment.component

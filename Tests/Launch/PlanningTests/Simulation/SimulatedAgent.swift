@@ -71,6 +71,8 @@ struct SimulatedAgent {
     private(set) var retired: Set<KeptDirectory.ID> = []
     /// The instance and command of every run so far.
     private(set) var starts: [String] = []
+    /// The due time of every scheduled run so far.
+    private(set) var dueTimes: [Timestamp] = []
 
     init(name: String, millicores: Int64) {
         self.name = name
@@ -102,6 +104,12 @@ struct SimulatedAgent {
     }
 
     mutating func comeBack() { link = .up }
+
+    /// Registers again, as it does with a restored store.
+    mutating func reconnect() {
+        isRegistered = false
+        wakeAt = 0
+    }
 
     /// Becomes an agent of release 0.2, which knows no preflights.
     mutating func downgrade(_ store: inout SimulatedStore) {
@@ -255,7 +263,9 @@ struct SimulatedAgent {
 
     /// How long a run is healthy before it crashes or completes.
     private static func workTime(of component: ComponentSpecification) -> Int64 {
-        component.command == "lucky" ? 800 : component.command == "late" ? 3_000 : component.isJob == true ? 1_000 : 0
+        if component.command == "long" { return 90_000 }
+        return component.command == "lucky"
+            ? 800 : component.command == "late" ? 3_000 : component.isJob == true ? 1_000 : 0
     }
 
     private mutating func start(_ instance: InstanceID, _ store: inout SimulatedStore, at now: Int64) {
@@ -263,6 +273,13 @@ struct SimulatedAgent {
         guard let (assignment, token) = assignments[instance], assignment.run,
             store.entries[Keys.assignment(name, instance)]?.createRevision == token
         else { return }
+        if let scheduled = assignment.scheduled {
+            guard scheduled.store == store.id else {
+                runs[instance] = Run(token: token, assignment: assignment, state: .failed, until: now)
+                return
+            }
+            dueTimes.append(scheduled.due)
+        }
         let component = assignment.component
         for id in (component.volumes ?? []).map({ VolumeRecord.ID(instance, name: $0.name) })
         where volumes.updateValue(token, forKey: id) != token {

@@ -1,4 +1,5 @@
 import LaunchModel
+import Timetable
 
 @testable import Planning
 
@@ -21,6 +22,8 @@ struct SimulatedEngine {
     private(set) var rounds = 0
     /// Writes reach the store, but the watch delivers nothing.
     var isDeaf = false
+    /// How far its wall clock is ahead of the simulation's time.
+    var clockOffset: Int64 = 0
     /// A refused step has shown it that it leads no longer.
     private(set) var hasResigned = false
 
@@ -36,7 +39,10 @@ struct SimulatedEngine {
         leadership = .init(key: key, modRevision: store.put([(key, Array(name.utf8))], lease: key))
         view = store.readAll()
         cursor = store.history.count
-        planner = Planner(leader: name, since: Timestamp(milliseconds: now), claim: key)
+        var configuration = Planner.Configuration()
+        configuration.store = store.id
+        configuration.zones = { $0 == "UTC" ? .utc : nil }
+        planner = Planner(leader: name, since: Timestamp(milliseconds: now), claim: key, configuration: configuration)
     }
 
     /// The nodes off which something is being taken at this moment.
@@ -73,7 +79,7 @@ struct SimulatedEngine {
         guard hasNews || wakeAt.map({ $0 <= uptime }) ?? false else { return }
         let plan = planner.plan(
             &view, busy: book.busy, reservations: book.reservations, limit: 8,
-            at: .init(wall: Timestamp(milliseconds: now), uptime: uptime))
+            at: .init(wall: Timestamp(milliseconds: now + clockOffset), uptime: uptime))
         wakeAt = plan.wakeAt
         rounds += plan.rounds
         for read in plan.reads { view.supply(store.entries[read.key]?.value, for: read) }

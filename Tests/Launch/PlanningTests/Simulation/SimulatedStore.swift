@@ -14,6 +14,7 @@ struct SimulatedStore {
 
     private(set) var entries: [String: Entry] = [:]
     private(set) var revision: Int64 = 1
+    private(set) var id = "1"
     /// An engine reads them when it is elected.
     var admissions = Admissions()
     /// The keys of the assignments, parsed.
@@ -80,6 +81,13 @@ struct SimulatedStore {
         var step = Step(.status)
         step.deletes = keys.filter { entries[$0] != nil }.map { .key($0) }
         _ = commit(step)
+    }
+
+    /// Goes back to a snapshot under a new id. Its leases have run out, and revisions go on.
+    mutating func restore(_ snapshot: SimulatedStore) {
+        entries = snapshot.entries.filter { $0.value.lease == nil }
+        assigned = snapshot.assigned
+        id += "1"
     }
 
     /// A lease ends: its keys go in one revision.
