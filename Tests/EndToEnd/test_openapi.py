@@ -245,6 +245,7 @@ def tour(platform: Platform) -> Tour:
     change(f"DELETE {shop}/policies/{{policy}}")
     change(f"POST {shop}/rollback")
     change(f"POST {shop}/policies", {"remove": ["mend"]})
+    call(f"POST {shop}/restart")
     call(f"PUT {shop}", {"text": text.replace("10ms", "5m")})
     for action in ("cancel", "scale", "stop", "start"):
         change(f"POST {shop}/{action}")

@@ -147,6 +147,7 @@ def test_readings_and_refusals_are_the_same_both_ways(site: Site, direct: Laptop
     remote.write({"top.json": remote("top --since 1m -o json").out})
     readings = f"""list; show {name}; history {name}; why {name}; nodes; volumes; requests; requests {request[:9]} --wait;
         events {name}; events {name} --from 0; events --all; logs {name}; logs {name}.web --tail 2; policy list {name};
+        schedules {name}; logs {name} --since 1h --timestamps; logs {name} --since 2999-01-01;
         policy test {name} busy.yaml --from top.json; queues; queues {name} jobs --group default;
         plan shop.yaml --name {name} --input word=Ho; plan shop.yaml --name other"""
     for line in readings.split(";"):
@@ -158,7 +159,7 @@ def test_readings_and_refusals_are_the_same_both_ways(site: Site, direct: Laptop
         1: f"""show {name}x; stop a/b; logs {name}.wep; logs nil -f; top {name}.wep; events nil; events nil --from 0;
             launch shop.yaml --name {name}; update shop.yaml --name nil; rollback {name} --to 9; requests zz;
             start {name} --again wep; policy rm {name} nil; nodes forget n1; nodes adopt n1; nodes retire n9; drain n9; move {name}.db.0;
-            volumes rm {name}.db.0:data; queues {name} nil; update --cancel {name}""",
+            volumes rm {name}.db.0:data; queues {name} nil; update --cancel {name}; restart {name}.wep; schedules nil""",
         2: f"""launch lost/shop.yaml --name x; plan shop.yaml --name {name} --reset-input nil; scale {name} web=-1;
             policy set {name} shop.yaml; logs {name}.web.0.0; volumes rm nil""",
     }
@@ -188,6 +189,7 @@ def test_a_day_of_changes_reads_the_same_both_ways(site: Site, direct: Laptop, r
         0 update --cancel {name} --wait
         0 rollback {name} --to 1 --wait
         0 move {name}.web.0 --wait
+        0 restart {name}.web --wait
         0 scale {name} web=2 --wait
         0 policy set {name} mend.yaml --wait
         0 policy rm {name} mend --wait

@@ -38,6 +38,8 @@ public protocol Cluster: SecretAccess, OrganisationAccess, WorkflowAccess, Comma
     func cancelUpdate(_ name: String) async throws -> Revised
     func rollBack(_ name: String, to number: Int?) async throws -> Revised
     func scale(_ name: String, to counts: [String: Int]) async throws -> Revised
+    func restart(_ name: String, components: [String]) async throws -> Revised
+    func schedules(of name: String) async throws -> ScheduleList
     func stop(_ name: String) async throws -> WantedChange
     func start(_ name: String, again: [String]) async throws -> WantedChange
     func destroy(_ name: String, withVolumes: Bool) async throws -> WantedChange
@@ -57,8 +59,8 @@ public protocol Cluster: SecretAccess, OrganisationAccess, WorkflowAccess, Comma
     /// Waits a while for the next page.
     func nextEvents(of name: String?, from position: EventPosition) async throws -> EventPage
     func logs(
-        of subject: String, tail: Int64?, follow: Bool, connectTimeout: Duration, receive: @escaping LogReader.Receiver)
-        async throws
+        of subject: String, tail: Int64?, since: Timestamp?, follow: Bool, connectTimeout: Duration,
+        receive: @escaping LogReader.Receiver) async throws
 
     // MARK: Feedback and policies
 

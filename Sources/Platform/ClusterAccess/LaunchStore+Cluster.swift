@@ -88,10 +88,11 @@ extension LaunchStore: Cluster {
     }
 
     public func logs(
-        of subject: String, tail: Int64?, follow: Bool, connectTimeout: Duration, receive: @escaping LogReader.Receiver
+        of subject: String, tail: Int64?, since: Timestamp?, follow: Bool, connectTimeout: Duration,
+        receive: @escaping LogReader.Receiver
     ) async throws {
         try await LogReader(self, subject: subject, tail: tail).read(
-            follow: follow, connectTimeout: connectTimeout, receive: receive)
+            follow: follow, since: since, connectTimeout: connectTimeout, receive: receive)
     }
 
     public func feedback(of subject: String?, lastMilliseconds: Int64, isRepeated: Bool) async throws -> Recording {

@@ -46,7 +46,8 @@ extension RemoteCluster {
     }
 
     func logs(
-        of subject: String, tail: Int64?, follow: Bool, connectTimeout: Duration, receive: @escaping LogReader.Receiver
+        of subject: String, tail: Int64?, since: Timestamp?, follow: Bool, connectTimeout: Duration,
+        receive: @escaping LogReader.Receiver
     ) async throws {
         var progress = LogProgress()
         var hasBegun: Bool { progress.launch != nil }
@@ -55,7 +56,8 @@ extension RemoteCluster {
         try await untilFinished(while: follow ? hasBegun : hasAdvanced) {
             hasAdvanced = false
             do {
-                let body = LogOrder(subject: subject, tail: tail, follow: follow, after: progress)
+                var body = LogOrder(subject: subject, tail: tail, follow: follow, after: progress)
+                body.since = since
                 try await gateway.events(["logs", "stream"], body: body) { name, json in
                     if name == "end" { throw Finished() }
                     let news: LogNews = try gateway.decode(json)

@@ -34,6 +34,12 @@ struct RemoteCluster: Cluster {
     func scale(_ name: String, to counts: [String: Int]) async throws -> Revised {
         try await post(name, "scale", ScaleOrder(counts: counts))
     }
+    func restart(_ name: String, components: [String]) async throws -> Revised {
+        try await post(name, "restart", RestartOrder(components: components))
+    }
+    func schedules(of name: String) async throws -> ScheduleList {
+        try await gateway.get(["assemblies", name, "schedules"])
+    }
     func stop(_ name: String) async throws -> WantedChange { try await post(name, "stop") }
     func start(_ name: String, again: [String]) async throws -> WantedChange {
         try await post(name, "start", StartOrder(again: again))

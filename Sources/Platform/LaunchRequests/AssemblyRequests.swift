@@ -1,3 +1,4 @@
+import LaunchModel
 import Operations
 import REST
 
@@ -7,6 +8,14 @@ public struct StartOrder: Codable, Sendable {
     public var again: [String]?
 
     public init(again: [String]? = nil) { self.again = again }
+}
+
+/// The request to restart an assembly.
+public struct RestartOrder: Codable, Sendable {
+    /// The components; none for all that are no jobs.
+    public var components: [String]?
+
+    public init(components: [String]? = nil) { self.components = components }
 }
 
 /// The request to roll an assembly back.
@@ -44,6 +53,8 @@ public struct LogOrder: Codable, Sendable, Exemplified {
 
     public var subject: String
     public var tail: Int64?
+    /// Earlier lines are left out.
+    public var since: Timestamp?
     public var follow: Bool?
     /// The position at which a broken stream is taken up again.
     public var after: LogProgress?

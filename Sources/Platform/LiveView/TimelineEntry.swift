@@ -55,9 +55,10 @@ public struct TimelineEntry: Codable, Hashable, Sendable {
 
     private static func classify(_ cause: Cause, in event: AssemblyEvent) -> (Kind, Tone) {
         switch cause.kind {
-        case .ended: (.end, .bad)
+        case .ended, .runFailed, .runTimedOut, .runLost: (.end, .bad)
         case .unhealthy, .healthSummary: (.health, .bad)
         case .launched, .updated, .scaled, .policiesChanged, .rolledBack, .updateCancelled: (.revision, .act)
+        case .restartOrdered: (.revision, .act)
         case .updateFailed: (.revision, .bad)
         case .policyDecision, .policyScales, .policyRestarts, .policyReplaces, .policyGivesUp, .policyHealed,
             .policyWaits:

@@ -24,6 +24,7 @@ struct Megam: ParsableCommand {
             VolumesCommand.self, SecretsCommand.self, CloudsCommand.self, PoolsCommand.self, MachinesCommand.self,
             ClustersCommand.self, RoutesCommand.self, CertificatesCommand.self,
             PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
+            RestartCommand.self, SchedulesCommand.self,
             DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
             ConvertCommand.self, ExecCommand.self, RunCommand.self,
             TopCommand.self, PolicyCommand.self, WorkflowCommand.self, QueuesCommand.self,

@@ -54,11 +54,12 @@ extension LaunchStore {
     /// Returns why a live agent or the leading engine would drop one of the specification's fields, if one would.
     func capabilityComplaint(about specification: AssemblySpecification) async throws -> String? {
         var seen: Set<Capability> = []
-        let needs = specification.components.flatMap { component in
+        var needs = specification.components.flatMap { component in
             component.neededCapabilities.filter { seen.insert($0.capability).inserted }.map {
                 (field: "components.\(component.name).\($0.field)", capability: $0.capability)
             }
         }
+        if let field = specification.fieldWithZeroCount { needs.append((field, .schedulesInEngine)) }
         guard !needs.isEmpty else { return nil }
         let cluster = try await inventory([.prefix(Keys.nodes)] + Inventory.engineRanges)
         for (field, capability) in needs {

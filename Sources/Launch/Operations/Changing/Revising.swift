@@ -24,6 +24,8 @@ struct RevisionDraft {
     /// The stored value that it was made from, whose unknown fields it keeps.
     var origin: [UInt8]?
     var restores: Int?
+    /// See ``LaunchModel/RevisionNote/restarts``.
+    var restarts: [String]?
     var source = RevisionSource()
     var warnings: [String] = []
     /// Warnings about images. They count also if nothing changes, because a moved tag may have gone unseen.
@@ -51,7 +53,11 @@ extension LaunchStore {
         while true {
             let (assembly, inventory) = try await read(name, with: [])
             try assembly.wanted?.refuseDestroyed(name)
-            let draft = try await makeDraft(assembly)
+            var draft = try await makeDraft(assembly)
+            // Only a cancellation takes a restart back.
+            if cause != .cancel, draft.restarts == nil {
+                draft.specification = draft.specification.keepingRestarts(of: assembly.specification)
+            }
             try draft.specification.requireSound(named: name)
             var result = Revised(name: name, launch: assembly.launch, revision: assembly.specification.revisionNumber)
             result.warnings = draft.pinWarnings
@@ -107,7 +113,8 @@ extension LaunchStore {
             number: current + 1, cause: cause, time: request.time, by: caller, restores: draft.restores)
         note.verified = verified
         if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
-        if draft.source.json != nil, newFile == nil { note.keepsFile = true }
+        note.restarts = draft.restarts
+        if draft.source.json != nil || draft.restarts != nil, newFile == nil { note.keepsFile = true }
         if draft.source.keepsChanges { note.keepsChanges = true }
         var specification = draft.specification
         specification.revision = note

@@ -52,6 +52,7 @@ extension LaunchStore {
         }
         draft.pinWarnings = try await pinImages(
             of: &draft.specification, replacing: current, keepingBuilds: keepingBuilds)
+        draft.specification = draft.specification.keepingRestarts(of: current)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }
         if hasNewValue, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) {

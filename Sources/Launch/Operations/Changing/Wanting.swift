@@ -35,7 +35,11 @@ extension LaunchStore {
     public func start(_ name: String, again: [String] = []) async throws -> WantedChange {
         if !again.isEmpty {
             let specification = try await assembly(name).specification
-            for component in again { try specification.requireComponent(component) }
+            for component in again where try specification.requireComponent(component).count == 0 {
+                throw OperationError(
+                    .refused, "\(component) is scaled to 0; megam scale \(name) \(component)=1 lets it run",
+                    cause: .init(.conflict, .assembly, name))
+            }
         }
         return try await changeWanted(newRequest(.start, name)) { wanted in
             try wanted.refuseDestroyed(name)

@@ -45,6 +45,7 @@ struct Diagnosis {
             for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
         }
         examineRecord()
+        examineLastRuns()
         findings = MachineOutlook(forecast.assemblies[name], in: inventory.cloud).amend(findings)
         findings += inventory.routeFindings(of: assembly) + inventory.engineFindings
     }
@@ -92,11 +93,22 @@ struct Diagnosis {
         }
     }
 
+    /// Reports each scheduled job whose last run went wrong, until another has ended.
+    private mutating func examineLastRuns() {
+        for job in ScheduleList(assembly).items where !job.paused {
+            guard let run = job.runs.last(where: { $0.endedAt != nil }),
+                [.failed, .timedOut, .lost].contains(run.state),
+                let cause = run.cause(for: InstanceID(assembly: name, component: job.component, index: 0))
+            else { continue }
+            add(.failing, cause, steps: cause.nextSteps + [NextStep(.wait)])
+        }
+    }
+
     // MARK: Its instances
 
     /// Asks the planner about the instances that have no live node.
     private mutating func examinePlacement() {
-        let homeless = assembly.steered.instances.filter { instance in
+        let homeless = assembly.steered.withOpenRuns(of: assembly.record).instances.filter { instance in
             dryRun.holdings(of: instance).allSatisfy { !isAlive($0.node) && !$0.hasEnded }
         }
         guard !homeless.isEmpty else { return }
@@ -130,6 +142,8 @@ struct Diagnosis {
             cause.names = missing
             return add(.waiting, cause, steps: [NextStep(.followEvents, assembly: name)])
         }
+        // Nothing waits for a scheduled run, so only its trouble is a finding.
+        if holding.isScheduled, holding.latest?.state != .waiting, holding.latest?.failures == nil { return }
         guard let report = holding.latest else { return add(.waiting, holding.cause(.notReported)) }
         if let job = holding.unfinishedJob {
             add(.waiting, job, steps: [NextStep(.wait), NextStep(.readLogs, instance: holding.instance)])

@@ -27,6 +27,12 @@ extension Assembly {
     func warnings(about new: AssemblySpecification) -> [String] {
         var warnings = isStopped ? ["\(name) is stopped; the new revision runs after megam start \(name)"] : []
         let next = new.steered(by: steering)
+        for idle in next.components where idle.count == 0 && steered.component(idle.name)?.count != 0 {
+            let users = new.components.filter { $0.count > 0 && $0.prerequisites.contains(idle.name) }.map(\.name)
+            if users.isEmpty { continue }
+            warnings.append(
+                "\(idle.name) has no instance then; these run on without it: \(users.joined(separator: ", "))")
+        }
         for (old, now) in zip(specification.components, steered.components) {
             let component = next.component(old.name)
             for volume in old.volumes ?? [] {

@@ -66,7 +66,9 @@ public struct History: Sendable {
 
     /// The revision for a plain rollback: the newest ancestor that ran and differs from the current one.
     public var rollbackTarget: Int? {
-        ancestry.first { status(of: $0.number) == .replaced && !$0.specification.hasContent(of: current) }?.number
+        ancestry.first {
+            status(of: $0.number) == .replaced && !$0.specification.keepingRestarts(of: current).hasContent(of: current)
+        }?.number
     }
 
     /// The counts and policies as the file has them. Commands made all differences from the current revision.

@@ -177,7 +177,8 @@ public struct Inventory: Sendable {
         kept.filter { presences[$0.key] != nil }.flatMap { node, directories in
             directories.filter { id, directory in
                 id.instance.assembly == assembly.name && id.token > assembly.launch
-                    && (directory.until != nil || deletions[node]?.contains(.retired(id)) == true)
+                    && (directory.until != nil || deletions[node]?.contains(.retired(id)) == true
+                        || assembly.specification.component(id.instance.component)?.schedule != nil)
             }.map { Slot(instance: $0.key.instance, node: node) }
         }
     }

@@ -17,6 +17,9 @@ extension Launches {
                 .post, "\(one)/scale", "Sets the counts of components.", access: access, parameters: name,
                 body: ScaleOrder.self, handler: scale),
             .json(
+                .post, "\(one)/restart", "Replaces the runs of components, by the rules of an update.", access: access,
+                parameters: name, body: RestartOrder.self, handler: restart),
+            .json(
                 .post, "\(one)/rollback", "Rolls back to an earlier revision.", access: access, parameters: name,
                 body: RollbackOrder.self, handler: rollBack),
             .json(.post, "\(one)/cancel", "Calls an update off.", access: access, parameters: name, handler: cancel),
@@ -27,7 +30,10 @@ extension Launches {
                 .post, "/v2/instances/{id}/move", "Moves an instance to another node.", access: access,
                 parameters: [Self.instance], body: InstanceMove.self, handler: move),
         ]
-        return routes.map { $0.conditional() }
+        let schedules = Route.json(
+            .get, "\(one)/schedules", "Lists the scheduled jobs, with their latest runs.", parameters: name,
+            handler: listSchedules)
+        return routes.map { $0.conditional() } + [schedules]
     }
 
     private func stop(_ call: Call) async throws -> WantedChange { try await change(call) { try await $0.stop($1) } }
@@ -46,6 +52,18 @@ extension Launches {
             problem.errors = [Problem.Detail(field: "counts", message: problem.detail)]
             throw problem
         }
+    }
+
+    private func restart(_ call: Call, _ order: RestartOrder) async throws -> Revised {
+        let components = order.components ?? []
+        let revised = try await change(call) { try await $0.restart($1, components: components) }
+        call.audit(detail: components.isEmpty ? nil : Set(components).sorted().joined(separator: " "))
+        return revised
+    }
+
+    private func listSchedules(_ call: Call) async throws -> ScheduleList {
+        let name = call[Parameters.name]
+        return try await read(name, as: call.caller) { try await $0.schedules(of: name) }
     }
 
     private func rollBack(_ call: Call, _ order: RollbackOrder) async throws -> Revised {

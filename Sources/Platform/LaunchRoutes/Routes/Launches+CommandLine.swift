@@ -89,7 +89,7 @@ extension Launches {
             ) { [view] in await view.latest?.places(of: name) ?? Inventory() }
         }
         return EventFeed { [view, launch = viewed.assembly.launch] send in
-            try await reader.read(follow: order.follow ?? false) { news in
+            try await reader.read(follow: order.follow ?? false, since: order.since) { news in
                 guard case .lines(var batch) = news else { return try await send(ServerEvent(news)) }
                 guard let snapshot = await view.latest, snapshot.entries[name]?.launch ?? launch == launch else {
                     return

@@ -5,6 +5,7 @@ import LiveView
 import Operations
 import REST
 import Synchronization
+import TimeText
 
 extension Launches {
     private struct LastLines: Codable {
@@ -28,6 +29,11 @@ extension Launches {
         "text", "Of the lines that are read, only those with this text, in any case.")
     private static let tail = Parameter.integer("tail", "The last lines of each instance; 0 for all.", 0...10_000).or(
         200)
+    private static let since = Parameter.parsed(
+        "since", "Only lines from this time on: \(TimeText.forms).", example: "2h"
+    ) { text in
+        (try? TimeText.span(text, now: Timestamp.now.milliseconds)).map { Timestamp(milliseconds: $0.lowerBound) }
+    }
     private static let follow = Parameter.parsed(
         "follow", "With false, it ends after the existing lines.", example: "false"
     ) {
@@ -36,7 +42,7 @@ extension Launches {
 
     var logRoutes: [Route] {
         let (logs, common): (_, [any AnyParameter]) = (
-            "/v2/assemblies/{name}/logs", [Parameters.name, Self.part, Self.text]
+            "/v2/assemblies/{name}/logs", [Parameters.name, Self.part, Self.text, Self.since]
         )
         return [
             .json(
@@ -86,7 +92,7 @@ extension Launches {
         let reader = try await reader(call, tail: call[Self.tail])
         let collected = Mutex((lines: ArraySlice<LogEntry>(), bytes: 0, gaps: Set<String>()))
         let size: @Sendable (LogEntry) -> Int = { $0.text.utf8.count + 128 }
-        try await reader.read(follow: false) { news in
+        try await reader.read(follow: false, since: call[Self.since]) { news in
             if case .notice(let text) = news { collected.withLock { _ = $0.gaps.insert(text) } }
             guard case .lines(let batch) = news else { return }
             let lines = await self.lines(of: batch, reader, call)
@@ -106,7 +112,7 @@ extension Launches {
         let (reader, follows) = (try await reader(call, tail: call[Self.tail]), call[Self.follow] ?? true)
         return EventFeed { send in
             let isComplete = Mutex(true)
-            try await reader.read(follow: follows) { news in
+            try await reader.read(follow: follows, since: call[Self.since]) { news in
                 switch news {
                 case .lines(let batch):
                     let lines = await self.lines(of: batch, reader, call)
@@ -125,7 +131,7 @@ extension Launches {
     private func downloadLog(_ call: Call) async throws -> Reply {
         let reader = try await reader(call, tail: 0)
         return .download(fileName: "\(reader.assembly.name).log") { write in
-            try await reader.read(follow: false) { news in
+            try await reader.read(follow: false, since: call[Self.since]) { news in
                 if case .notice(let text) = news { try await write(Array("-- \(text)\n".utf8)) }
                 guard case .lines(let batch) = news else { return }
                 let lines = await self.lines(of: batch, reader, call).map {

@@ -40,7 +40,7 @@ struct WaitComplaint: Sendable {
         let lines = Mutex<[LogLine]>([])
         _ = try? await within(.seconds(3)) {
             try await session.cluster.logs(
-                of: "\(slot.instance)", tail: Self.lastLines, follow: false, connectTimeout: .seconds(2)
+                of: "\(slot.instance)", tail: Self.lastLines, since: nil, follow: false, connectTimeout: .seconds(2)
             ) { news in
                 guard case .lines(let batch) = news, batch.node == slot.node else { return }
                 // Skip the agent's own lines, because they repeat the report.

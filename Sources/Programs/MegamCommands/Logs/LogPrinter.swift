@@ -11,8 +11,10 @@ struct LogPrinter: Sendable {
     let ambiguous: Set<InstanceID>
     /// The instance whose lines need no prefix. Others may join it by an update.
     private let sole: InstanceID?
+    private let showsTimes: Bool
 
-    init(_ session: Session, _ sources: LogSources) {
+    init(_ session: Session, _ sources: LogSources, showsTimes: Bool = false) {
+        self.showsTimes = showsTimes
         self.session = session
         let (instances, placed) = (sources.instances, sources.slots.map(\.instance))
         let ambiguous = Set(Dictionary(grouping: placed, by: \.self).filter { $0.value.count > 1 }.keys)
@@ -31,6 +33,7 @@ struct LogPrinter: Sendable {
         let prefix = self.prefix(of: Slot(instance: batch.instance, node: batch.node))
         var bytes: [UInt8] = []
         for line in batch.lines {
+            if showsTimes { bytes += "\(Timestamp(milliseconds: line.nanoseconds / 1_000_000)) ".utf8 }
             bytes += prefix
             // Mark the lines that come from the agent and not from the component.
             if line.stream == .agent { bytes += "-- ".utf8 }

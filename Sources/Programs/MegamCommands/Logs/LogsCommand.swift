@@ -1,4 +1,5 @@
 import ArgumentParser
+import LaunchModel
 import Operations
 import Synchronization
 
@@ -26,6 +27,15 @@ struct LogsCommand: StoreCommand {
     @Option(help: "Only the last so many lines of each instance.")
     var tail: Int64?
 
+    @Option(
+        help: ArgumentHelp(
+            "Only lines from this time on, such as 10m, yesterday or 2030-11-29T08:00Z.", valueName: "time"),
+        transform: { Timestamp(milliseconds: try timeSpan($0).lowerBound) })
+    var since: Timestamp?
+
+    @Flag(name: [.short, .long], help: "Begin each line with its time in UTC.")
+    var timestamps = false
+
     @OptionGroup var global: GlobalOptions
 
     func validate() throws {
@@ -39,10 +49,11 @@ struct LogsCommand: StoreCommand {
     private func print(in session: Session) async throws {
         let printer = Mutex<LogPrinter?>(nil)
         try await session.cluster.logs(
-            of: name, tail: tail, follow: follow, connectTimeout: min(session.timeout, .seconds(5))
-        ) { [name, follow] news in
+            of: name, tail: tail, since: since, follow: follow, connectTimeout: min(session.timeout, .seconds(5))
+        ) { [name, follow, timestamps] news in
             switch news {
-            case .sources(let sources): printer.withLock { $0 = $0 ?? LogPrinter(session, sources) }
+            case .sources(let sources):
+                printer.withLock { $0 = $0 ?? LogPrinter(session, sources, showsTimes: timestamps) }
             case .lines(let batch): try printer.withLock { try $0?.print(batch) }
             case .notice(let text): session.console.complain(text)
             case .caughtUp(let isWhole):

@@ -62,5 +62,7 @@ struct RollbackCommand: StoreCommand {
 
 extension RevisionNote {
     /// `update`, `rollback (restores 2)`
-    var summary: String { cause.rawValue + (restores.map { " (restores \($0))" } ?? "") }
+    var summary: String {
+        restarts == nil ? cause.rawValue + (restores.map { " (restores \($0))" } ?? "") : "restart"
+    }
 }

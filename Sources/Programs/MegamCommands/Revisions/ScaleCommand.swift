@@ -9,7 +9,7 @@ struct ScaleCommand: StoreCommand {
     @Argument(help: "The assembly.")
     var name: String
 
-    @Argument(help: ArgumentHelp("Such as web=3; one or several.", valueName: "component=count"))
+    @Argument(help: ArgumentHelp("Such as web=3 or worker=0; one or several.", valueName: "component=count"))
     var counts: [String]
 
     @OptionGroup var waiting: WaitOptions

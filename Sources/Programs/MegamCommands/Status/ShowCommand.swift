@@ -63,6 +63,7 @@ extension AssemblyDetail {
             let notes = [
                 component.container.flatMap { $0.pin == nil ? nil : "image: \($0.imageAndBuild)" },
                 policy.map { "count chosen by policy \($0.name)" },
+                component.schedule.map { "schedule: \($0.timing); see megam schedules \(name)" },
             ]
             table.add(
                 component.name, "\(counts[component.name] ?? component.count)",

@@ -75,7 +75,7 @@ struct LogFollow: Sendable {
             switch origin {
             case .copy(let latest):
                 add {
-                    try await poll(latest, assigned) { channel.yield(.assigned($0)) }
+                    try await poll(latest, after: inventory, assigned) { channel.yield(.assigned($0)) }
                     return .gone
                 }
             case .store(let store):
@@ -126,13 +126,18 @@ struct LogFollow: Sendable {
     }
 
     /// Returns when the assembly is gone.
-    private func poll(_ latest: @Sendable () async -> Inventory, _ assigned: Assigned, tell: (Slot) -> Void)
-        async throws
-    {
+    private func poll(
+        _ latest: @Sendable () async -> Inventory, after first: Inventory, _ assigned: Assigned, tell: (Slot) -> Void
+    ) async throws {
         defer { assigned.replace(by: []) }
+        var known = first.newestTokens(where: wants)
         while case let inventory = await latest(), inventory.specifications[assembly]?.createRevision == launch {
             let slots = Set(inventory.assignments.keys.filter { wants($0.instance) })
-            let new = slots.filter { !assigned.contains($0) }
+            // A short run may come and go between two looks, and then only its directory shows it.
+            let tokens = inventory.newestTokens(where: wants)
+            let ran = tokens.filter { $0.value > known[$0.key] ?? launch }.keys
+            known.merge(tokens, uniquingKeysWith: max)
+            let new = slots.filter { !assigned.contains($0) }.union(ran)
             assigned.replace(by: slots)
             for slot in new { tell(slot) }
             try await Task.sleep(for: .seconds(1))
@@ -216,5 +221,19 @@ struct LogFollow: Sendable {
             guard isAssigned() else { return position }
             try await Task.sleep(for: backOff.next())
         }
+    }
+}
+
+extension Inventory {
+    /// Returns the token of the last assignment that each place has, or has kept the directory of.
+    fileprivate func newestTokens(where wants: (InstanceID) -> Bool) -> [Slot: Int64] {
+        var tokens = assignments.filter { wants($0.key.instance) }.mapValues(\.createRevision)
+        for (node, directories) in kept {
+            for id in directories.keys where wants(id.instance) {
+                let slot = Slot(instance: id.instance, node: node)
+                tokens[slot] = max(tokens[slot] ?? 0, id.token)
+            }
+        }
+        return tokens
     }
 }

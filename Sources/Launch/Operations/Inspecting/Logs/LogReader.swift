@@ -70,7 +70,16 @@ public struct LogReader: Sendable {
     }
 
     /// Tells the past in the order of time, and with `follow` all new lines until the assembly is gone.
-    public func read(follow: Bool, connectTimeout: Duration = .seconds(5), receive: @escaping Receiver) async throws {
+    ///
+    /// - Parameter since: earlier lines are left out, by the clocks of their nodes.
+    public func read(
+        follow: Bool, since: Timestamp? = nil, connectTimeout: Duration = .seconds(5), receive all: @escaping Receiver
+    ) async throws {
+        let receive: Receiver = { news in
+            guard let since, case .lines(var batch) = news else { return try await all(news) }
+            batch.lines.removeAll { $0.nanoseconds / 1_000_000 < since.milliseconds }
+            try await all(.lines(batch))
+        }
         let instances = assembly.steered.instances.filter(wants)
         try await receive(
             .sources(LogSources(launch: assembly.launch, instances: instances, slots: slots)))
@@ -97,7 +106,7 @@ public struct LogReader: Sendable {
         guard parts.count <= 3 else { throw OperationError(noSubject: parts.joined(separator: ".")) }
         guard parts.count > 1 else { return }
         let last = max(1, try specification.requireComponent(parts[1]).count) - 1
-        guard parts.count > 2 else { return }
+        guard parts.count > 2, parts[2] != "0" else { return }
         throw OperationError(.notFound, "\(parts[0]).\(parts[1]) has the instances 0 to \(last), not \(parts[2])")
     }
 }

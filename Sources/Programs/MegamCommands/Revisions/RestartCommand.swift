@@ -1,0 +1,27 @@
+import ArgumentParser
+import Operations
+
+struct RestartCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restart", abstract: "Replace the runs of an assembly or a component, a few at a time.",
+        discussion: """
+            It writes a new revision that changes nothing else, and follows the rules of an update. The new runs read \
+            their secrets again. Jobs do not run again.
+
+            \(CommandStatus.help)
+            """)
+
+    @Argument(help: "An assembly, or one of its components (shop.web).")
+    var name: String
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let parts = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
+        guard parts.count <= 2 else {
+            throw CommandFailure(.usage, "\"\(name)\" is not ASSEMBLY or ASSEMBLY.COMPONENT")
+        }
+        try await session.finish(session.cluster.restart(parts[0], components: Array(parts.dropFirst())), waiting)
+    }
+}
