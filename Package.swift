@@ -562,6 +562,7 @@ addWing(
         .target(
             name: "ImageBuilds",
             dependencies: ["BundleTransfer", "Bundles", "Docker", "GRPC", "LaunchModel", "NodeFiles", "NodeKit"] + nio),
+        .testTarget(name: "ImageBuildsTests", dependencies: ["ImageBuilds", "LaunchModel"]),
         .testTarget(name: "NodeFilesTests", dependencies: ["NodeFiles"]),
         .testTarget(name: "GuardTests", dependencies: ["SeededRandom", "Guard"]),
         .testTarget(name: "AgentCoreTests", dependencies: ["AgentCore", "SeededRandom"]),

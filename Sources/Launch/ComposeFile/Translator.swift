@@ -32,6 +32,8 @@ final class Translator {
     private(set) var declarations: [String: Keys] = [:]
     /// The files of variables and of secrets that were read.
     private(set) var privateFiles: Set<String> = []
+    /// Names need root on the nodes, so a single service gets them only if `x-megam` asks.
+    private(set) var needsNames = false
     private var components = OwnForm()
     /// The service that mounts each named volume.
     var volumeUsers: [String: String] = [:]
@@ -74,11 +76,13 @@ final class Translator {
             errors.append(
                 list.error("no service is active; add one, or name a profile by --input COMPOSE_PROFILES=NAME"))
         }
+        let own = entries(of: top["x-megam"])
+        needsNames = attempt { try truth(own.first { $0.key == "names" }?.value) ?? (active.count > 1) } ?? false
         translate(active, all: Set(try list.entries().map(\.key)))
         var body = OwnForm()
         if needsNames { body.set("names", .text("true"), from: list.place) }
         body.set("components", .map(components), from: list.place)
-        for (key, value) in entries(of: top["x-megam"]) {
+        for (key, value) in own {
             attempt {
                 guard !["name", "inputs", "components"].contains(key) else {
                     throw value.error(

@@ -90,6 +90,19 @@ private let shopFiles = [
         #expect(specification.component("worker-1")?.hasNames == true)
     }
 
+    @Test func aSingleServiceGetsNamesOnlyOnRequest() throws {
+        let text = "services: {db: {image: db, expose: [5432]}}\n"
+        #expect(try translate(text).specification().component("db")?.hasNames == nil)
+        let named = try translate(text + "x-megam: {names: true}").specification().component("db")
+        #expect(named?.hasNames == true && named?.container?.exposedPorts == [NetworkPort(5432)])
+    }
+
+    @Test(arguments: ["1536m", "1536MB", "1.5g", "1.5GiB", "1572864k", "1610612736b", "1610612736"])
+    func everyUnitIsAPowerOf1024(size: String) throws {
+        let specification = try translate("services: {a: {image: a, mem_limit: \(size)}}").specification()
+        #expect(specification.component("a")?.container?.limits.memoryBytes == 1_536 << 20)
+    }
+
     @Test func theConvertedFileLaunchesAlikeAndHoldsNoSecret() throws {
         let file = try translate(shop, files: shopFiles)
         #expect(try file.specificationOfConversion().components == file.specification().components)

@@ -2,9 +2,6 @@ import LaunchModel
 
 /// Translates ports, networks and the names by which services reach each other.
 extension Translator {
-    /// A single service has nobody to call, and names would need root on its node.
-    var needsNames: Bool { services.count > 1 }
-
     func readNetwork(of service: Service) {
         let mode = service.keys["network_mode"]
         let word = attempt { try mode.map(string) ?? "bridge" } ?? "bridge"
