@@ -9,6 +9,7 @@ struct Needs {
     private var users: [String] = []
     private var features: [Feature] = []
     private var capabilities: [Capability] = []
+    private var hasNames = false
 
     init(_ components: [ComponentSpecification]) {
         for component in components {
@@ -18,6 +19,7 @@ struct Needs {
             if let zone = component.requirements.zone { zones.append(zone) }
             if component.newerField != nil { features.append(.revisions) }
             capabilities += component.neededCapabilities.map(\.capability).filter { $0.program == .agent }
+            hasNames = hasNames || component.hasNames == true
             if component.container?.pin != nil { capabilities.append(.pins) }
             // A container's user is the container engine's business.
             if component.kind == .container {
@@ -37,6 +39,7 @@ struct Needs {
         if let only = node.onlyUser, let user = users.first(where: { !only.contains($0) }) { return .user(user) }
         if let feature = features.first(where: { !node.has($0) }) { return .lacks(feature) }
         if !capabilities.allSatisfy({ node.has($0) }) { return .hasOldAgent }
+        if hasNames, !node.has(.servesNames) { return .servesNoNames }
         let cores = max(0, node.capacity.millicores)
         let memory = max(0, node.capacity.memoryBytes)
         // An instance that needs no resources fits even on an overcommitted node.

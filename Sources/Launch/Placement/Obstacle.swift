@@ -19,6 +19,7 @@ enum Obstacle: Sendable, Hashable {
     case lacks(Feature)
     /// The agent lacks a capability that came after release 0.2.
     case hasOldAgent
+    case servesNoNames
     case cores(free: Int64, of: Int64)
     case memory(free: Int64, of: Int64)
     case port(Int, holder: InstanceID)
@@ -40,6 +41,7 @@ enum Obstacle: Sendable, Hashable {
         case .user(let user): Cause(.cannotRunAsUser, detail: user)
         case .lacks(let feature): Cause(feature == .containers ? .noContainerEngine : .oldAgent)
         case .hasOldAgent: Cause(.oldAgent)
+        case .servesNoNames: Cause(.servesNoNames)
         case .cores(let free, let all): Cause(.notEnoughCpu, free: free, capacity: all)
         case .memory(let free, let all): Cause(.notEnoughMemory, free: free, capacity: all)
         case .port(let port, let holder): Cause(.portTaken, holder: holder, port: port)

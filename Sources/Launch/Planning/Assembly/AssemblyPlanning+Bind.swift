@@ -68,9 +68,7 @@ extension AssemblyPlanning {
             if value.count > Directory.maximumBytes {
                 value = endpoints.cut(to: Directory.maximumBytes) { $0.json.count }.json
             }
-            // FNV-1a, which gives the same number in every process.
-            let hash = value.reduce(0xCBF2_9CE4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-            let digest = String(hash, radix: 16)
+            let digest = value.digest
             guard digest != published else { continue }
             var edit = Edit(nil)
             edit.puts = [.init(key: Keys.binding(name, component), value: value)]

@@ -6,7 +6,8 @@ extension AssemblyPlanning {
     /// Withdraws a run's address, and returns whether the run may end now. It waits until the doors have dropped it. Then
     /// it lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
     mutating func letGo(_ holding: Holding) -> Bool {
-        guard holding.isServing, holding.component.ports?.isEmpty == false else { return true }
+        let isCalled = holding.component.ports?.isEmpty == false || holding.component.hasNames == true
+        guard holding.isServing, isCalled else { return true }
         roster.change(holding) { $0.notes.isWithdrawn = true }
         progress.isTimed = true
         guard holding.wasWithdrawn else { return false }

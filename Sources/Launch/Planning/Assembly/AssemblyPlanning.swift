@@ -73,6 +73,7 @@ struct AssemblyPlanning {
         emitDecisions()
         var outcome = goal.wanted.state == .stopped ? stop() : run()
         publishRoutes()
+        publishNames()
         outcome.waitsForRoom = progress.waitsForRoom
         let isHeldUp = outcome.state == .posterror || progress.hasOverdue
         for found in [isHeldUp ? progress.waits : [:], progress.blockers, progress.refusals] {

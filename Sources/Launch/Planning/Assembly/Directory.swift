@@ -46,8 +46,8 @@ struct Directory {
         let first = holding.component.ports?.first
         return Endpoints.Instance(
             instance: holding.instance, host: nodes.address(holding.node) ?? "",
-            port: first.flatMap { report.ports?[$0.name] ?? $0.number }, ports: report.ports ?? [:],
-            outputs: report.outputs)
+            port: first.flatMap { report.ports?[$0.name] ?? $0.number },
+            ports: report.ports?.filter { NetworkPort($0.key) == nil } ?? [:], outputs: report.outputs)
     }
 
     /// Returns the result of the job's last completion; nil if it has never completed.

@@ -26,7 +26,7 @@ struct Removal {
         // The agents delete their own reports. A lone `wanted` key stays, because it is the beginning of a launch.
         guard view.reports.isEmpty, view.record != nil || !view.events.isEmpty else { return nil }
         step.compares.append(.init(key: Keys.state(name), modRevision: view.record?.modRevision ?? 0))
-        step.deletes = [.assembly(name), .bindings(name)]
+        step.deletes = [.assembly(name), .bindings(name)] + view.namesToDelete(of: name)
         return step
     }
 
@@ -64,6 +64,7 @@ struct Removal {
         guard draft.old == .destroyed, view.assignments.isEmpty, nodesWithVolumes.isEmpty else { return nil }
         var step = draft.emptyStep()
         step.deletes = [.assembly(name), deletesVolumes ? .application(name) : .bindings(name)]
+        step.deletes += view.namesToDelete(of: name)
         return step
     }
 
