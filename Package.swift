@@ -505,7 +505,7 @@ addWing(
             ]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
-        .target(name: "Containers", dependencies: ["Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
+        .target(name: "Containers", dependencies: ["CGuard", "Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
         .target(
             name: "NodeCommands",
             dependencies: [
@@ -526,6 +526,12 @@ addWing(
                 "ChildProcess", "DoorCore", "EtcdClient", "HostPort", "Isolation", "LaunchModel", "NodeKit", "Retry",
                 logging,
             ]),
+        .target(
+            name: "Naming",
+            dependencies: [
+                "AgentCore", "CGuard", "EtcdClient", "Guard", "Isolation", "LaunchModel", "NodeKit", "Retry",
+            ]),
+        .testTarget(name: "NamingTests", dependencies: ["AgentCore", "LaunchModel", "Naming", "SeededRandom"]),
         .target(name: "CGuard"),
         .target(
             name: "LifecycleRunner",
@@ -547,7 +553,7 @@ addWing(
                 "CommandModel", "NodeCommands", "ImageBuilds", "Sealing",
                 "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
                 "HostPort", "Isolation", "LaunchModel", "Lifecycle", "LifecycleRunner", "NodeFiles", "NodeKit",
-                "NodeMessaging",
+                "Naming", "NodeMessaging",
                 "Prometheus", "Retry", "RunModel", "SecretHiding", "StatusPages", "StoredSecrets", "TLS", "Telemetry",
                 "Trust", "Voters", "Door", logging,
             ] + nio),

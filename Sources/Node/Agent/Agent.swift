@@ -3,6 +3,7 @@ import HostPort
 import Isolation
 import LaunchModel
 import Logging
+import Naming
 import NodeFiles
 import NodeKit
 import Sealing
@@ -198,6 +199,7 @@ public final class Agent: Sendable {
         for runtime in runtimes.all { features += await runtime.features() }
         record.features = features.map(\.rawValue) + Capability.names(of: .agent) + NodeFiles.features(configuration)
         if configuration.isDoor { record.features?.append(Capability.doors.name) }
+        if !NodeNames.isPossible { record.features?.removeAll { $0 == Capability.servesNames.name } }
         record.isolationGaps = gaps.isEmpty ? nil : gaps
         return record
     }

@@ -1,6 +1,7 @@
 import Containers
 import Door
 import ImageBuilds
+import Naming
 import NodeCommands
 import NodeFiles
 import NodeKit
@@ -20,6 +21,7 @@ enum Parts {
         var always: [any AgentPart] = [files, NodeMessaging(context), try Telemetry(context)]
         always.append(NodeCommands(context))
         if let door = Door(context) { always.append(door) }
+        always.append(NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })
         guard let builds = ImageBuilds(context, files: files), let images = NodeImages(context) else { return always }
         return always + [builds, images]
     }

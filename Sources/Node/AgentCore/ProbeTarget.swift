@@ -20,10 +20,12 @@ extension ProbeTarget {
     ///
     /// - Parameter numbers: the run's ports at the node's address, by name.
     init?(_ check: HealthCheck, of component: ComponentSpecification, numbers: [String: Int]) {
-        let ports = component.ports ?? []
+        let ports = component.ports?.filter { $0.isUDP != true } ?? []
         guard let name = check.port ?? ports.first?.name, let port = numbers[name] ?? Int(name) else { return nil }
         if component.container?.network == .bridge, let published = ports.first(where: { numbers[$0.name] == port }) {
             self.init(port: port, listener: .insideContainer(port: published.inside ?? port))
+        } else if let exposed = numbers["\(NetworkPort(port))"] {
+            self.init(port: exposed, listener: .insideContainer(port: port))
         } else {
             self.init(port: port, listener: component.runsLifecycle == true ? .any : .own)
         }

@@ -166,7 +166,13 @@ actor Attendant {
                 ? End(detail: "ended, and the container engine does not know how")
                 : End(refusal: "the container engine was interrupted", isTransient: true)
         }
-        if !wasSeenRunning { try run.recordAttended(Kernel.confirm(state.pid, inContainer: id)) }
+        if !wasSeenRunning {
+            let pid = Kernel.confirm(state.pid, inContainer: id)
+            try run.recordAttended(pid)
+            if plan.hasNames == true {
+                try ContainerNote(id: id, pid: pid, address: state.address ?? "").write(in: run.path)
+            }
+        }
         wasSeenRunning = true
         return nil
     }

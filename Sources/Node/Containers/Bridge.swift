@@ -34,10 +34,15 @@ final class Bridge: Sendable {
     /// Publishes the ports, and returns a notice for each service that the container cannot reach.
     func connect(_ run: inout PreparedRun, _ settings: inout ContainerSettings) -> [String] {
         settings.hostConfig.networkMode = "bridge"
+        let address = publishedAddress.withLock { $0 }
         for port in run.component.ports ?? [] {
             guard let outside = run.ports[port.name] else { continue }
-            settings.publish(port.inside ?? outside, at: publishedAddress.withLock { $0 }, port: outside)
+            settings.publish(port.inside ?? outside, at: address, port: outside, isUDP: port.isUDP == true)
             run.ports[port.name] = port.inside ?? outside
+        }
+        for port in run.exposedPorts {
+            guard let outside = run.ports["\(port)"] else { continue }
+            settings.publish(port.number, at: address, port: outside, isUDP: port.isUDP)
         }
         var notices: [String] = []
         func explain(_ variable: String, _ service: String, _ flags: String) {

@@ -25,6 +25,9 @@ struct ContainerNote: Record {
     var id: String?
     /// Set only when nothing of the container runs.
     var end: End?
+    /// Set once a container with names runs: its first process if that is confirmed, and its address or the empty text.
+    var pid: Int32?
+    var address: String?
 
     /// Returns nil if there is no note. A damaged one reads as empty, because its container may run.
     static func read(in directory: String) -> ContainerNote? {

@@ -17,6 +17,8 @@ struct ContainerPlan: Codable, Sendable {
     var notices: [String] = []
     /// In a secure cluster, whether it runs as its assembly's user and not as its image's.
     var isConfined: Bool?
+    /// Whether the agent needs the container's address and pid in its note; nil for false.
+    var hasNames: Bool?
 
     private static let planVariable = "GULP_CONTAINER"
     /// Keeps the container's variables, such as LD_PRELOAD, from acting on the attendant.
@@ -38,7 +40,10 @@ struct ContainerPlan: Codable, Sendable {
     }
 
     /// Translates a run: paths, ports and addresses become those that the container sees.
-    init(_ run: PreparedRun, _ container: ContainerSpecification, engine: String, name: String, bridge: Bridge) {
+    init(
+        _ run: PreparedRun, _ container: ContainerSpecification, engine: String, name: String, bridge: Bridge,
+        mounts: [FileMounts.Source] = []
+    ) {
         let component = run.component
         self.engine = engine
         self.name = name
@@ -49,15 +54,30 @@ struct ContainerPlan: Codable, Sendable {
         // The node's files are not in the container. Mounting one that the operator replaces by a rename would go stale.
         inside.storeAuthorities = nil
         mountDirectories(of: &inside)
+        for (source, mount) in mounts { settings.mount(source, at: mount.path, readOnly: mount.isWritable != true) }
+        settings.hostConfig.shmSize = container.sharedMemoryBytes
+        hasNames = component.hasNames
+        addHostNames(of: run)
         if container.network == .bridge { notices = bridge.connect(&inside, &settings) }
         settings.entrypoint = component.command.isEmpty ? nil : [component.command]
         settings.cmd = component.arguments.isEmpty ? nil : component.arguments
-        // An image's own entry point expects the image's directory.
-        settings.workingDir = component.workingDirectory ?? (component.command.isEmpty ? nil : inside.files)
+        // An image's own entry point expects the image's directory, and so does a container whose files have their places.
+        let startsInFiles = !component.command.isEmpty && !mounts.contains { $0.mount.file != nil }
+        settings.workingDir = component.workingDirectory ?? (startsInFiles ? inside.files : nil)
         settings.user = component.user
         settings.env = inside.environment.map { "\($0)=\($1)" }
         settings.limit(millicores: container.limits.millicores, memoryBytes: container.limits.memoryBytes)
         if let limits = run.limits { impose(limits, owner: run.owner, network: container.network) }
+    }
+
+    /// The plan must fit into one variable. The agent adds the rest of the names when the container runs.
+    private mutating func addHostNames(of run: PreparedRun) {
+        var bytesLeft = 48 << 10
+        let lines = run.hostNames.map { "\($0.name):\($0.address)" }.prefix { line in
+            bytesLeft -= line.utf8.count + 3
+            return bytesLeft > 0
+        }
+        settings.hostConfig.extraHosts = lines.isEmpty ? nil : Array(lines)
     }
 
     private mutating func impose(

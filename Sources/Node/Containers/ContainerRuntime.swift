@@ -55,13 +55,34 @@ package final class ContainerRuntime: Runtime {
         try await leftovers.remove(of: run.key.instance)
         try await ImagePull.perform(container, on: engine, progress: progress)
         if container.network == .bridge { try await bridge.prepare(&run) }
+        if container.network == .bridge, run.component.hasNames == true {
+            let ofImage = try await engine.settings(of: container.build)?.exposedPorts ?? [:]
+            run.exposedPorts = Self.exposedPorts(of: run.component, image: Array(ofImage.keys))
+        }
+        guard run.component.volumes?.contains(where: { $0.isFilledFromImage == true }) == true else { return }
+        let fill = VolumeFill(
+            engine: engine, agent: String(data.identity.prefix(8)), labels: leftovers.labels(for: run.key))
+        try await leftovers.sparing(run.key) { [run] in
+            try await fill.fill(run, from: container.build, progress: progress)
+        }
+    }
+
+    /// Returns the ports of `expose` and of the image's `EXPOSE` that are not among the component's `ports`.
+    static func exposedPorts(of component: ComponentSpecification, image: [String]) -> [NetworkPort] {
+        let ofImage = image.compactMap { NetworkPort($0) }.sorted().prefix(ComponentSpecification.maximumParts)
+        let declared = (component.ports ?? []).compactMap { port in
+            (port.inside ?? port.number).map { NetworkPort($0, isUDP: port.isUDP == true) }
+        }
+        return Set(ofImage).union(component.container?.exposedPorts ?? []).subtracting(declared).sorted()
     }
 
     package func create(_ run: PreparedRun, deadline: BootTime?, observer: @escaping Observer) throws(AgentError) {
         guard let container = run.component.container else { throw AgentError("the component has no image") }
         let key = run.key
         let name = "megam-\(key.instance)-\(key.directoryName)-\(data.identity.prefix(8))"
-        var plan = ContainerPlan(run, container, engine: engine.address, name: name, bridge: bridge)
+        var run = run
+        let mounts = try FileMounts.resolve(&run, in: "\(data.folder(of: key.instance))/mounts")
+        var plan = ContainerPlan(run, container, engine: engine.address, name: name, bridge: bridge, mounts: mounts)
         plan.settings.labels = leftovers.labels(for: key)
         // With the marker, the sweep after a guard's death also finds the container's processes.
         plan.settings.env.append("GULP_RUN=\(data.runID(key))")
@@ -101,6 +122,16 @@ package final class ContainerRuntime: Runtime {
     package func processes(of key: RunKey) async -> RunProcesses? {
         guard let id = note(key)?.id, let state = try? await engine.state(of: id) else { return nil }
         return Kernel.confirm(state.pid, inContainer: id).map(RunProcesses.from)
+    }
+
+    /// Finds a run's container by its attendant's note, so it also works while the engine is down.
+    package static func locate(_ key: RunKey, in data: DataDirectory) -> ContainerPlace.State {
+        let note = ContainerNote.read(in: data.run(key))
+        guard note?.end == nil else { return .ended }
+        guard let id = note?.id, let address = note?.address else { return .notStarted }
+        // After a reboot the note is still there, and its address may be another container's.
+        if let pid = note?.pid, Kernel.confirm(pid, inContainer: id) == nil { return .ended }
+        return .running(ContainerPlace(pid: note?.pid, address: address.isEmpty ? nil : address))
     }
 
     // MARK: Ending

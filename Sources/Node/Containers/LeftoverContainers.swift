@@ -4,13 +4,15 @@ import Glibc
 import LaunchModel
 import NodeKit
 import Retry
+import Synchronization
 
 /// Labels this agent's containers, and removes those that have outlived their attendant.
-struct LeftoverContainers: Sendable {
+final class LeftoverContainers: Sendable {
     private let context: NodeContext
     private let process: ProcessRuntime
     private let engine: ContainerEngine
     private let requests = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let spared = Mutex<Set<RunKey>>([])
 
     static let instanceLabel = "io.megam.instance"
     private static let runLabel = "io.megam.run"
@@ -44,6 +46,7 @@ struct LeftoverContainers: Sendable {
         for container in try await engine.containers(labelled: wanted) {
             guard let instance = container.labels?[Self.instanceLabel].flatMap({ InstanceID($0) }),
                 let key = container.labels?[Self.runLabel].flatMap({ RunKey(instance, directoryName: $0) }),
+                !spared.withLock({ $0.contains(key) }),
                 process.isOver(key) || (access(context.data.run(key), F_OK) != 0 && errno == ENOENT)
             else { continue }
             do {
@@ -52,6 +55,13 @@ struct LeftoverContainers: Sendable {
             } catch { failure = error }
         }
         if let failure { throw failure }
+    }
+
+    /// Leaves a run's containers alone during `work`. A run that is being prepared has no directory yet.
+    func sparing(_ key: RunKey, during work: () async throws -> Void) async rethrows {
+        spared.withLock { _ = $0.insert(key) }
+        defer { spared.withLock { _ = $0.remove(key) } }
+        try await work()
     }
 
     /// Asks ``run()`` for a search.

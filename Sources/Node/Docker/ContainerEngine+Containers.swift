@@ -91,30 +91,6 @@ extension ContainerEngine {
         try await send(Request(path: "/containers/\(id)/archive", query: ["path": path], patience: .minutes(1)))
     }
 
-    /// Returns a tar archive of a folder; nil if there is none. It stops reading as soon as the limit is passed.
-    package func archive(ofFolder path: String, in id: String, limitBytes: Int) async throws -> [UInt8]? {
-        struct TooLarge: Error {}
-        var archive: [UInt8] = []
-        return try await unlessMissing {
-            do {
-                try await stream(Request(path: "/containers/\(id)/archive", query: ["path": path], patience: .minutes(5))) {
-                    if case .body(let bytes) = $0 { archive += bytes.readableBytesView }
-                    if archive.count > limitBytes { throw TooLarge() }
-                }
-            } catch is TooLarge {}
-            return archive
-        }
-    }
-
-    /// Unpacks a tar archive in a folder of the container. The files keep their owners.
-    package func unpack(_ archive: [UInt8], at path: String, in id: String) async throws {
-        var request = Request(
-            method: .PUT, path: "/containers/\(id)/archive", query: ["path": path, "copyUIDGID": "false"],
-            patience: .minutes(10))
-        request.archive = archive
-        try await send(request)
-    }
-
     /// Passes on the container's output from the call of `attached` until the container or the connection ends.
     package func attach(to id: String, attached: () -> Void, output: Output) async throws {
         let request = Request(

@@ -1,4 +1,3 @@
-import CGuard
 import Foundation
 import LaunchModel
 import Logging
@@ -19,7 +18,6 @@ final class MetadataFilter: Sendable {
 
     /// A reload of the machine's firewall drops all tables, so ours is installed again this often.
     private static let interval: Duration = .seconds(30)
-    private static let programs = ["/usr/sbin/nft", "/sbin/nft", "/usr/bin/nft", "/usr/local/sbin/nft"]
 
     private let context: NodeContext
     private let addresses: [String]
@@ -84,7 +82,7 @@ final class MetadataFilter: Sendable {
         let rules = MetadataRules(
             table: "gulp_\(context.data.identity)", addresses: addresses, users: Set(state.note.users.values.joined()),
             filtersForwarding: context.configuration.containerEngine != nil)
-        do throws(AgentError) { try load(rules.script) } catch {
+        do throws(AgentError) { try PacketFilter.load(rules.script, keepingAt: notePath) } catch {
             if !state.hasFailed {
                 context.logger.error(
                     "components can reach the cloud's metadata addresses, because the packet filter cannot be installed",
@@ -96,29 +94,5 @@ final class MetadataFilter: Sendable {
         if state.hasFailed { context.logger.info("the cloud's metadata addresses are closed to components") }
         state.hasFailed = false
         return true
-    }
-
-    private func load(_ script: String) throws(AgentError) {
-        guard let program = Self.programs.first(where: { access($0, X_OK) == 0 }) else {
-            throw AgentError("there is no program nft; install the package nftables")
-        }
-        if (try? readSmallFile(scriptPath)) != Array(script.utf8) { try replaceFile(scriptPath, Array(script.utf8)) }
-        let errors = notePath + ".errors"
-        let nothing = open("/dev/null", O_RDONLY | O_CLOEXEC)
-        let words: [String] = [program, "-f", scriptPath]
-        let arguments = words.map { strdup($0) } + [nil]
-        defer {
-            close(nothing)
-            unlink(errors)
-            for argument in arguments { free(argument) }
-        }
-        var pid: pid_t = 0
-        let error = cguard_spawn(program, arguments, [nil], nothing, errors, &pid)
-        guard error == 0 else { throw AgentError(cannot: "start", program, error) }
-        var status: CInt = -1
-        while waitpid(pid, &status, 0) < 0, errno == EINTR {}
-        guard status != 0 else { return }
-        let said = ((try? readSmallFile(errors, limitBytes: 400)) ?? []).prefix { $0 != 10 }
-        throw AgentError("\(program) has failed: \(String(decoding: said, as: UTF8.self))")
     }
 }

@@ -38,6 +38,12 @@ package struct PreparedRun: Sendable {
     package var variables: [String: String] = [:]
     /// The numbers of the ports at the node's address, by name.
     package var ports: [String: Int] = [:]
+    /// The ports of a container that only other components reach. ``ports`` has each under its description.
+    package var exposedPorts: [NetworkPort] = []
+    /// The names of other components with their addresses, those of its own assembly first.
+    package var hostNames: [(name: String, address: String)] = []
+    /// The file that a process with names sees as /etc/hosts.
+    package var hostsFile: String?
     /// The volumes' directories, by name. A new one has mode 0700.
     package var volumes: [String: String] = [:]
     /// The instance's copy of the component's files.
@@ -81,7 +87,9 @@ package struct PreparedRun: Sendable {
         all["MEGAM_FILES"] = files
         all["MEGAM_BINDINGS"] = bindings
         for (name, path) in volumes { all["MEGAM_VOLUME_\(Names.variable(name))"] = path }
-        for (name, number) in ports { all["MEGAM_PORT_\(Names.variable(name))"] = String(number) }
+        for (name, number) in ports where NetworkPort(name) == nil {
+            all["MEGAM_PORT_\(Names.variable(name))"] = String(number)
+        }
         if all["PORT"] == nil, let first = component.ports?.first { all["PORT"] = ports[first.name].map(String.init) }
         return all
     }

@@ -54,6 +54,10 @@ package final class ProcessRuntime: Runtime {
             stopSignal: component.stopSignal.flatMap(StopSignal.number) ?? SIGTERM)
         specification.userNumber = assemblyUser?.uid
         specification.enclosure = run.limits?.enclosure
+        if let hosts = run.hostsFile {
+            specification.enclosure = specification.enclosure ?? Enclosure(hidden: [], shown: [])
+            specification.enclosure?.hosts = hosts
+        }
         try launch(run.key, specification, deadline: deadline, observer: observer)
     }
 

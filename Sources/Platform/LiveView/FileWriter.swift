@@ -29,7 +29,8 @@ struct FileWriter {
     func file() -> File {
         var added: [String: String] = [:]
         let sections: Entries = [
-            ("components", group(specification.components.map { ($0.name, .mapping(run(of: $0) + parts(of: $0))) })),
+            ("names", specification.components.contains { $0.hasNames == true } ? .text("true") : nil),
+            ("components", group(specification.components.map { ($0.name, .mapping(entries(of: $0))) })),
             ("policies", named(specification.policies) { ($0.name, policy($0)) }),
         ]
         let body = YAMLText.mapping(sections).resolvingValues { path, value in
@@ -71,6 +72,20 @@ struct FileWriter {
 
     // MARK: Components
 
+    private func entries(of own: ComponentSpecification) -> Entries {
+        let mounts = named(own.container?.mounts) { mount in
+            let isWritable = mount.isWritable == true ? YAMLText.text("true") : nil
+            let source: Entries = [("file", value(mount.file)), ("variable", value(mount.variable))]
+            return (mount.path, .mapping(source + [("writable", isWritable)]))
+        }
+        let more: Entries = [
+            ("aliases", list(own.aliases ?? [])),
+            ("expose", names(own.container?.exposedPorts?.map(\.description) ?? [])),
+            ("shm-size", own.container?.sharedMemoryBytes.map { .text("\($0)") }), ("mounts", mounts),
+        ]
+        return run(of: own) + parts(of: own) + more
+    }
+
     private func run(of own: ComponentSpecification) -> Entries {
         let usual = ComponentSpecification(name: own.name, command: "")
         let restart: Entries = [
@@ -85,23 +100,34 @@ struct FileWriter {
         return [
             ("kind", own.isJob == true ? .text("job") : nil), ("image", value(own.container?.image)),
             own.command.isEmpty ? ("arguments", list(own.arguments)) : ("command", list([own.command] + own.arguments)),
-            ("count", number(own.count)), ("env", values(own.environment)),
+            ("count", number(own.count)), ("env", environment(of: own)),
             ("working-directory", value(own.workingDirectory)), ("user", value(own.user)), ("restart", group(restart)),
             ("requirements", group(resources(own.requirements.resources) + place)),
             ("depends-on", names(own.dependsOn)),
             ("on-disconnect", choice(own.onDisconnect, unless: usual.onDisconnect)),
             ("ready-after", duration(own.readyAfterMilliseconds, unless: usual.readyAfterMilliseconds)),
             ("stop-grace", duration(own.stopGraceMilliseconds, unless: usual.stopGraceMilliseconds)),
-            ("stop-signal", value(own.stopSignal)),
+            ("stop-signal", value(own.stopSignal)), ("schedule", own.schedule.map(jobSchedule)),
         ]
     }
 
+    private func jobSchedule(_ own: JobSchedule) -> YAMLText {
+        .mapping([
+            ("cron", .text(own.cron)), ("time-zone", value(own.timeZone)),
+            ("overlap", choice(own.overlap, unless: .skip)), ("missed", choice(own.missed, unless: .run)),
+            ("timeout", own.timeoutMilliseconds.flatMap { duration($0) }),
+        ])
+    }
+
     private func parts(of own: ComponentSpecification) -> Entries {
-        let volumes = named(own.volumes) { ($0.name, value($0.path) ?? .null) }
+        let volumes = named(own.volumes) { volume in
+            let filled = YAMLText.mapping([("path", value(volume.path)), ("from-image", .text("true"))])
+            return (volume.name, volume.isFilledFromImage == true ? filled : value(volume.path) ?? .null)
+        }
         let secrets = named(own.secrets) { ($0.variable, .mapping([($0.source.rawValue, value($0.location))])) }
         let binds = named(own.binds) { ($0.component, .text($0.signal ?? $0.onChange.rawValue)) }
         let ports = named(own.ports) { port in
-            let outside = number(port.number) ?? .text("auto")
+            let outside = YAMLText.text((port.number.map(String.init) ?? "auto") + (port.isUDP == true ? "/udp" : ""))
             return (
                 port.name,
                 port.inside == nil ? outside : .mapping([("port", outside), ("inside", number(port.inside))])
@@ -190,6 +216,12 @@ struct FileWriter {
 
     private func values(_ texts: [String: String]) -> YAMLText? {
         group(texts.sorted { $0.key < $1.key }.map { ($0.key, value($0.value)) })
+    }
+
+    private func environment(of own: ComponentSpecification) -> YAMLText? {
+        let templated = Set(own.templatedVariables ?? [])
+        let variables = own.environment.sorted { $0.key < $1.key }
+        return group(variables.map { ($0.key, templated.contains($0.key) ? .template($0.value) : value($0.value)) })
     }
 
     private func named<Part>(_ parts: [Part]?, _ entry: (Part) -> (String, YAMLText?)) -> YAMLText? {

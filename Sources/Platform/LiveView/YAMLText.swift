@@ -1,9 +1,13 @@
+import LaunchModel
+
 /// A YAML value in the layout of the manual's examples.
 enum YAMLText {
     case null
     case text(String)
     /// A text that a reader would put inputs into. ``resolvingValues(at:_:)`` turns it into `text`.
     case value(String)
+    /// A `value` with references such as `${db.host}`, which stay as they are.
+    case template(String)
     case list([YAMLText])
     /// Entries without a value are left out.
     case mapping([(String, YAMLText?)])
@@ -22,6 +26,7 @@ enum YAMLText {
         switch self {
         case .null, .text: self
         case .value(let text): .text(resolve(path, text))
+        case .template(let text): .text(EnvironmentTemplate(text).mappingLiterals { resolve(path, $0) })
         case .list(let elements): .list(elements.enumerated().map { $1.resolvingValues(at: path + ["\($0)"], resolve) })
         case .mapping: .mapping(entries.map { ($0, $1.resolvingValues(at: path + [$0], resolve)) })
         }
@@ -40,7 +45,7 @@ enum YAMLText {
     private var inline: String {
         switch self {
         case .null: "null"
-        case .text(let text), .value(let text): Self.scalar(text)
+        case .text(let text), .value(let text), .template(let text): Self.scalar(text)
         case .list(let elements): "[\(elements.map(\.inline).joined(separator: ", "))]"
         case .mapping: "{\(entries.map { "\(Self.scalar($0)): \($1.inline)" }.joined(separator: ", "))}"
         }

@@ -209,8 +209,10 @@ struct Diagnosis {
             return add(.notReachable, cause)
         }
         let slot = Slot(instance: holding.instance, node: holding.node)
-        for (name, number) in (report.ports ?? [:]).sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number)
-        {
+        // A probe is a TCP connection, and exposed ports are open only to other components.
+        let udp = holding.component.ports?.filter { $0.isUDP == true }.map(\.name) ?? []
+        let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !udp.contains($0.key) }
+        for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
             ports.append(Port(slot: slot, name: name, host: host, number: number))
         }
     }

@@ -26,6 +26,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
     static func reasons(toReplace old: ComponentSpecification, by new: ComponentSpecification) -> [String] {
         var old = old
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
+        (old.aliases, old.routes) = (new.aliases, new.routes)
         return between(old.fields, new.fields, in: "").map(\.field)
     }
 
@@ -69,7 +70,15 @@ extension ComponentSpecification {
         var whole = self
         whole.update = update ?? UpdateRule()
         whole.container?.imageBuild?.archive = nil
+        whole.templatedVariables = nil
+        whole.container?.mounts = nil
+        whole.container?.exposedPorts = nil
         var fields = flatten(whole)
+        fields["expose"] = container?.exposedPorts.map { "\($0)" }
+        for mount in container?.mounts ?? [] {
+            let source = mount.file ?? "the variable \(mount.variable ?? "")"
+            fields["mounts.\(mount.path)"] = source + (mount.isWritable == true ? " (writable)" : "")
+        }
         fields["build.context"] = container?.imageBuild.map {
             "\($0.context.digest.prefix(12)) (\($0.context.bytes) bytes)"
         }
@@ -98,7 +107,8 @@ extension JSONTree {
     /// Stored keys that the file spells differently. The file has no level for the empty ones.
     private static let spellings = [
         "environment": "env", "resources": "", "container": "", "millicores": "cores", "memoryBytes": "memory",
-        "number": "", "imageBuild": "build",
+        "number": "", "imageBuild": "build", "hasNames": "names", "sharedMemoryBytes": "shm-size", "isUDP": "udp",
+        "isFilledFromImage": "from-image",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {
@@ -140,6 +150,7 @@ extension JSONTree {
     private static func quantity(_ number: Int64, key: String) -> String {
         if key.hasSuffix("Milliseconds") { return number % 1_000 == 0 ? "\(number / 1_000)s" : "\(number)ms" }
         if key == "millicores" { return "\(Double(number) / 1_000)" }
-        return key == "memoryBytes" && number % (1 << 20) == 0 ? "\(number >> 20)MiB" : "\(number)"
+        return ["memoryBytes", "sharedMemoryBytes"].contains(key) && number % (1 << 20) == 0
+            ? "\(number >> 20)MiB" : "\(number)"
     }
 }

@@ -80,7 +80,8 @@ extension AssemblyDetail.Instance {
             healthy = true
         }
         guard let host = inventory.nodes[slot.node]?.value.address else { return }
-        addresses = report?.ports?.mapValues {
+        // Only other components reach an exposed port.
+        addresses = report?.ports?.filter { NetworkPort($0.key) == nil }.mapValues {
             Endpoints.Instance(instance: slot.instance, host: host, port: $0).address
         }
     }

@@ -34,19 +34,19 @@ final class PortClaims: Sendable {
                 if range.contains(number) { kept[number] = held[number] ?? Claim(number) }
                 numbers[port.name] = number
             }
-            func claim(_ number: Int, for name: String) -> Bool {
+            func claim(_ number: Int, for port: PortSpecification) -> Bool {
                 guard range.contains(number), !numbers.values.contains(number),
-                    let claim = held[number] ?? Claim(number), Self.isFree(number)
+                    let claim = held[number] ?? Claim(number), Self.isFree(number, isUDP: port.isUDP == true)
                 else { return false }
-                (kept[number], numbers[name]) = (claim, number)
+                (kept[number], numbers[port.name]) = (claim, number)
                 return true
             }
-            for port in ports where port.number == nil { _ = last[port.name].map { claim($0, for: port.name) } }
+            for port in ports where port.number == nil { _ = last[port.name].map { claim($0, for: port) } }
             for port in ports where numbers[port.name] == nil {
                 // A random start makes it unlikely that clients of a former instance reach a new one.
                 let start = Int.random(in: 0..<range.count)
                 let candidates = (0..<range.count).lazy.map { [range] in range.lowerBound + (start + $0) % range.count }
-                guard candidates.contains(where: { claim($0, for: port.name) }) else {
+                guard candidates.contains(where: { claim($0, for: port) }) else {
                     throw AgentError(
                         "port \(port.name): none from \(range.lowerBound) to \(range.upperBound) is free on this node; "
                             + "widen --agent-ports")
@@ -58,7 +58,7 @@ final class PortClaims: Sendable {
     }
 
     /// Whether nothing listens on the port, at any address.
-    private static func isFree(_ number: Int) -> Bool {
+    private static func isFree(_ number: Int, isUDP: Bool) -> Bool {
         var four = sockaddr_in()
         (four.sin_family, four.sin_port) = (sa_family_t(AF_INET), UInt16(number).bigEndian)
         var six = sockaddr_in6()
@@ -67,7 +67,7 @@ final class PortClaims: Sendable {
             if bound.error == 0 { close(bound.socket) }
             return bound.error == EADDRINUSE
         }
-        return !isInUse(bindSocket(AF_INET, four)) && !isInUse(bindSocket(AF_INET6, six))
+        return !isInUse(bindSocket(AF_INET, four, isUDP: isUDP)) && !isInUse(bindSocket(AF_INET6, six, isUDP: isUDP))
     }
 
     private final class Claim: Sendable {
@@ -87,12 +87,13 @@ final class PortClaims: Sendable {
     }
 }
 
-/// Opens a stream socket and binds it. The socket is valid only if the error is 0.
-private func bindSocket<Address>(_ family: CInt, _ address: Address) -> (socket: CInt, error: CInt) {
-    let descriptor = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+/// Opens a socket and binds it. The socket is valid only if the error is 0.
+private func bindSocket<Address>(_ family: CInt, _ address: Address, isUDP: Bool = false) -> (socket: CInt, error: CInt)
+{
+    let descriptor = socket(family, CInt((isUDP ? SOCK_DGRAM : SOCK_STREAM).rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return (-1, errno) }
     // The last run's closed connections must not make its port look taken.
-    var yes: CInt = 1
+    var yes: CInt = isUDP ? 0 : 1
     setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<CInt>.size))
     let error = withUnsafeBytes(of: address) {
         bind(descriptor, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count)) == 0 ? 0 : errno

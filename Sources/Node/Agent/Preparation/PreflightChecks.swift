@@ -51,7 +51,8 @@ struct PreflightChecks: Sendable {
                 throw .init(.secret, secret.variable, detail: "\(error)")
             }
         }
-        for port in component.fixedPorts where order.ports.contains(port) {
+        let tcpPorts = component.ports?.filter { $0.isUDP != true }.compactMap(\.number) ?? []
+        for port in tcpPorts where order.ports.contains(port) {
             guard await isTaken(port, from: instance) else { continue }
             throw .init(
                 .port, "\(port)", detail: "port \(port) is in use by another program; stop it, or choose another port")

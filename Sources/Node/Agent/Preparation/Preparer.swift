@@ -2,6 +2,7 @@ import AgentCore
 import Dispatch
 import Isolation
 import LaunchModel
+import Naming
 import NodeKit
 import Synchronization
 
@@ -84,6 +85,17 @@ final class Preparer: Sendable {
         let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }
         for part in setup.parts { try await part.prepare(&run, progress: progress) }
         try await runtime.prepare(&run, progress: progress)
+        if !run.exposedPorts.isEmpty {
+            // Only now is it known which ports the image exposes.
+            let exposed = run.exposedPorts.map { port in
+                var specification = PortSpecification(name: "\(port)")
+                specification.isUDP = port.isUDP
+                return specification
+            }
+            let last = order.ports.merging(run.ports) { _, present in present }
+            run.ports = try ports.assign((order.component.ports ?? []) + exposed, to: order.key.instance, last: last)
+        }
+        for case let names as NodeNames in setup.parts { try await names.admit(&run) }
         return run
     }
 

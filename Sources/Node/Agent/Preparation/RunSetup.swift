@@ -62,6 +62,10 @@ struct RunSetup: Sendable {
                 run.variables["\(PlanInputs.variablePrefix)\(index)"] = piece
             }
         }
+        do {
+            let values = try run.component.expandTemplates(bound: assignment.bound ?? [:], secrets: run.variables)
+            run.variables.merge(values) { _, value in value }
+        } catch { throw AgentError(error.description) }
         if run.bindings != nil {
             run.variables.merge(try writeBindings(assignment.bound ?? [:], of: run.key)) { own, _ in own }
         }

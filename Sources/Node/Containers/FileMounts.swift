@@ -1,0 +1,50 @@
+import Docker
+import Glibc
+import LaunchModel
+import NodeKit
+
+/// Finds the node's files for a container's `mounts`.
+enum FileMounts {
+    /// A mount with its file on the node.
+    typealias Source = (path: String, mount: MountSpecification)
+
+    /// Returns the sources. It moves each mounted variable from the run's environment to a file in `folder`.
+    static func resolve(_ run: inout PreparedRun, in folder: String) throws(AgentError) -> [Source] {
+        let mounts = run.component.container?.mounts ?? []
+        guard !mounts.isEmpty else { return [] }
+        do { try removeIfPresent(folder) } catch { throw AgentError("\(error)") }
+        var sources: [Source] = []
+        for (index, mount) in mounts.enumerated() {
+            guard let variable = mount.variable else {
+                sources.append((try source(of: mount, among: run.files ?? run.work), mount))
+                continue
+            }
+            // The container's user is not known here, so the folder alone keeps other users of the node out.
+            try makeDirectory(folder, mode: 0o700)
+            let path = "\(folder)/\(index)"
+            try replaceFile(path, Array(run.variables[variable, default: ""].utf8))
+            guard chmod(path, 0o444) == 0 else { throw AgentError(cannot: "set the rights of", path) }
+            sources.append((path, mount))
+        }
+        for case let variable? in mounts.map(\.variable) { run.variables[variable] = nil }
+        return sources
+    }
+
+    /// An earlier run may have replaced the file by a link, which the engine would follow on the node.
+    static func source(of mount: MountSpecification, among files: String) throws(AgentError) -> String {
+        let file = mount.file ?? "."
+        guard let root = realPath(files), let path = realPath("\(files)/\(file)") else {
+            throw AgentError("mounts.\(mount.path): there is no \(file) among the component's `files`; add it there")
+        }
+        guard (path + "/").utf8.starts(with: (root + "/").utf8) else {
+            throw AgentError("mounts.\(mount.path): \(file) is a link that leaves the component's `files`; replace it")
+        }
+        return path
+    }
+
+    private static func realPath(_ path: String) -> String? {
+        guard let real = realpath(path, nil) else { return nil }
+        defer { free(real) }
+        return String(validatingCString: real)
+    }
+}

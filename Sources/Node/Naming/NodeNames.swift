@@ -1,0 +1,200 @@
+import AgentCore
+import Dispatch
+import EtcdClient
+import Glibc
+import Guard
+import LaunchModel
+import NodeKit
+import Synchronization
+
+/// The agent's part for names. It follows the store while a run with names is on the node, and keeps the kernel and the
+/// hosts files up to date.
+package final class NodeNames: AgentPart {
+    package typealias Locator = @Sendable (RunKey) -> ContainerPlace.State
+
+    private struct Knowledge {
+        var state: NameState
+        /// The store's revision that the records have reached.
+        var revision: Int64 = 0
+        /// The members that had no run at the last check.
+        var absent: Set<InstanceID> = []
+        /// Until then, a container that has not started is looked for often.
+        var expectsStartUntil = ContinuousClock.now + .seconds(60)
+    }
+
+    /// Whether this agent can give names: it needs root, mount namespaces and nftables.
+    package static var isPossible: Bool { geteuid() == 0 && Enclosure.isPossible && PacketFilter.isUsable }
+
+    /// A reload of the machine's firewall drops all tables, so ours is installed again this often.
+    private static let checkInterval: Duration = .seconds(30)
+
+    private let context: NodeContext
+    private let knowledge: Mutex<Knowledge>
+    private let installer: Mutex<NameInstaller>
+    private let queue = DispatchQueue(label: "agent.names")
+    private let changes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    /// - Parameter locate: finds a run's container. It must answer at once.
+    package init(_ context: NodeContext, locate: @escaping Locator) {
+        let installer = NameInstaller(context, locate: locate)
+        self.context = context
+        self.installer = Mutex(installer)
+        knowledge = Mutex(Knowledge(state: installer.saved))
+    }
+
+    // MARK: Runs
+
+    /// Gives a run its names, and closes its exposed ports to strangers. It is the last step of a preparation.
+    package func admit(_ run: inout PreparedRun) async throws {
+        guard run.component.hasNames == true else { return }
+        let instance = run.key.instance
+        let member = NameState.Member(run)
+        if !member.isContainer {
+            let path = "\(context.data.folder(of: instance))/hosts"
+            try replaceFile(path, [], mode: 0o644)
+            run.hostsFile = path
+        }
+        knowledge.withLock {
+            $0.state.members[instance] = member
+            $0.absent.remove(instance)
+        }
+        changes.continuation.yield()
+        try await awaitRecord(of: instance.assembly)
+        try await install()
+        if let path = run.hostsFile, try readSmallFile(path)?.isEmpty != false {
+            throw AgentError("cannot write \(path)")
+        }
+        run.hostNames = knowledge.withLock { $0.state.entries(for: instance.assembly) }.flatMap { entry in
+            entry.names.map { ($0, entry.address.description) }
+        }
+    }
+
+    /// Any run may get the ports or the container's address of one that has ended, so the rules must be checked.
+    package func amend(_ run: inout PreparedRun) throws(AgentError) {
+        let instance = run.key.instance
+        let member = run.component.hasNames == true ? NameState.Member(run) : nil
+        let ports = Set(run.ports.values)
+        knowledge.withLock { known in
+            guard member != nil || !known.state.members.isEmpty else { return }
+            known.state.members = known.state.members.filter { ports.isDisjoint(with: $1.privatePorts.map(\.number)) }
+            // A prepared run may have waited for so long that its member was dropped.
+            known.state.members[instance] = member
+            known.absent.remove(instance)
+            known.expectsStartUntil = .now + .seconds(300)
+            changes.continuation.yield()
+        }
+    }
+
+    /// Waits until the assembly's names are as new as the store's. Without the store, the last ones are good enough.
+    private func awaitRecord(of assembly: String) async throws {
+        let stored = try? await context.client.get(.key(Keys.names(assembly)), timeout: .seconds(2))
+        let revision = stored?.first?.modRevision ?? 0
+        let deadline = ContinuousClock.now + .seconds(10)
+        while true {
+            let (isKnown, isCurrent) = knowledge.withLock {
+                ($0.state.records[assembly] != nil, $0.revision >= revision)
+            }
+            let isLate = ContinuousClock.now > deadline
+            if isKnown, isCurrent || isLate { return }
+            if isLate {
+                throw AgentError("the names of \(assembly) have not reached this node; check the store and megamd")
+            }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+
+    // MARK: Upkeep
+
+    package func run() async {
+        var following: Task<Void, Never>?
+        var hasFailed = false
+        if knowledge.withLock({ !$0.state.members.isEmpty }) { changes.continuation.yield() }
+        for await _ in changes.stream {
+            if knowledge.withLock({ $0.state.members.isEmpty }) {
+                await stop(following.take())
+            } else if following == nil {
+                following = Task { await self.follow() }
+            }
+            do {
+                let awaitsContainer = try await install()
+                hasFailed = false
+                if awaitsContainer, knowledge.withLock({ $0.expectsStartUntil > .now }) { changes.continuation.yield() }
+            } catch {
+                if !hasFailed { context.logger.error("cannot install the names", metadata: ["error": "\(error)"]) }
+                hasFailed = true
+                changes.continuation.yield()
+            }
+            // Changes that come meanwhile are installed together.
+            try? await Task.sleep(for: hasFailed ? .seconds(2) : .milliseconds(100))
+        }
+        await stop(following)
+    }
+
+    private func stop(_ following: Task<Void, Never>?) async {
+        following?.cancel()
+        await following?.value
+    }
+
+    private func follow() async {
+        async let reading: Void = NameFollower(context: context).run { self.receive($0) }
+        while (try? await Task.sleep(for: Self.checkInterval)) != nil {
+            dropAbsentMembers()
+            _ = try? await install(again: true)
+            changes.continuation.yield()
+        }
+        await reading
+    }
+
+    private func receive(_ news: NameFollower.News) {
+        knowledge.withLock { known in
+            if news.isComplete { known.state.records = known.state.records.filter { news.records[$0.key] != nil } }
+            for (assembly, record) in news.records { known.state.receive(record, of: assembly) }
+            known.revision = news.revision
+        }
+        changes.continuation.yield()
+    }
+
+    /// A member goes when two checks in a row find no run, so that a restart does not lose the names.
+    private func dropAbsentMembers() {
+        let runs = context.openRuns
+        knowledge.withLock { known in
+            for instance in known.absent where runs[instance] == nil { known.state.members[instance] = nil }
+            known.absent = Set(known.state.members.keys.filter { runs[$0] == nil })
+        }
+    }
+
+    /// Returns whether a container has yet to start.
+    @discardableResult
+    private func install(again: Bool = false) async throws -> Bool {
+        try await queue.result { [self] in
+            resolveHosts(again: again)
+            let state = knowledge.withLock { known in
+                known.state.assignAddresses()
+                return known.state.saved
+            }
+            return try installer.withLock { installer in
+                try installer.install(state, again: again)
+                return installer.awaitsContainer
+            }
+        }
+    }
+
+    /// Looks up the nodes that are known by host names. A name that fails keeps its last address.
+    private func resolveHosts(again: Bool) {
+        let (hosts, last) = knowledge.withLock { ($0.state.hosts, $0.state.resolved) }
+        var resolved: [String: IPAddress] = [:]
+        for host in hosts where IPAddress(host) == nil {
+            resolved[host] = (again || last[host] == nil ? IPAddress(resolving: host) : nil) ?? last[host]
+        }
+        knowledge.withLock { $0.state.resolved = resolved }
+    }
+}
+
+extension NameState.Member {
+    fileprivate init(_ run: PreparedRun) {
+        let ports = run.exposedPorts.compactMap { port in
+            run.ports["\(port)"].map { NetworkPort($0, isUDP: port.isUDP) }
+        }
+        self.init(run: run.key.directoryName, isContainer: run.component.kind == .container, privatePorts: ports)
+    }
+}

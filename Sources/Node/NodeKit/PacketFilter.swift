@@ -1,0 +1,37 @@
+import CGuard
+import Glibc
+
+/// Changes the kernel's packet filter, by the program `nft`.
+package enum PacketFilter {
+    private static var program: String? {
+        ["/usr/sbin/nft", "/sbin/nft", "/usr/bin/nft", "/usr/local/sbin/nft"].first { access($0, X_OK) == 0 }
+    }
+
+    /// Whether the program is installed, and this process has the right to use it.
+    package static var isUsable: Bool { program != nil && cguard_can_change_network() == 1 }
+
+    /// Runs a script as one transaction. It blocks.
+    ///
+    /// - Parameter stem: the script stays in the file `STEM.nft`, where a person can read it.
+    package static func load(_ script: String, keepingAt stem: String) throws(AgentError) {
+        guard let program else { throw AgentError("there is no program nft; install the package nftables") }
+        let (scriptPath, errors) = (stem + ".nft", stem + ".errors")
+        if (try? readSmallFile(scriptPath)) != Array(script.utf8) { try replaceFile(scriptPath, Array(script.utf8)) }
+        let nothing = open("/dev/null", O_RDONLY | O_CLOEXEC)
+        let words: [String] = [program, "-f", scriptPath]
+        let arguments = words.map { strdup($0) } + [nil]
+        defer {
+            close(nothing)
+            unlink(errors)
+            for argument in arguments { free(argument) }
+        }
+        var pid: pid_t = 0
+        let error = cguard_spawn(program, arguments, [nil], nothing, errors, &pid)
+        guard error == 0 else { throw AgentError(cannot: "start", program, error) }
+        var status: CInt = -1
+        while waitpid(pid, &status, 0) < 0, errno == EINTR {}
+        guard status != 0 else { return }
+        let said = ((try? readSmallFile(errors, limitBytes: 400)) ?? []).prefix { $0 != 10 }
+        throw AgentError("\(program) has failed: \(String(decoding: said, as: UTF8.self))")
+    }
+}
