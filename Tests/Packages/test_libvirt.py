@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -90,7 +91,42 @@ def test_a_key_reaches_the_host_only_with_its_host_key(libvirt: LibvirtHost, tmp
     assert accepted.returncode == 0, accepted.stderr
 
 
-def test_a_vm_of_a_pool_joins_and_leaves_nothing(disk: Path, libvirt: LibvirtHost, megam: Megam) -> None:
+def check_limits(megam: Megam, folder: Path) -> None:
+    """The machine that runs the tests may have cgroup v1, so the limits of processes are proved in the VM."""
+
+    def launch(name: str, script: str, **fields: object) -> None:
+        (folder / "limited.json").write_text(json.dumps({"name": name, "components": {"main": {"command": ["sh", "-c", script], **fields}}}))
+        megam("launch", str(folder / "limited.json"))
+
+    def wait_logged(name: str, pattern: str) -> re.Match[str]:
+        return wait_until(lambda: re.search(pattern, megam.attempt("logs", name).stdout), f"{name} does not log {pattern}", 600)
+
+    launch("hog", "exec tail /dev/zero", limits={"memory": "32MiB"}, restart="never")
+    wait_until(lambda: "ran out of memory (limits.memory is 32MiB)" in megam("events", "hog"), "the hog is not killed", 600)
+
+    # It spins beside a restart of gulpd and a reload of systemd, and then prints the share of a core that it got.
+    spin = """
+        group=/sys/fs/cgroup$(cut -d: -f3- /proc/self/cgroup); used() { sed -n 's/^usage_usec //p' $group/cpu.stat; }
+        (while :; do :; done) &
+        systemctl daemon-reload; systemctl restart gulpd
+        before=$(used); start=$(date +%s%6N); sleep 20
+        echo "percent $(( ($(used) - before) * 100 / ($(date +%s%6N) - start) )) of $(cat $group/cpu.max)"
+        grep nr_throttled $group/cpu.stat; wait"""
+    launch("spin", spin, limits={"cores": 0.2})
+    assert int(wait_logged("spin", r"percent (\d+) of 20000 100000")[1]) <= 25
+    wait_logged("spin", r"nr_throttled [1-9]")
+    where = ["spin", "--", "sh", "-c", "cd /sys/fs/cgroup$(cut -d: -f3- /proc/self/cgroup) && echo $PWD $(cat cpu.max)"]
+    inside, beside = megam("exec", *where), megam("run", *where)
+    assert "/gulpd/spin.main.0" in inside and "/gulpd/command-" in beside and "20000 100000" in inside and "20000 100000" in beside
+
+    for name in ("hog", "spin"):
+        megam("destroy", name, "--wait")
+    launch("census", 'echo "groups left: $(find /sys/fs/cgroup/gulpd -mindepth 1 -type d | wc -l)"; exec sleep 1000')
+    assert wait_logged("census", r"groups left: (\d+)")[1] == "0"
+    megam("destroy", "census", "--wait")
+
+
+def test_a_vm_of_a_pool_joins_enforces_limits_and_leaves_nothing(disk: Path, libvirt: LibvirtHost, megam: Megam, tmp_path: Path) -> None:
     def machines() -> list[dict]:
         return [row["machine"] for row in json.loads(megam("machines", "--json"))]
 
@@ -103,6 +139,7 @@ def test_a_vm_of_a_pool_joins_and_leaves_nothing(disk: Path, libvirt: LibvirtHos
     wait_until(lambda: b"megam-boot: joined" in console.read_bytes(), "the VM does not join", BOOT_SECONDS)
     [machine] = wait_until(lambda: [one for one in machines() if one["state"] == "ready" and one.get("address")], "no machine is ready", 300)
     assert machine["address"].startswith("10.214.0.") and machine["name"] in megam("nodes")
+    check_limits(megam, tmp_path)
 
     megam("pools", "rm", "vms", "--yes")
     wait_until(lambda: not libvirt.domains(), "the domain stays", 600)

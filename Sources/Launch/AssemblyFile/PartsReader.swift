@@ -15,6 +15,7 @@ extension FileReader {
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
         let fields = fields.filter { !$0.value.isNull }
         component.container = try container(fields)
+        if component.container == nil { component.processLimits = try limits(fields["limits"]) }
         component.health = try fields["health"].map(health)
         component.volumes = try named(fields["volumes"], volume)
         component.secrets = try named(fields["secrets"], secret)
@@ -51,7 +52,7 @@ extension FileReader {
             throw complaint(at: field.mark, field.path, "does not go with `build`, which makes the image; remove one")
         }
         guard let image = try optionalText(fields["image"]) ?? fields["build"].map({ _ in ImageBuild.imageName }) else {
-            let own = ["network", "pull", "limits", "expose", "shm-size", "mounts"]
+            let own = ["network", "pull", "expose", "shm-size", "mounts"]
             guard let field = own.compactMap({ fields[$0] }).first else { return nil }
             throw complaint(at: field.mark, field.path, "only a container has this field; add `image`, or remove it")
         }
@@ -61,13 +62,18 @@ extension FileReader {
         container.pull = try choice(fields["pull"]) ?? (container.imageBuild == nil ? container.pull : .never)
         container.sharedMemoryBytes = try quantity(fields["shm-size"], Quantity.bytes)
         container.mounts = try named(fields["mounts"], mount)
-        if let field = fields["limits"] {
-            let limits = try self.fields(of: field.node, path: field.path, known: ["cores", "memory"])
-            container.limits = Resources(
-                millicores: try quantity(limits["cores"], Quantity.cores) ?? 0,
-                memoryBytes: try quantity(limits["memory"], Quantity.bytes) ?? 0)
-        }
+        container.limits = try limits(fields["limits"]) ?? container.limits
         return container
+    }
+
+    /// Returns nil if the field sets no limit.
+    private func limits(_ field: Field?) throws(AssemblyFileError) -> Resources? {
+        guard let field else { return nil }
+        let fields = try fields(of: field.node, path: field.path, known: ["cores", "memory"])
+        let limits = Resources(
+            millicores: try quantity(fields["cores"], Quantity.cores) ?? 0,
+            memoryBytes: try quantity(fields["memory"], Quantity.bytes) ?? 0)
+        return limits == Resources() ? nil : limits
     }
 
     private func health(_ field: Field) throws(AssemblyFileError) -> HealthCheck {

@@ -56,8 +56,13 @@ public struct Capability: Hashable, Sendable {
     public static let backups = Capability(name: "backups", program: .agent)
     /// The engine passes `backup` and ``MoveOrder/seed`` on to the agents.
     public static let backupsInEngine = Capability(name: "backups", program: .engine)
+    /// The agent can bound a process by a cgroup. Only an agent that has cgroup v2, and may use it, lists this.
+    public static let limits = Capability(name: "limits", program: .agent)
+    /// The engine passes ``ComponentSpecification/processLimits`` on to the agents.
+    public static let limitsInEngine = Capability(name: "limits", program: .engine)
 
     private static let all = [
+        limits, limitsInEngine,
         backups, backupsInEngine,
         builds, buildsInEngine,
         schedules, schedulesInEngine,
@@ -89,6 +94,7 @@ extension ComponentSpecification {
             needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
         }
         if backup != nil { needed += [("backup", .backupsInEngine), ("backup", .backups)] }
+        if processLimits != nil { needed.append(("limits", .limitsInEngine)) }
         if routes != nil { needed.append(("routes", .routes)) }
         if container?.imageBuild != nil { needed += [("build", .buildsInEngine), ("build", .builds)] }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }

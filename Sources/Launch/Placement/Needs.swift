@@ -10,6 +10,7 @@ struct Needs {
     private var features: [Feature] = []
     private var capabilities: [Capability] = []
     private var hasNames = false
+    private var limitsProcess = false
 
     init(_ components: [ComponentSpecification]) {
         for component in components {
@@ -20,6 +21,7 @@ struct Needs {
             if component.newerField != nil { features.append(.revisions) }
             capabilities += component.neededCapabilities.map(\.capability).filter { $0.program == .agent }
             hasNames = hasNames || component.hasNames == true
+            limitsProcess = limitsProcess || component.processLimits != nil
             if component.container?.pin != nil { capabilities.append(.pins) }
             // A container's user is the container engine's business.
             if component.kind == .container {
@@ -40,6 +42,7 @@ struct Needs {
         if let feature = features.first(where: { !node.has($0) }) { return .lacks(feature) }
         if !capabilities.allSatisfy({ node.has($0) }) { return .hasOldAgent }
         if hasNames, !node.has(.servesNames) { return .servesNoNames }
+        if limitsProcess, !node.has(.limits) { return .enforcesNoLimits }
         let cores = max(0, node.capacity.millicores)
         let memory = max(0, node.capacity.memoryBytes)
         // An instance that needs no resources fits even on an overcommitted node.

@@ -20,6 +20,7 @@ enum Obstacle: Sendable, Hashable {
     /// The agent lacks a capability that came after release 0.2.
     case hasOldAgent
     case servesNoNames
+    case enforcesNoLimits
     case cores(free: Int64, of: Int64)
     case memory(free: Int64, of: Int64)
     case port(Int, holder: InstanceID)
@@ -42,6 +43,7 @@ enum Obstacle: Sendable, Hashable {
         case .lacks(let feature): Cause(feature == .containers ? .noContainerEngine : .oldAgent)
         case .hasOldAgent: Cause(.oldAgent)
         case .servesNoNames: Cause(.servesNoNames)
+        case .enforcesNoLimits: Cause(.enforcesNoLimits)
         case .cores(let free, let all): Cause(.notEnoughCpu, free: free, capacity: all)
         case .memory(let free, let all): Cause(.notEnoughMemory, free: free, capacity: all)
         case .port(let port, let holder): Cause(.portTaken, holder: holder, port: port)

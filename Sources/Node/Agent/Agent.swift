@@ -200,6 +200,7 @@ public final class Agent: Sendable {
         record.features = features.map(\.rawValue) + Capability.names(of: .agent) + NodeFiles.features(configuration)
         if configuration.isDoor { record.features?.append(Capability.doors.name) }
         if !NodeNames.isPossible { record.features?.removeAll { $0 == Capability.servesNames.name } }
+        if !ProcessRuntime.enforcesLimits { record.features?.removeAll { $0 == Capability.limits.name } }
         record.isolationGaps = gaps.isEmpty ? nil : gaps
         return record
     }

@@ -39,6 +39,7 @@ static enum cguard_step become(const struct cguard_start *start, pid_t parent) {
     if (input > 2) close(input);
     if (start->standard_input >= 0 && isatty(0) && ioctl(0, TIOCSCTTY, 0) < 0) return CGUARD_STEP_PREPARE;
 
+    if (start->cgroup >= 0 && write(start->cgroup, "0", 1) < 0) return CGUARD_STEP_CGROUP;
     if (start->enclosure && cguard_enclose(start->enclosure) < 0) return CGUARD_STEP_ENCLOSURE;
     if (start->no_new_privileges && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0) return CGUARD_STEP_IDENTITY;
     if (start->change_identity) {

@@ -94,6 +94,8 @@ struct ChildStart {
         environment[RunSpecification.marker] = specification.runID
         let directory = specification.workingDirectory ?? "/"
         let enclosure = passableEnclosure
+        let cgroup = try specification.controlGroup?.openEntrance() ?? -1
+        defer { if cgroup >= 0 { close(cgroup) } }
         let pid = withCStrings([specification.command] + specification.arguments) { arguments in
             withCStrings(environment.map { "\($0)=\($1)" }) { variables in
                 path.withCString { path in
@@ -105,7 +107,8 @@ struct ChildStart {
                                 start_pipe: startPipe,
                                 change_identity: user == nil ? 0 : 1, uid: user?.uid ?? 0, gid: user?.gid ?? 0,
                                 groups: groups.baseAddress, group_count: groups.count,
-                                no_new_privileges: specification.userNumber == nil ? 0 : 1, enclosure: nil)
+                                no_new_privileges: specification.userNumber == nil ? 0 : 1, enclosure: nil,
+                                cgroup: cgroup)
                             guard let enclosure else { return cguard_start_child(&start) }
                             return enclosure.withCForm { view in
                                 start.enclosure = view
@@ -124,6 +127,9 @@ struct ChildStart {
 
     /// Turns the child's report from the start pipe into a message.
     func failure(_ failure: cguard_start_failure) -> StartFailure {
+        if failure.step == CGUARD_STEP_CGROUP.rawValue, let group = specification.controlGroup {
+            return group.failure(failure.error)
+        }
         let cause = systemMessage(failure.error)
         let command = specification.command
         let directory = specification.workingDirectory ?? "/"

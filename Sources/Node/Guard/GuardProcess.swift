@@ -69,7 +69,9 @@ struct GuardProcess: ~Copyable {
             ending = .notStarted(errno: error.errno, message: error.message)
         }
         log.finish()
-        let outcome = RunOutcome(ending: ending, cause: cause, endedAt: wallClockMilliseconds())
+        var outcome = RunOutcome(ending: ending, cause: cause, endedAt: wallClockMilliseconds())
+        if cause == .byItself { outcome.detail = run.specification.controlGroup?.memoryKill(before: ending) }
+        run.specification.controlGroup?.remove()
         // Retry, because the disk may recover. After a minute the guard gives up, and the run counts as lost.
         var attempts = 60
         while true {
@@ -85,6 +87,7 @@ struct GuardProcess: ~Copyable {
 
     private mutating func runChild() throws(StartFailure) -> Ending {
         let start = try ChildStart(run.specification)
+        try run.specification.controlGroup?.create()
         var pipes = try ChildPipes()
         if fileExists(run.file("stop")) {
             cause = .stopRequested

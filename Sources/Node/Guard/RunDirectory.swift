@@ -91,6 +91,8 @@ public struct RunDirectory: Hashable, Sendable {
         }
         // This also ends a guard that has recorded the outcome but not exited yet.
         if try guardIdentity() != nil { try killNow() }
+        // A guard that was killed has left its group.
+        specification.controlGroup?.remove()
         try Self.removeFiles(path)
     }
 }

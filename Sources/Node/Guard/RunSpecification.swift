@@ -31,6 +31,9 @@ public struct RunSpecification: Hashable, Sendable {
     /// The child's view of the machine; nil for the guard's.
     public var enclosure: Enclosure?
 
+    /// The group that bounds the child's processor time and memory; nil for no limits.
+    public var controlGroup: ControlGroup?
+
     /// The signal by which the child is asked to end. Its own processes do not get it.
     public var stopSignal: Int32
 
@@ -96,6 +99,7 @@ extension RunSpecification {
         if let user { record.add("user", user) }
         if let userNumber { record.add("user-number", String(userNumber)) }
         enclosure?.add(to: &record)
+        controlGroup?.add(to: &record)
         record.add("stop-signal", String(stopSignal))
         record.add("grace", String(stopGrace.clampedNanoseconds))
         record.add("log-limit", String(logLimitBytes))
@@ -119,5 +123,6 @@ extension RunSpecification {
         isAttendant = record.first("attendant") != nil
         if record.first("user-number") != nil { userNumber = try record.number("user-number") as UInt32 }
         enclosure = Enclosure(record)
+        controlGroup = try ControlGroup(record)
     }
 }

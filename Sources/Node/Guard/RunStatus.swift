@@ -24,6 +24,7 @@ extension RunOutcome {
         }
         record.add("cause", cause.rawValue)
         record.add("ended-at", String(endedAt))
+        if let detail { record.add("detail", detail) }
         return record
     }
 
@@ -42,5 +43,6 @@ extension RunOutcome {
         }
         guard let cause = Cause(rawValue: try record.text("cause")) else { throw record.damaged("cause") }
         self.init(ending: ending, cause: cause, endedAt: try record.number("ended-at"))
+        detail = record.first("detail")
     }
 }

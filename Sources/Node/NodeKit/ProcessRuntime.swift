@@ -17,6 +17,10 @@ package final class ProcessRuntime: Runtime {
     /// The runs whose end was reported. Their directories may be too damaged to show it.
     private let over = Mutex<Set<RunKey>>([])
 
+    /// Whether this agent can bound a process.
+    package static var enforcesLimits: Bool { ControlGroup.isAvailable }
+    static let noLimits = "limits: this node cannot enforce them; run gulpd as root with cgroup v2, or remove them"
+
     /// The PATH of a component that sets none.
     static var searchPath: String {
         ProcessInfo.processInfo.environment["PATH"] ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -57,6 +61,12 @@ package final class ProcessRuntime: Runtime {
         if let hosts = run.hostsFile {
             specification.enclosure = specification.enclosure ?? Enclosure(hidden: [], shown: [])
             specification.enclosure?.hosts = hosts
+        }
+        if let limits = component.processLimits {
+            let group = ControlGroup(
+                runID: specification.runID, millicores: limits.millicores, memoryBytes: limits.memoryBytes)
+            guard let group else { throw AgentError(Self.noLimits) }
+            specification.controlGroup = group
         }
         try launch(run.key, specification, deadline: deadline, observer: observer)
     }

@@ -29,7 +29,7 @@ public struct RunOutcome: Hashable, Sendable {
     public var cause: Cause
     /// Unix milliseconds on the wall clock; for a lost run, when that was found out.
     public var endedAt: Int64
-    /// A runtime's own words for the ending, such as "ran out of memory". The guard stores none.
+    /// The words of a runtime or of the guard for the ending, such as "ran out of memory".
     public var detail: String?
 
     /// Creates an outcome.

@@ -136,7 +136,7 @@ struct FileWriter {
         return [
             ("network", choice(own.container?.network, unless: .host)),
             ("pull", choice(own.container?.pull, unless: .missing)),
-            ("limits", group(resources(own.container?.limits ?? Resources()))), ("ports", ports),
+            ("limits", group(resources(own.limits))), ("ports", ports),
             ("health", own.health.map(health)), ("volumes", volumes), ("secrets", secrets), ("binds", binds),
             ("files", own.files.map { .text("bundle:\($0.digest)") }), ("update", own.update.map(update)),
         ]

@@ -134,6 +134,17 @@ private func together(_ name: String, _ components: String..., by: String = "nod
     #expect(refusal(assembly([box]), on: [old]).contains("has an older gulpd"))
 }
 
+@Test func aProcessWithLimitsNeedsANodeThatEnforcesThem() throws {
+    var web = component("web")
+    web.processLimits = Resources(memoryBytes: 64 << 20)
+    var (unable, able) = (node("a"), node("b"))
+    unable.record?.features = [Feature.revisions.rawValue]
+    able.record?.features = [Feature.revisions.rawValue, Capability.limits.name]
+    #expect(refusal(assembly([web]), on: [unable]).contains("cannot enforce the limits"))
+    let one = assembly([web])
+    #expect(try Placement(nodes: [unable, able]).place(one.instances[0], web, in: one).get() == "b")
+}
+
 @Test(arguments: UInt64(1)...50) func rulesHoldOnRandomClusters(seed: UInt64) throws {
     var random = SplitMix64(seed: seed)
     let racks = (0..<Int.random(in: 3...8, using: &random)).map { $0 < 3 ? $0 : Int.random(in: 0...4, using: &random) }

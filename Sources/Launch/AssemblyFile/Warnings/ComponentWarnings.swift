@@ -116,12 +116,12 @@ struct ComponentWarnings {
             let cores = needs.millicores / 1_000
             warn("requirements.cores", "needs a node with \(cores) cores; for thousandths of a core write \(cores)m")
         }
-        guard let limits = component.container?.limits else { return }
+        let limits = component.limits
         let pairs = [("cores", limits.millicores, needs.millicores), ("memory", limits.memoryBytes, needs.memoryBytes)]
         for (name, limit, need) in pairs where limit > 0 && limit < need {
             warn(
                 "limits.\(name)", with: ["requirements.\(name)"],
-                "is below requirements.\(name), so the container can never use what it reserves; raise it, or reserve less"
+                "is below requirements.\(name), so an instance can never use what it reserves; raise it, or reserve less"
             )
         }
     }

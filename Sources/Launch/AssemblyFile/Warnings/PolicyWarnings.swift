@@ -76,7 +76,7 @@ private struct PolicyWarnings {
         func amount(_ resources: Resources?) -> Double {
             metric == .cpu ? Double(resources?.millicores ?? 0) / 1_000 : Double(resources?.memoryBytes ?? 0)
         }
-        let limit = amount(component.container?.limits)
+        let limit = amount(component.limits)
         let shown = Int64(exactly: written).map(String.init) ?? String(written)
         if rule.isPercent == true, written < 1 {
             warn(

@@ -191,6 +191,7 @@ extension Cause {
         case oldAgent = "old-agent"
         case noContainerEngine = "no-container-engine"
         case servesNoNames = "serves-no-names"
+        case enforcesNoLimits = "enforces-no-limits"
         case notEnoughCpu = "not-enough-cpu"
         case notEnoughMemory = "not-enough-memory"
         case portTaken = "port-taken"

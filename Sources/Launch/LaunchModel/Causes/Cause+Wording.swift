@@ -218,6 +218,7 @@ extension Cause {
         case .notOwnMachine: "\(be) not its own machine"
         case .cannotRunAsUser: "cannot run it as user \(detail ?? "")"
         case .oldAgent: "\(have) an older gulpd"
+        case .enforcesNoLimits: "cannot enforce the limits of a process, for which gulpd 0.3 needs root and cgroup v2"
         case .servesNoNames: "cannot give it names, for which gulpd needs root and nftables"
         case .noContainerEngine: "\(have) no container engine"
         case .notEnoughCpu: "\(haveAtMost) \(free ?? 0) of \(capacity ?? 0) millicores free"

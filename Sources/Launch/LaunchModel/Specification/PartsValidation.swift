@@ -5,6 +5,7 @@ extension ComponentSpecification {
 
     func checkParts() throws(SpecificationComplaint) {
         try checkContainer()
+        try checkLimits()
         try checkPorts()
         try checkHealth()
         try checkVolumes()
@@ -59,7 +60,11 @@ extension ComponentSpecification {
             container.pin.map { ContainerSpecification.isDigest($0) && container.isPinnable } ?? true, "image",
             "its pinned build must be sha256: and 64 hexadecimal digits, for a tag without `pull: always`")
         if let text = container.imageBuild?.complaint { try require(false, "build", text) }
-        let limits = container.limits
+        try require(
+            processLimits == nil, "limits", "are those of a process, and this is a container; launch with megam")
+    }
+
+    private func checkLimits() throws(SpecificationComplaint) {
         try require(
             limits.millicores == 0 || (10...1_000_000_000).contains(limits.millicores), "limits.cores",
             "must be between 0.01 and a million")

@@ -74,6 +74,8 @@ public struct ComponentSpecification: Record {
     public var stopSignal: String?
     /// Set if and only if the kind is `container`.
     public var container: ContainerSpecification?
+    /// The most that all processes of an instance may use together; nil for no limit. A container has its own.
+    public var processLimits: Resources?
     public var health: HealthCheck?
     public var volumes: [VolumeSpecification]?
     public var backup: BackupSpecification?
@@ -104,6 +106,9 @@ public struct ComponentSpecification: Record {
     public var schedule: JobSchedule?
     /// The revision of the component's last `megam restart`. No file has it, and later revisions carry it on.
     public var restartedByRevision: Int?
+
+    /// The limits of its container or of its processes, in which 0 stands for none.
+    public var limits: Resources { container?.limits ?? processLimits ?? Resources() }
 
     public init(
         name: String, kind: Kind = .process, command: String, arguments: [String] = [],

@@ -13,6 +13,7 @@ enum cguard_step {
     CGUARD_STEP_DIRECTORY = 3,
     CGUARD_STEP_EXEC = 4,
     CGUARD_STEP_ENCLOSURE = 5,
+    CGUARD_STEP_CGROUP = 6,
 };
 
 /// The record that a child writes to the start pipe if it cannot execute its command.
@@ -65,6 +66,7 @@ struct cguard_start {
     size_t group_count;
     int no_new_privileges;
     const struct cguard_enclosure *enclosure; // or NULL
+    int cgroup;                               // the open cgroup.procs of the group to join, or -1
 };
 
 /// Forks and executes: new session, signals as new, killed when the caller dies.

@@ -38,7 +38,13 @@ struct CommandProcess {
         _ = cguard_close_on_exec_from(Self.caller)
         let order = try readOrder()
         let bond = try Bond(order)
-        let start = try ChildStart(order.specification)
+        var specification = order.specification
+        // A one-off command may outlive the run, and with it the run's group.
+        let ownGroup = order.isOneOff ? specification.controlGroup?.twin(runID: specification.runID) : nil
+        specification.controlGroup = ownGroup ?? specification.controlGroup
+        defer { ownGroup?.remove() }
+        try ownGroup?.create()
+        let start = try ChildStart(specification)
         var streams = try CommandStreams(terminal: order.terminal, isRaw: order.specification.isAttendant)
         var pipes = try ChildPipes()
         let ends = streams.childEnds
