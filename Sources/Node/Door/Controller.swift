@@ -244,7 +244,9 @@ struct Controller {
 
     private mutating func measure(_ worker: Int32) async throws {
         let seconds = measuredAt.duration(to: .now) / .seconds(1)
-        guard seconds >= 0.9 else { return }
+        // HAProxy needs 20 ms of CPU to list a thousand servers, so a large door is asked less often.
+        let interval = min(5, 1 + layout.servers.values.reduce(0) { $0 + $1.count } / 250)
+        guard seconds >= Double(interval) - 0.1 else { return }
         measuredAt = .now
         let answer = layout.servers.isEmpty ? "" : try await proxy.send(TrafficMeter.command, to: worker)
         context.routeTraffic = meter.measure(answer, of: layout, seconds: seconds)
