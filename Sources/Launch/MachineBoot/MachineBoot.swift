@@ -102,7 +102,7 @@ package actor MachineBoot {
         let addresses = voters.map { HostAndPort(host: $0.host, port: $0.port).description }
         let script = BootScript(
             name: machine.name, zone: machine.zone,
-            // The URL has the labels, but the agent must also know that it is a door.
+            // The URL has the labels, but the script must know whether to install HAProxy.
             labels: machine.nodeLabels.filter { url == nil || $0.key == NodeRecord.doorLabel },
             services: machine.template.services, patienceSeconds: joinSeconds)
         let text = try await script.joining(

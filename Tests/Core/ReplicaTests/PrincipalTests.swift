@@ -169,6 +169,17 @@ import Testing
         #expect(![worker, web, person].contains { permits(.status, $0) })
     }
 
+    @Test mutating func onlyAWorkerThatWasAdmittedAsADoorReadsTheRoutes() throws {
+        let labels = [
+            (#""x":"a,\"door\":\"true\"""#, false), (#""a":"b","door":"true""#, true), (#""door":"no""#, false),
+        ]
+        for (text, isDoor) in labels {
+            try write("/gulp/trust/machines/w1", #"{"labels":{\#(text)},"machine":{"id":"key1","name":"w1"}}"#)
+            let found = ["/megam/routes/bank", "/megam/doors/w1", "/megam/doors/w2"].map { rights(worker, $0) }
+            #expect(found == (isDoor ? ["r", "rwd", ""] : ["", "", ""]))
+        }
+    }
+
     @Test mutating func aComponentSeesNoHistoryFromBeforeItsLaunch() throws {
         var query = read("/app/shop/of-an-earlier-launch")
         for (revision, isVisible) in [(Int64(2), false), (3, true), (0, true)] {

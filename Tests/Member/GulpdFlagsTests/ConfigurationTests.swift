@@ -106,6 +106,8 @@ private func resolve(
         (["--agent", "--agent-metadata-addresses=192.0.2.1,metadata"], "write IP addresses"),
         (["--agent", "--agent-ports=62000-61000"], "FIRST-LAST"),
         (["--agent", "--agent-keep=-1h"], "12h or 30d"),
+        (["--agent", "--agent-door-http=door.test:80"], "write IP:PORT"),
+        (["--agent", "--agent-door-tcp-ports=25,9-1"], "ports and ranges"),
         (["--agent", "--agent-lease-ttl=4s"], "from 5s to 1h"),
         (["--agent", "--agent-lease-ttl=5500ms"], "whole seconds"),
     ])
