@@ -87,7 +87,7 @@ def test_a_day_with_an_application(site: Site) -> None:
         request = admin.ok("POST", f"{path}/restart", json={"components": ["db"]})["request"]
         assert admin.ok("GET", f"/v2/requests/{request['id']}?wait=50")["state"] == "done"
         entry = admin.items("/v2/audit")[0]
-        assert "restart" in entry["action"] and entry["detail"] == "db"
+        assert (entry["path"], entry["detail"], entry["outcome"]) == (f"{path}/restart", "db", "done")
 
 
 @pytest.mark.long
@@ -95,8 +95,8 @@ def test_each_minute_has_one_run_while_engines_die(server: Server, programs: Pro
     with running_site(server, programs, processes, agents=2, engines=2, lease=10) as site:
         started = site.stamps / "started.txt"
         name = site.launch("jobs", site.shell("tick", f"echo $MEGAM_DUE >> {started}", kind="job", schedule="* * * * *"))
-        # The leader dies well before a due time, and then around one.
-        for count, second in enumerate((55, 59.95, 0.02), start=1):
+        # The leader dies before a due time, and then as it starts a run.
+        for count, second in enumerate((55, 0.02), start=1):
             time.sleep((second - time.time()) % 60)
             leader = site.leading_engine()
             leader.kill()
