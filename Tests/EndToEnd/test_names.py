@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from container_harness import busybox_layer
-from fleet import Fleet
+from fleet import ASK, Fleet
 from harness import Processes, built, wait_until
 from hosts import Host
 from launch_harness import Programs
@@ -97,6 +97,7 @@ def test_two_assemblies_reach_their_own_database_at_the_same_port_of_one_node(fl
 @pytest.mark.parametrize("hosts", [4], indirect=True)
 def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, processes: Processes) -> None:
     fleet.start()
+    fleet.launch("tools", {"job": {"kind": "job", "command": ["true"]} | on("vm2")})
     fleet.launch("shop", {"db": DB | on("far"), "web": IDLE | on("vm2")})
     wait_until(lambda: "shop.db.0" in fleet.ask("shop.web.0", "db"), 60, "the database")
     old = fleet.ask("shop.web.0", "db").split()[1]
@@ -137,7 +138,16 @@ def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, 
     wait_until(lambda: "gulp_names" in nft("list", "tables"), 90, "the table after a reload of the firewall")
     fleet.start_store()
     wait_until(lambda: "shop" in fleet.megam("list", check=False), 90, "the store")
-    fleet.megam("destroy", "shop", "--wait")
+
+    # A job that has ended keeps its names for `megam run`, also as the node's only instance.
+    wait_until(lambda: fleet.megam("nodes", check=False).count(" up ") >= 3, 90, "the nodes")
+    fleet.megam("update", fleet.write("shop", {"db": DB | on("far")}), "--wait")
+    state = fleet.nodes[0].directory / "data/agent/names"
+    wait_until(lambda: "shop.web.0" not in state.read_text(), 150, "the node to forget the removed instance")
+    assert fleet.megam("run", "tools.job", "--", sys.executable, "-c", ASK, "db.shop", "5432").strip() == f"shop.db.0 {new}"
+
+    for name in "tools", "shop":
+        fleet.megam("destroy", name, "--wait")
     wait_until(lambda: not nft("list", "tables"), 150, "the table to go")
     keys = fleet.first.run(built("gulpctl"), "--endpoints", fleet.url, "get", "--prefix", "/megam/names/")
     assert (keys.returncode, keys.stdout) == (0, "")
@@ -148,7 +158,7 @@ def start_engines(fleet: Fleet) -> None:
     fleet.start_engines()
     layer = io.BytesIO(busybox_layer())
     with tarfile.open(fileobj=layer, mode="a") as archive:
-        for name, kind in ("srv/www", tarfile.DIRTYPE), ("srv/www/from-image", tarfile.REGTYPE):
+        for name, kind in ("srv", tarfile.DIRTYPE), ("srv/www", tarfile.DIRTYPE), ("srv/www/from-image", tarfile.REGTYPE):
             entry = tarfile.TarInfo(name)
             entry.type, entry.mode, entry.uid = kind, 0o751, 4711
             archive.addfile(entry)
@@ -254,6 +264,7 @@ def test_in_a_secure_cluster_names_stay_within_their_organisation(fleet: Fleet) 
     db = DB | on("vm3") | {"command": ["/usr/bin/python3", "-c", SERVER]}
     web = IDLE | on("vm2") | {"command": ["sh", "-c", 'echo "$URL"; exec sleep 1000'], "binds": ["db"]}
     web |= {"secrets": {"PW": {"secret": "pw"}}, "health": {"command": ["getent", "hosts", "db"]}}
+    del web["ready-after"]
     volumes = {"www": {"path": "/srv/www", "from-image": True}}
     files = container("echo mine >/srv/www/from-image; exec httpd -f -p 5432 -h /srv/www", "vm3", volumes=volumes)
     (fleet.first.directory / "pw").write_text("open-sesame")

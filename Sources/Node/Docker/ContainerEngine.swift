@@ -15,8 +15,6 @@ package final class ContainerEngine: Sendable {
         var patience = TimeAmount.seconds(10)
         var bodyMayIdle = false
         /// A tar archive to send in place of ``body``.
-        var archive: [UInt8]?
-        /// A large tar archive to send in place of either.
         var upload: TarStream?
     }
 
@@ -99,14 +97,14 @@ package final class ContainerEngine: Sendable {
     }
 
     private func exchange(_ request: Request, receive: (WebClient.Piece) throws -> Void) async throws {
-        let body = try request.body.map { Array(try JSONEncoder.engine.encode($0)) } ?? request.archive ?? []
+        let body = try request.body.map { Array(try JSONEncoder.engine.encode($0)) } ?? []
         let query = request.query.map { "\($0)=\(Self.escape($1))" }.joined(separator: "&")
         let length = request.upload?.bytes ?? body.count
         var head = HTTPRequestHead(
             version: .http1_1, method: request.method,
             uri: Self.escape(request.path) + (query.isEmpty ? "" : "?\(query)"),
             headers: ["Host": "localhost", "Content-Type": "application/json", "Content-Length": "\(length)"])
-        if request.archive != nil || request.upload != nil {
+        if request.upload != nil {
             head.headers.replaceOrAdd(name: "Content-Type", value: "application/x-tar")
         }
         head.headers.add(contentsOf: request.headers)

@@ -15,7 +15,7 @@
 /// - No program of ours answers a look-up or carries a byte, so names work while gulpd or the store is down.
 /// - A run sees only the names of its own organisation.
 /// - Texts from the store reach nftables and the hosts files only as checked numbers, addresses and host names.
-/// - A node without a run that has names keeps no table, watch or timer.
+/// - A node without an instance that has names keeps no table, watch or timer.
 ///
 /// docs/decisions/077-names.md gives the reasons.
 package enum Naming {

@@ -7,7 +7,7 @@ import LaunchModel
 import NodeKit
 import Synchronization
 
-/// The agent's part for names. It follows the store while a run with names is on the node, and keeps the kernel and the
+/// The agent's part for names. It follows the store while an instance with names is on the node, and keeps the kernel and the
 /// hosts files up to date.
 package final class NodeNames: AgentPart {
     package typealias Locator = @Sendable (RunKey) -> ContainerPlace.State
@@ -16,7 +16,7 @@ package final class NodeNames: AgentPart {
         var state: NameState
         /// The store's revision that the records have reached.
         var revision: Int64 = 0
-        /// The members that had no run at the last check.
+        /// The members that had left the node at the last check.
         var absent: Set<InstanceID> = []
         /// Until then, a container that has not started is looked for often.
         var expectsStartUntil = ContinuousClock.now + .seconds(60)
@@ -76,8 +76,9 @@ package final class NodeNames: AgentPart {
         let ports = Set(run.ports.values)
         knowledge.withLock { known in
             guard member != nil || !known.state.members.isEmpty else { return }
-            known.state.members = known.state.members.filter { ports.isDisjoint(with: $1.privatePorts.map(\.number)) }
-            // A prepared run may have waited for so long that its member was dropped.
+            for other in known.state.members.keys {
+                known.state.members[other]?.privatePorts.removeAll { ports.contains($0.number) }
+            }
             known.state.members[instance] = member
             known.absent.remove(instance)
             known.expectsStartUntil = .now + .seconds(300)
@@ -154,12 +155,16 @@ package final class NodeNames: AgentPart {
         changes.continuation.yield()
     }
 
-    /// A member goes when two checks in a row find no run, so that a restart does not lose the names.
+    /// A member goes when two checks in a row find neither a run nor an assignment. Between its runs an instance keeps
+    /// its names, because `megam run` needs them.
     private func dropAbsentMembers() {
-        let runs = context.openRuns
+        let (runs, data) = (context.openRuns, context.data)
+        let absent = knowledge.withLock { $0.state.members }.keys.filter { instance in
+            runs[instance] == nil && data.record(at: data.state(of: instance)).map { $0.isAssigned($0.token) } != true
+        }
         knowledge.withLock { known in
-            for instance in known.absent where runs[instance] == nil { known.state.members[instance] = nil }
-            known.absent = Set(known.state.members.keys.filter { runs[$0] == nil })
+            for instance in known.absent.intersection(absent) { known.state.members[instance] = nil }
+            known.absent = Set(absent)
         }
     }
 
