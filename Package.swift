@@ -328,6 +328,10 @@ addWing(
                 "TOSCA", "TOSCAMapping", "TOSCAModel", "TextFile", yams,
             ]),
         .target(name: "EventStream", dependencies: ["Sealing", "EtcdClient", "LaunchModel", "MessageQueues"]),
+        .target(name: "VolumeTransfer", dependencies: ["EtcdClient", "GRPC", "LaunchModel", "Trust"] + nio),
+        .target(
+            name: "VolumeOperations",
+            dependencies: ["EtcdClient", "LaunchModel", "Operations", "Timetable", "VolumeTransfer"]),
         .target(name: "LaunchModel"),
         .target(name: "Timetable", dependencies: ["LaunchModel"]),
         .testTarget(name: "TimetableTests", dependencies: ["LaunchModel", "SeededRandom", "Timetable"]),
@@ -460,7 +464,8 @@ addWing(
             name: "Planning",
             dependencies: ["CloudModel", "LaunchModel", "Placement", "Retry", "SecretHiding", "Timetable"]),
         .testTarget(
-            name: "OperationsTests", dependencies: ["EtcdClient", "Feedback", "LaunchModel", "Operations", "Planning"]),
+            name: "OperationsTests",
+            dependencies: ["VolumeOperations", "EtcdClient", "Feedback", "LaunchModel", "Operations", "Planning"]),
         .testTarget(name: "PlanningTests", dependencies: ["CloudModel", "Planning", "SeededRandom", "Timetable"]),
         .target(
             name: "Engine",
@@ -503,6 +508,15 @@ addWing(
                 "AgentCore", "Certificates", "Digests", "EventStream", "GRPC", "GoValues", "HostPort", "LaunchModel",
                 "Lifecycle", "MessageQueues", "NearestName", "NodeKit", "TLS", "Trust",
             ]),
+        .target(
+            name: "NodeVolumes",
+            dependencies: [
+                "AgentCore", "Certificates", "ChildProcess", "EtcdClient", "GRPC", "LaunchModel", "NodeKit",
+                "StoredSecrets", "TLS", "Timetable", "Trust", "VolumeTransfer", logging,
+            ] + nio),
+        .testTarget(
+            name: "NodeVolumesTests",
+            dependencies: ["LaunchModel", "NodeVolumes", "SeededRandom", "Timetable", "VolumeTransfer"]),
         .target(name: "RunModel"),
         .target(name: "Docker", dependencies: ["TLS", "WebClient"] + nio),
         .target(name: "Containers", dependencies: ["CGuard", "Docker", "GRPC", "NodeKit", "Retry", "WebClient"] + nio),
@@ -550,7 +564,7 @@ addWing(
         .target(
             name: "Agent",
             dependencies: [
-                "CommandModel", "NodeCommands", "ImageBuilds", "Sealing",
+                "NodeVolumes", "VolumeTransfer", "CommandModel", "NodeCommands", "ImageBuilds", "Sealing",
                 "AgentAPI", "AgentCore", "BundleTransfer", "Certificates", "Containers", "EtcdClient", "GRPC", "Guard",
                 "HostPort", "Isolation", "LaunchModel", "Lifecycle", "LifecycleRunner", "NodeFiles", "NodeKit",
                 "Naming", "NodeMessaging",
@@ -588,7 +602,8 @@ addWing(
         .target(
             name: "ClusterAccess",
             dependencies: [
-                "CommandClient", "CommandModel", "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer",
+                "VolumeOperations", "CommandClient", "CommandModel", "AnalyticsClient", "AssemblyFile",
+                "AssemblySources", "BundleTransfer",
                 "Bundles", "EtcdClient",
                 "EventStream", "GatewayClient", "LaunchModel", "LaunchRequests", "Operations", "StoredSecrets",
                 "CloudOperations", "HostModel", "RouteOperations",
@@ -615,7 +630,8 @@ addWing(
         .target(
             name: "LaunchRoutes",
             dependencies: [
-                "CommandClient", "CommandModel", "AnalyticsClient", "AssemblyFile", "AssemblySources", "BundleTransfer",
+                "VolumeOperations", "CommandClient", "CommandModel", "AnalyticsClient", "AssemblyFile",
+                "AssemblySources", "BundleTransfer",
                 "Bundles", "EtcdClient",
                 "EventStream", "Feedback", "LaunchModel", "LaunchRequests", "LiveView", "MessageQueues", "Operations",
                 "ClusterOperations", "ClusterPlanning", "HostModel", "RouteOperations",
@@ -748,7 +764,7 @@ addWing(
         .target(
             name: "MegamCommands",
             dependencies: [
-                "CommandModel", "HostModel", "Lifecycle", "RouteOperations", "Sealing",
+                "VolumeOperations", "CommandModel", "HostModel", "Lifecycle", "RouteOperations", "Sealing",
                 "AccountModel", "AgentAPI", "AnalyticsClient", "AnalyticsModel", "AssemblyFile", "AssemblySources",
                 "AtomicFiles", "BundleTransfer", "Bundles", "ClusterAccess", "EtcdClient", "EventStream", "Feedback",
                 "GRPC", "CloudModel", "CloudOperations", "ClusterBuilding", "ClusterOperations", "ClusterPlanning",

@@ -22,6 +22,8 @@ packages+=(libargon2-dev libpq-dev libsqlite3-dev)
 packages+=(nginx postgresql-15 python3-psycopg2)
 # The door of `make run`.
 packages+=(haproxy)
+# The agents back volumes up with it.
+packages+=(restic)
 # The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
 packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 test_packages=(make curl valgrind etcd-client etcd-discovery openssl openssh-client nghttp2-client protobuf-compiler python3-venv zsh fish iproute2 nftables sqlite3)

@@ -30,6 +30,13 @@ REFUSED = {
             /v2/search/logs/around /v2/ssh-keys /v2/stream /v2/top /v2/volumes""",
         POST="/v2/check /v2/convert /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
     ),
+    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/backups"),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        GET="/v2/volumes/{volume}/exports/{transfer}", PUT="/v2/volumes/{volume}/imports/{transfer}",
+        POST="""/v2/instances/{id}/backup /v2/instances/{id}/restore /v2/instances/{id}/keep-data /v2/volumes/{volume}/exports
+            /v2/volumes/{volume}/imports/{transfer}""",
+    ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/commands {SHOP}/commands/input"),
     **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/schedules {SHOP}/workflows"),

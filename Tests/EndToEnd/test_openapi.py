@@ -208,6 +208,28 @@ def tour_workflows(tour: Tour, site: Site) -> None:
     tour.change("DELETE /v2/assemblies/{name}", name=name)
 
 
+def tour_volumes(tour: Tour, site: Site) -> None:
+    name, volumes = site.name("saved"), "/v2/volumes/{volume}"
+    instance, volume = f"{name}.db.0", f"{name}.db.0:data"
+    backup = "{schedule: '0 0 29 2 *', to: 'node:n1', password: {secret: word}}"
+    text = f"components: {{db: {{command: sleep 600, ready-after: 10ms, volumes: [data], backup: {backup}}}}}"
+    tour.client.ok("PUT", f"/v2/secrets/{name}/word", json={"value": "of-the-repository"})
+    tour.change("POST /v2/assemblies", {"text": text, "name": name})
+    tour.call("POST /v2/instances/{id}/backup", id=instance)
+    wait_for(lambda: not tour.call("GET /v2/assemblies/{name}/backups", name=name)["items"][0]["backups"], 180, "a backup")
+    export = tour.call(f"POST {volumes}/exports", volume=volume)
+    tour.call(f"GET {volumes}/exports/{{transfer}}", volume=volume, transfer=export["id"], node=export["node"])
+    # Without its password the restore cannot end before it is called off.
+    tour.client.ok("DELETE", f"/v2/secrets/{name}/word")
+    tour.call("POST /v2/instances/{id}/restore", id=instance)
+    wait_for(lambda: not any("seed" in each.value for each in site.assignments(name).values()), 60, "the restore to begin")
+    tour.change("POST /v2/instances/{id}/keep-data", id=instance)
+    tour.call(f"PUT {volumes}/imports/{{transfer}}", {"offset": 0, "data": base64.b64encode(bytes(10240)).decode()}, volume=volume)
+    tour.change(f"POST {volumes}/imports/{{transfer}}", volume=volume)
+    tour.change("DELETE /v2/assemblies/{name}", name=name, volumes="true")
+    wait_for(lambda: tour.call("GET /v2/volumes", assembly=name)["items"], 60, "its volumes to be deleted")
+
+
 @pytest.fixture(scope="module")
 def tour(platform: Platform) -> Tour:
     tour, text = Tour(platform), with_real_names(platform, SHOP)
@@ -222,6 +244,7 @@ def tour(platform: Platform) -> Tour:
     call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})
 
     tour_clouds(tour, platform.site)
+    tour_volumes(tour, platform.site)
 
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
     wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")

@@ -199,6 +199,8 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Commands/Start": ({"gateway"}, b""),
         "/megam.Commands/Input": ({"gateway"}, b""),
         "/megam.Images/LookUp": ({"gateway"}, b""),
+        "/megam.Volumes/Control": ({"gateway"}, b""),
+        "/megam.Volumes/Share": ({"w1", "w2"}, b""),
         "/megam.Images/Build": ({"gateway"}, b""),
     }
     served = {path for file in (ROOT / "Sources").rglob("*.swift") for path in re.findall(r'"(/megam\.\w+/\w+)"', file.read_text())}

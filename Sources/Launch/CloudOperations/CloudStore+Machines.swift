@@ -22,8 +22,8 @@ extension CloudStore {
         if let instance = tied.keys.map(\.instance).min() {
             throw OperationError(
                 .refused,
-                "\(instance) has volumes on \(name), and volumes do not travel; first save its data, then run "
-                    + "megam move \(instance) --without-data or megam destroy \(instance.assembly)",
+                "\(instance) has volumes on \(name); first run megam move \(instance) --with-data, "
+                    + "the same with --without-data, or megam destroy \(instance.assembly)",
                 cause: .init(.inUse, .instance, "\(instance)"))
         }
         let kept = summary.volumes.filter { !volumes.contains($0) }

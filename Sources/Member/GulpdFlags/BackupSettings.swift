@@ -6,11 +6,14 @@ public struct BackupSettings: Hashable, Sendable {
     public var intervalSeconds: Int
     /// The number of backups that stay; 0 keeps all.
     public var keptCount: Int
+    /// `s3:URL`, to which the agent copies the backups; nil for nowhere.
+    public var bucket: String?
 
     static let flags: [Flag] = [
         Flag("backup-dir", .text, "", "Write a snapshot into this folder at intervals. Default: no backups."),
         Flag("backup-interval", .duration, "1h", "Time between two backups."),
         Flag("backup-keep", .unsigned, "24", "How many of its own backups the member keeps; 0 keeps all."),
+        Flag("backup-to", .text, "", "Also copy them to s3:https://HOST/BUCKET by restic. It needs --agent."),
     ]
 
     /// Returns nil if no backups are asked for.
@@ -18,6 +21,7 @@ public struct BackupSettings: Hashable, Sendable {
         directory = settings.text("backup-dir")
         intervalSeconds = Int(settings.duration("backup-interval") / 1_000_000_000)
         keptCount = try settings.integer("backup-keep")
+        bucket = settings.text("backup-to").isEmpty ? nil : settings.text("backup-to")
         guard !directory.isEmpty else {
             for flag in Self.flags where !flag.isDefault(settings.text(flag.name)) {
                 throw ConfigurationError("--\(flag.name) makes no backups without --backup-dir; name a folder")

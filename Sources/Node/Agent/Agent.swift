@@ -6,6 +6,7 @@ import Logging
 import Naming
 import NodeFiles
 import NodeKit
+import NodeVolumes
 import Sealing
 import SecretHiding
 
@@ -103,7 +104,8 @@ public final class Agent: Sendable {
         let process = try ProcessRuntime(data, configuration, logger: logger)
         let runtimes = Runtimes(process: process, others: try Parts.runtimes(context, process: process))
         let collection = LogCollection(context)
-        let parts = try Parts.all(context) + [collection]
+        let volumes = NodeVolumes(context, runtimes: runtimes) { inbox.post(.plan($0)) }
+        let parts = try Parts.all(context) + [collection, volumes]
         let isolation = Isolation(context)
         let gaps = await isolation?.start() ?? []
         let runs = RunSupervisor(
@@ -137,6 +139,7 @@ public final class Agent: Sendable {
                         self.noteSecrets(in: news)
                         inbox.post(.news(news))
                         preflights.receive(news)
+                        volumes.receive(news)
                     }
                 }
             }

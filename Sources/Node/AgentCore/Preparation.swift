@@ -13,6 +13,7 @@ package struct Preparation: Hashable, Sendable {
     /// The organisation and the permissions that the assignment carries.
     package var organisation: String?
     package var permissions: Permissions?
+    package var seed: VolumeSeed?
 }
 
 extension ComponentSpecification {
@@ -36,7 +37,8 @@ extension InstanceMachine {
         let preparation = Preparation(
             key: key, component: component, ports: record?.ports ?? [:], volumes: keys,
             newVolumes: store.isConfirmed ? keys.filter(volumes.isUnknown) : [],
-            organisation: record?.assignment?.organisation, permissions: record?.assignment?.permissions)
+            organisation: record?.assignment?.organisation, permissions: record?.assignment?.permissions,
+            seed: record?.assignment?.seed)
         // A volume that is made again must reach the store again before a run uses it.
         if !preparation.newVolumes.isEmpty { record?.volumes = [] }
         return [state.prepare(preparation)]

@@ -58,6 +58,7 @@ public struct AgentConfiguration: Sendable {
     public var keep: Duration = .seconds(7 * 86_400)
     /// It counts only if ``isDoor``.
     package var door = DoorConfiguration()
+    package var storeUpload: StoreUpload?
 
     package var isDoor: Bool { labels[NodeRecord.doorLabel] == "true" }
 

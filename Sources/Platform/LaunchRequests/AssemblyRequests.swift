@@ -40,6 +40,8 @@ public struct InstanceMove: Codable, Sendable {
     /// The node; nil lets the engine choose.
     public var to: String?
     public var withoutData: Bool?
+    /// The volumes are copied to the new node.
+    public var withData: Bool?
 
     public init(to: String? = nil, withoutData: Bool? = nil) {
         self.to = to

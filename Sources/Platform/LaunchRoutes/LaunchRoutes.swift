@@ -51,7 +51,7 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
-            workflowRoutes, commandRoutes,
+            workflowRoutes, volumeRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, requestRoutes, commandLineRoutes, organisationRoutes, cloudRoutes,
             poolRoutes, machineRoutes, certificateRoutes, issuerRoutes,
             ClusterRoutes(client: client).routes,

@@ -139,7 +139,24 @@ struct FileWriter {
             ("limits", group(resources(own.limits))), ("ports", ports),
             ("health", own.health.map(health)), ("volumes", volumes), ("secrets", secrets), ("binds", binds),
             ("files", own.files.map { .text("bundle:\($0.digest)") }), ("update", own.update.map(update)),
+            ("backup", own.backup.map(backup)),
         ]
+    }
+
+    private func backup(_ own: BackupSpecification) -> YAMLText {
+        func secret(_ name: String?) -> YAMLText? { name.map { .mapping([("secret", .text($0))]) } }
+        let keep: Entries = own.keep.sorted { $0.key < $1.key }.map { ($0.key, .text("\($0.value)")) }
+        let volumes: Entries = (own.volumes ?? []).map { ($0.name, $0.copy.map(YAMLText.text) ?? .null) }
+        let place: Entries = [
+            ("schedule", .text(own.schedule)), ("time-zone", value(own.timeZone)), ("to", value(own.to)),
+            ("password", secret(own.password)), ("access-key", secret(own.accessKey)),
+            ("secret-key", secret(own.secretKey)), ("region", value(own.region)),
+        ]
+        let work: Entries = [
+            ("before", list(own.before ?? [])), ("timeout", duration(own.timeoutMilliseconds)), ("keep", group(keep)),
+            ("verify", .text("\(own.verify)%")), ("volumes", group(volumes)),
+        ]
+        return .mapping(place + work)
     }
 
     private func health(_ own: HealthCheck) -> YAMLText {

@@ -11,6 +11,12 @@ import NodeKit
 enum AgentProgram {
     /// Throws if the agent could not run by these settings.
     static func check(_ configuration: MemberConfiguration) throws {
+        if let bucket = configuration.backups?.bucket {
+            guard configuration.agent != nil else { throw ConfigurationError("--backup-to needs --agent; add it") }
+            guard BackupSpecification.isBucket(bucket) else {
+                throw ConfigurationError("--backup-to: write s3:https://HOST/BUCKET[/PREFIX], without keys")
+            }
+        }
         try agentConfiguration(configuration)?.validate()
     }
 
@@ -58,6 +64,11 @@ enum AgentProgram {
         agent.door.tcpPorts = settings.door.tcpPorts
         agent.door.program = settings.door.program ?? agent.door.program
         agent.keep = settings.keep ?? agent.keep
+        if let backups = configuration.backups, let bucket = backups.bucket {
+            agent.storeUpload = StoreUpload(
+                directory: try absolute(backups.directory), bucket: bucket, intervalSeconds: backups.intervalSeconds,
+                keptCount: backups.keptCount)
+        }
         return agent
     }
 

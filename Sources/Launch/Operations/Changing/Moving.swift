@@ -17,13 +17,49 @@ extension LaunchStore {
     ///
     /// - Parameter withoutData: needed for an instance with volumes, unless it returns to volumes that it has left.
     public func move(_ instance: InstanceID, to node: String? = nil, withoutData: Bool = false) async throws -> Moving {
+        try await order(instance) { try Route(of: instance, in: $0, to: node, withoutData: withoutData, $1, $2) }
+    }
+
+    /// Orders a new run of an instance, whose volumes begin with other content.
+    ///
+    /// - Parameters:
+    ///   - mayStay: the instance keeps its node, unless that is lost or drained, or `node` names another.
+    ///   - avoided: a node to choose only if no other fits.
+    ///   - seed: gets the inventory that the order rests on, and the node that the instance will be on.
+    package func reseed(
+        _ instance: InstanceID, to node: String?, mayStay: Bool, avoiding avoided: String? = nil,
+        seed: (Inventory, _ node: String) async throws -> (seed: VolumeSeed, warnings: [String])
+    ) async throws -> Moving {
+        try await requireEngine(with: .backupsInEngine, for: "this")
+        return try await order(instance) { assembly, inventory, dryRun in
+            var route = try Route(
+                of: instance, in: assembly, to: node, withoutData: true, mayStay: mayStay, avoiding: avoided, inventory,
+                dryRun)
+            guard inventory.nodes[route.to]?.value.has(.backups) == true else {
+                throw OperationError(
+                    .refused, "this needs a newer gulpd on \(route.to); upgrade it", cause: .init(.upgradeNeeded))
+            }
+            let chosen = try await seed(inventory, route.to)
+            route.order = MoveOrder(token: route.order.token, node: route.to, withoutData: true)
+            route.order.seed = chosen.seed
+            route.warnings = chosen.warnings
+            if assembly.isStopped {
+                route.warnings.append("\(assembly.name) is stopped; this is done at megam start \(assembly.name)")
+            }
+            return route
+        }
+    }
+
+    private func order(_ instance: InstanceID, along find: (Assembly, Inventory, DryRun) async throws -> Route)
+        async throws -> Moving
+    {
         let name = instance.assembly
         while true {
             let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
             var wanted = assembly.wanted ?? Wanted(.running)
             try wanted.refuseDestroyed(name)
             let dryRun = inventory.dryRun
-            let route = try Route(of: instance, in: assembly, to: node, withoutData: withoutData, inventory, dryRun)
+            let route = try await find(assembly, inventory, dryRun)
             // Orders whose instances have moved mean nothing, and would pile up.
             var moves = (wanted.moves ?? [:]).filter { instance, order in
                 let held = InstanceID(instance).map(dryRun.holdings) ?? []
@@ -52,8 +88,8 @@ private struct Route {
     var warnings: [String] = []
 
     init(
-        of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, _ inventory: Inventory,
-        _ dryRun: DryRun
+        of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, mayStay: Bool = false,
+        avoiding avoided: String? = nil, _ inventory: Inventory, _ dryRun: DryRun
     )
         throws(OperationError)
     {
@@ -83,9 +119,15 @@ private struct Route {
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
         from = origin.node
+        // The instance gets a new assignment, which a drained node would not take.
+        if mayStay, node ?? from == from, inventory.presences[from] != nil, inventory.drains[from] == nil {
+            to = from
+            order = MoveOrder(token: origin.token)
+            return
+        }
         if let node {
             try inventory.requireNode(node)
-            if node == from {
+            if node == from, !mayStay {
                 throw OperationError(
                     .refused, "\(instance) is on \(node) already", cause: .init(.conflict, .node, node))
             }
@@ -98,10 +140,20 @@ private struct Route {
         guard !component.hasVolumes || withoutData || data.contains(where: { $0.node == node }) else {
             throw OperationError(
                 .refused,
-                "the volumes of \(instance) are on \(from) and do not travel; --without-data starts it empty elsewhere",
+                "the volumes of \(instance) are on \(from); --with-data copies them, and --without-data starts it "
+                    + "empty elsewhere",
                 cause: .init(.inUse, .volume))
         }
-        switch dryRun.placement.place(instance, component, in: assembly.steered, only: node, excluding: [from]) {
+        let placement = dryRun.placement
+        let barred: Set<String> = mayStay && node == from ? [] : [from]
+        var found = placement.place(instance, component, in: assembly.steered, only: node, excluding: barred)
+        if node == nil, let avoided,
+            case .success(let other) = placement.place(
+                instance, component, in: assembly.steered, excluding: [from, avoided])
+        {
+            found = .success(other)
+        }
+        switch found {
         case .success(let node): to = node
         case .failure(let refusal):
             // The holder of a port may belong to another organisation.

@@ -88,8 +88,8 @@ struct RetirementPlanner {
         if let instance = tied.keys.map(\.instance).min() {
             throw OperationError(
                 .refused,
-                "\(instance) has volumes on \(node), and volumes do not travel; first save its data, then run "
-                    + "megam move \(instance) --without-data or megam destroy \(instance.assembly)",
+                "\(instance) has volumes on \(node); first run megam move \(instance) --with-data, "
+                    + "the same with --without-data, or megam destroy \(instance.assembly)",
                 cause: .init(.inUse, .instance, "\(instance)"))
         }
         guard !abandonsVolumes, !volumes.isEmpty else { return }

@@ -133,7 +133,14 @@ struct Diagnosis {
     private mutating func examine(_ holding: Holding) {
         let component = holding.component
         guard isAlive(holding.node) || holding.latest?.isFinal == true else {
-            return add(.notReachable, holding.cause(component.hasVolumes ? .waitsForVolumes : .cutOff))
+            let cause = holding.cause(component.hasVolumes ? .waitsForVolumes : .cutOff)
+            let restore = component.backup == nil ? [] : [NextStep(.restoreBackup, instance: holding.instance)]
+            return add(.notReachable, cause, steps: restore + cause.nextSteps)
+        }
+        if let failure = inventory.backupStatus(of: holding.instance, component, on: holding.node)?.failure {
+            var cause = holding.cause(.backupFailed, detail: failure.detail)
+            cause.name = failure.step
+            add(.failing, cause)
         }
         guard holding.assignment.run else {
             let missing = component.prerequisites.filter { !isUp($0) }

@@ -27,6 +27,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
         var old = old
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
         (old.aliases, old.routes) = (new.aliases, new.routes)
+        old.backup = new.backup
         return between(old.fields, new.fields, in: "").map(\.field)
     }
 

@@ -14,7 +14,8 @@ extension AssemblyPlanning {
 
         func reason(leaving node: String) -> Cause {
             switch self {
-            case .ordered(let order): Cause(order.withoutData ? .moveOrderedWithoutData : .moveOrdered)
+            case .ordered(let order):
+                order.seed?.reason ?? Cause(order.withoutData ? .moveOrderedWithoutData : .moveOrdered)
             case .remedy: Cause(.replacedByPolicy)
             case .drain: Cause(.nodeDrained, node: node)
             case .misplaced: Cause(.ruledOut, node: node)
@@ -44,6 +45,10 @@ extension AssemblyPlanning {
         guard let departure = departure(of: old) else { return false }
         if old.isUnreported, nodes.alive.contains(old.node) { return false }
         let (instance, reason) = (old.instance, departure.reason(leaving: old.node))
+        if departure.order?.node == old.node {
+            makeWayForSeed(old, because: reason)
+            return true
+        }
         let component = goal.wanted.state == .stopped ? old.component : turn.component
         let only = departure.order?.node ?? pin(of: old, component).flatMap { $0 == old.node ? nil : $0 }
         if let tie = tie(of: old, component, against: departure) {
@@ -139,6 +144,7 @@ extension Holding {
 extension Wanted {
     /// Returns a person's order to move this assignment, unless it is where the order wants it.
     func moveOrder(for holding: Holding) -> MoveOrder? {
-        moves?["\(holding.instance)"].flatMap { $0.token == holding.token && $0.node != holding.node ? $0 : nil }
+        guard let order = moves?["\(holding.instance)"], order.token == holding.token else { return nil }
+        return order.node != holding.node || order.seed != nil ? order : nil
     }
 }

@@ -69,7 +69,8 @@ extension AssemblyPlanning {
         }
         let volume = view.newestVolume(of: instance, component)
         // Without an assignment, an order to move names the token of the volume.
-        let order = goal.wanted.moves?["\(instance)"].flatMap { $0.withoutData && $0.token == volume?.token ? $0 : nil }
+        let plain = goal.wanted.moves?["\(instance)"].flatMap { $0.withoutData && $0.token == volume?.token ? $0 : nil }
+        let order = seedOrder(for: instance, component) ?? plain
         let pin = order == nil ? volume?.node : nil
         let left = order != nil && order?.node == nil ? volume?.node : nil
         switch findNode(for: instance, component, only: pin ?? order?.node ?? preferred, leaving: left) {
@@ -136,6 +137,7 @@ extension AssemblyPlanning {
         // An agent of the first release would not echo the number.
         if nodes.knowsRevisions(node) { new.assignment.revision = new.notes.introduced }
         new.assignment.bound = directory.bound(for: component, lastKnown: old?.assignment.bound)
+        if let order = seedOrder(for: instance, component), order.node == node { new.assignment.seed = order.seed }
         roster.add(new)
         placement.occupy(new.claim)
         return new

@@ -46,6 +46,7 @@ extension AssemblyPlanning {
                 remove(holding, because: Cause(.runAgain))
                 continue
             }
+            passOnBackup(to: holding)
             if holding.assignment.generation < generation {
                 roster.change(holding) { $0.assignment.generation = generation }
             }

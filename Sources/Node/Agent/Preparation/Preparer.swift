@@ -4,6 +4,7 @@ import Isolation
 import LaunchModel
 import Naming
 import NodeKit
+import NodeVolumes
 import Synchronization
 
 /// Does the slow work before runs, each in a task of its own, and holds the results until the runs start.
@@ -79,10 +80,15 @@ final class Preparer: Sendable {
         }
         let token = try await setup.isolation?.credentials.prepare(order.key)
         try Task.checkCancellation()
+        let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }
+        // A volume's record ties the instance to this node, so the content must be there before the volume is opened.
+        for case let volumes as NodeVolumes in setup.parts where order.seed != nil {
+            let owner = try await DispatchQueue.global().result { try self.beginRun(order).owner }
+            try await volumes.seed(order, owner: owner, progress: progress)
+        }
         var run = try await DispatchQueue.global().result { [secrets] in
             try self.prepareNode(order, secrets, token: token)
         }
-        let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }
         for part in setup.parts { try await part.prepare(&run, progress: progress) }
         try await runtime.prepare(&run, progress: progress)
         if !run.exposedPorts.isEmpty {
@@ -99,19 +105,23 @@ final class Preparer: Sendable {
         return run
     }
 
+    private func beginRun(_ order: Preparation) throws -> PreparedRun {
+        try setup.begin(order.key, order.component, organisation: order.organisation, permissions: order.permissions)
+    }
+
     /// The blocking steps: directories, ports and volumes.
     private func prepareNode(_ order: Preparation, _ secrets: [String: String], token: String?) throws -> PreparedRun {
         let instance = order.key.instance
-        var run = try setup.begin(
-            order.key, order.component, organisation: order.organisation, permissions: order.permissions)
+        var run = try beginRun(order)
         let hidden = Array(secrets.values) + (token.map { [$0] } ?? [])
         if !hidden.isEmpty { try Redaction.save(hidden, of: instance, in: context.data) }
         run.variables.merge(secrets) { _, secret in secret }
         run.ports = try ports.assign(order.component.ports ?? [], to: instance, last: order.ports)
         let store = VolumeStore(data: context.data)
         for key in order.volumes {
-            let record = try store.open(key, token: order.key.token, mayCreate: order.newVolumes.contains(key))
-            emit(.volumeOpened(key, record))
+            let record = try store.open(key, token: order.key.token, mayCreate: order.newVolumes.contains(key)) {
+                emit(.volumeOpened($0, $1))
+            }
             guard record != nil else {
                 throw AgentError(
                     "volume \(key.id.name) is missing from this node's disk; restore \(store.path(key)), or start "

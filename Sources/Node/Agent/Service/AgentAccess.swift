@@ -3,6 +3,7 @@ import BundleTransfer
 import Certificates
 import CommandModel
 import LaunchModel
+import VolumeTransfer
 
 /// The table of who may call what on an agent's port in a secure cluster.
 ///
@@ -43,6 +44,9 @@ enum AgentAccess {
         BundleTransfer.Method.verify.rawValue: [.program(.gateway), .workerForItsBundle],
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
         ImageLookup.method: [.program(.gateway)],
+        VolumeLink.Method.control.rawValue: [.program(.gateway)],
+        // The service checks that a move or an assignment allows the call.
+        VolumeLink.Method.share.rawValue: [.anyWorker],
         BuildOrder.method: [.program(.gateway)],
         CommandMethod.start: [.program(.gateway)],
         CommandMethod.input: [.program(.gateway)],

@@ -2,6 +2,7 @@ import LaunchModel
 import LaunchRequests
 import Operations
 import REST
+import VolumeOperations
 
 extension Launches {
     private static let instance = Parameter.path("id", "ASSEMBLY.COMPONENT.INDEX", example: "shop.web.0")
@@ -86,8 +87,12 @@ extension Launches {
         guard let instance = InstanceID(call[Self.instance]) else {
             throw Problem.invalid("id", "must be an instance such as shop.web.0 (ASSEMBLY.COMPONENT.INDEX)")
         }
+        guard destination.withData != true || destination.withoutData != true else {
+            throw Problem.invalid("withData", "contradicts `withoutData`; give one of them")
+        }
         return try await perform(grantChange(of: instance.assembly, call)) {
-            try await $0.move(instance, to: destination.to, withoutData: destination.withoutData ?? false)
+            if destination.withData == true { return try await $0.moveWithData(instance, to: destination.to) }
+            return try await $0.move(instance, to: destination.to, withoutData: destination.withoutData ?? false)
         }
     }
 }

@@ -39,7 +39,8 @@ struct MoveCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "move", abstract: "Move an instance to another node.",
         discussion: """
-            Volumes do not travel, and none is deleted. An instance that is moved back finds its volumes as it left them.
+            Volumes travel only by --with-data, and none is deleted. An instance that is moved back without that flag \
+            finds its volumes as it left them.
 
             \(CommandStatus.help)
             """)
@@ -53,6 +54,9 @@ struct MoveCommand: StoreCommand {
     @Flag(help: "Leave the instance's volumes behind, and start with empty ones.")
     var withoutData = false
 
+    @Flag(help: "Copy the instance's volumes to the new node. It is down meanwhile.")
+    var withData = false
+
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
@@ -60,6 +64,11 @@ struct MoveCommand: StoreCommand {
         guard let id = InstanceID(instance) else {
             throw CommandFailure(
                 .usage, "\"\(instance)\" is no instance such as hello.web.0 (ASSEMBLY.COMPONENT.INDEX)")
+        }
+        if withData {
+            guard !withoutData else { throw CommandFailure(.usage, "give --with-data or --without-data, not both") }
+            let move = try await session.cluster.moveWithData(id, to: to)
+            return try await session.finish(move, "moving \(id) from \(move.from) to \(move.to)", waiting)
         }
         var move = try await session.cluster.move(id, to: to, withoutData: withoutData)
         await session.announce(

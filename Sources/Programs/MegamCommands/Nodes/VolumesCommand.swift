@@ -5,7 +5,7 @@ import Operations
 struct VolumesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "volumes",
-        abstract: "List volumes and the directories that instances have left behind, or delete them.",
+        abstract: "List volumes and the directories that instances have left behind; export, import or delete them.",
         discussion: """
             A volume (INSTANCE:VOLUME) stays until "megam volumes rm" or "megam destroy --volumes". The working \
             directory and logs of an instance that has left its node (INSTANCE@TOKEN) also go with a plain destroy, \
@@ -13,7 +13,10 @@ struct VolumesCommand: ParsableCommand {
 
             \(CommandStatus.help)
             """,
-        subcommands: [VolumesListCommand.self, VolumesRemoveCommand.self], defaultSubcommand: VolumesListCommand.self)
+        subcommands: [
+            VolumesListCommand.self, VolumesRemoveCommand.self, VolumesExportCommand.self, VolumesImportCommand.self,
+            VolumesCancelCommand.self,
+        ], defaultSubcommand: VolumesListCommand.self)
 }
 
 struct VolumesListCommand: StoreCommand {

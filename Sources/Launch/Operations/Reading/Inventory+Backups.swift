@@ -1,0 +1,11 @@
+import LaunchModel
+
+extension Inventory {
+    /// Returns a node's status of an instance's backups to the component's present repository.
+    package func backupStatus(of instance: InstanceID, _ component: ComponentSpecification, on node: String)
+        -> BackupStatus?
+    {
+        let status = component.backedUpVolumes.first.flatMap { volumes[node]?[.init(instance, name: $0.name)]?.backups }
+        return status?.repository == component.backup?.to ? status : nil
+    }
+}

@@ -1,0 +1,37 @@
+import LaunchModel
+
+/// Carries out restores, imports and moves with data. Each ends the run and makes a new assignment, which has the seed.
+extension AssemblyPlanning {
+    /// Returns a person's order to fill an instance's volumes, unless a later assignment has opened them.
+    func seedOrder(for instance: InstanceID, _ component: ComponentSpecification) -> MoveOrder? {
+        guard let order = goal.wanted.moves?["\(instance)"], order.seed != nil else { return nil }
+        return view.newestVolume(of: instance, component)?.token ?? 0 <= order.token ? order : nil
+    }
+
+    /// Ends an assignment whose volumes get other content on the same node. The next round places the instance again.
+    mutating func makeWayForSeed(_ old: Holding, because reason: Cause) {
+        if letGo(old) { remove(old, because: reason) }
+    }
+
+    /// Passes on a changed `backup`, which restarts nothing, and drops a seed that the volumes have got.
+    mutating func passOnBackup(to holding: Holding) {
+        if let backup = goal.components[holding.instance.component].map(\.backup), backup != holding.component.backup,
+            !goal.isOutdated(holding)
+        {
+            roster.change(holding) { $0.assignment.component.backup = backup }
+        }
+        guard holding.assignment.seed != nil, holding.token != 0 else { return }
+        let tokens = view.volumes(of: holding.instance, holding.component).filter { $0.node == holding.node }
+        if !tokens.isEmpty, tokens.allSatisfy({ $0.token == holding.token }), holding.latest?.startedAt != nil {
+            roster.change(holding) { $0.assignment.seed = nil }
+        }
+    }
+}
+
+extension VolumeSeed {
+    var reason: Cause {
+        guard let source = sources.first else { return Cause(.seedCancelled) }
+        if let snapshot = source.snapshot { return Cause(.restoreOrdered, time: snapshot.time) }
+        return Cause(source.upload != nil ? .importOrdered : .moveOrderedWithData)
+    }
+}

@@ -1,0 +1,61 @@
+import LaunchModel
+
+/// The head of a request. On the wire its JSON is followed by a zero byte and the payload.
+package struct VolumeCall: Record {
+    package enum Action: String, Codable, Sendable {
+        /// Begins the export ``VolumeCall/name``.
+        case export
+        /// Returns its piece at the offset, and nothing at the end.
+        case read
+        /// Adds the payload to the import ``VolumeCall/name``, which begins at the offset 0.
+        case write
+        /// Returns when the import is unpacked and on the disk.
+        case finish
+        /// Lets the node ``VolumeCall/name`` export the volume, until it is used here again.
+        case lend
+        /// Begins a backup of the instance, and returns the node's time in milliseconds as text.
+        case backUp
+        /// These four work on the file or folder ``VolumeCall/name`` of the instance's repository.
+        case listFiles, readFile, writeFile, deleteFile
+    }
+
+    /// The most bytes of a payload.
+    package static let pieceBytes = 1 << 20
+
+    package var action: Action
+    package var instance: InstanceID
+    package var volume: String?
+    package var name = ""
+    package var offset = 0
+    /// The most bytes to read, or the whole size of the file that is written.
+    package var length = pieceBytes
+
+    package init(_ action: Action, _ instance: InstanceID, name: String = "") {
+        self.action = action
+        self.instance = instance
+        self.name = name
+    }
+
+    package init(_ action: Action, _ volume: VolumeRecord.ID, name: String) {
+        self.init(action, volume.instance, name: name)
+        self.volume = volume.name
+    }
+
+    /// Returns a name for an export or an import that nobody can guess.
+    package static func newID() -> String { String(UInt128.random(in: (1 << 127)...UInt128.max), radix: 16) }
+
+    /// Whether a text may name an export or an import. It becomes part of a path.
+    package static func isID(_ text: String) -> Bool { text.utf8.count >= 8 && Names.complaint(about: text) == nil }
+
+    package func message(_ payload: [UInt8]) -> [UInt8] { json + [0] + payload }
+
+    /// Splits a message; nil if it is none.
+    package static func parse(_ message: [UInt8]) -> (call: VolumeCall, payload: [UInt8])? {
+        guard let end = message.prefix(4_096).firstIndex(of: 0),
+            let call = try? VolumeCall(json: Array(message[..<end])),
+            (0...1 << 56).contains(call.offset), (0...1 << 56).contains(call.length),
+            Names.complaint(about: call.volume ?? "none") == nil
+        else { return nil }
+        return (call, Array(message[(end + 1)...]))
+    }
+}

@@ -1,0 +1,189 @@
+import AgentCore
+import Foundation
+import LaunchModel
+import Synchronization
+
+/// Keeps the volumes' directories. All methods block.
+///
+/// A volume is `volumes/CLUSTER/INSTANCE.NAME/data`, and exists if that directory does. Its note is stored beside it,
+/// because programs such as `initdb` want an empty directory. Content that is to replace it is gathered in a *stage*,
+/// `INSTANCE.NAME+SUFFIX/data`.
+package struct VolumeStore: Sendable {
+    /// Gets a volume's record whenever it has changed; nil if the disk lacks the volume.
+    package typealias Report = (VolumeKey, VolumeRecord?) -> Void
+
+    private let data: DataDirectory
+
+    package init(data: DataDirectory) { self.data = data }
+
+    private struct Note: Record {
+        var cluster: String
+        var since: Timestamp
+        var token: Int64
+    }
+
+    /// A volume gets this suffix before it is deleted, so that no run ever finds half of one.
+    private static let deleted = "+deleted"
+    /// The start of the suffix of a stage that is not complete.
+    package static let partial = "+partial-"
+    private static let imported = "+import-"
+    /// Keeps the reports on a volume in the order of its changes.
+    private static let changing = Mutex(())
+
+    private var root: String { "\(data.path)/volumes" }
+    package func folder(_ key: VolumeKey) -> String { "\(root)/\(key.cluster)/\(key.id.instance).\(key.id.name)" }
+    package func path(_ key: VolumeKey) -> String { "\(folder(key))/data" }
+
+    private var entries: [(cluster: String, name: String)] {
+        func names(_ path: String) -> [String] { (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? [] }
+        return names(root).flatMap { cluster in names("\(root)/\(cluster)").map { (cluster, $0) } }
+    }
+
+    /// Lists the volumes of all clusters.
+    package func findAll() -> [VolumeKey: VolumeRecord] {
+        var found: [VolumeKey: VolumeRecord] = [:]
+        for (cluster, name) in entries {
+            guard let dot = name.lastIndex(of: "."),
+                let id = VolumeRecord.ID("\(name[..<dot]):\(name[dot...].dropFirst())")
+            else { continue }
+            let key = VolumeKey(cluster: cluster, id)
+            found[key] = find(key)
+        }
+        return found
+    }
+
+    package func find(_ key: VolumeKey) -> VolumeRecord? {
+        guard access(path(key), F_OK) == 0 || errno != ENOENT else { return nil }
+        let note = (try? readSmallFile("\(folder(key))/note")).flatMap { try? Note(json: $0) }
+        // A person may have moved the volume here from another cluster, whose tokens mean nothing to this one.
+        let token = note?.cluster == key.cluster ? note?.token ?? 0 : 0
+        var record = VolumeRecord(since: note?.since ?? .now, token: token)
+        record.backups = (try? readSmallFile("\(folder(key))/backups")).flatMap { try? BackupStatus(json: $0) }
+        return record
+    }
+
+    /// Marks a volume as used under `token`. Returns nil if it does not exist and must not be created.
+    package func open(_ key: VolumeKey, token: Int64, mayCreate: Bool, report: Report) throws -> VolumeRecord? {
+        try Self.changing.withLock { _ in
+            let record = try open(key, token: token, mayCreate: mayCreate)
+            report(key, record)
+            return record
+        }
+    }
+
+    private func open(_ key: VolumeKey, token: Int64, mayCreate: Bool) throws(AgentError) -> VolumeRecord? {
+        let found = find(key)
+        guard found?.token != token, found != nil || mayCreate else { return found }
+        let folders = [root, "\(root)/\(key.cluster)", folder(key)]
+        for folder in folders { try makeDirectory(folder, mode: 0o711) }
+        let note = Note(cluster: key.cluster, since: found?.since ?? .now, token: token)
+        try replaceFile("\(folder(key))/note", note.json, isDurable: true)
+        if found == nil {
+            try makeDirectory(path(key), mode: 0o700)
+            // A database syncs its own files, but not the directories above them.
+            for folder in folders + [data.path] { try syncFile(folder) }
+        }
+        // Another node may have made backups meanwhile, so the repository is read again.
+        unlink("\(folder(key))/backups")
+        return VolumeRecord(since: note.since, token: token, bytes: found == nil ? 0 : nil)
+    }
+
+    package func remove(_ key: VolumeKey) throws {
+        let doomed = folder(key) + Self.deleted
+        try removeIfPresent(doomed)
+        try removeImports(of: key)
+        let failure = Self.changing.withLock { _ in rename(folder(key), doomed) == 0 ? 0 : errno }
+        guard failure == 0 else {
+            if failure == ENOENT { return }
+            throw AgentError(cannot: "rename", folder(key), failure)
+        }
+        try syncFile("\(root)/\(key.cluster)")
+        try removeIfPresent(doomed)
+    }
+
+    /// Marks the stages that a kill has cut off for ``finishRemovals()``. Call it before any new one begins.
+    package func abandonStages() {
+        for (cluster, name) in entries where name.contains(Self.partial) && !name.hasSuffix(Self.deleted) {
+            rename("\(root)/\(cluster)/\(name)", "\(root)/\(cluster)/\(UInt64.random(in: 0 ... .max))\(Self.deleted)")
+        }
+    }
+
+    /// Completes the deletions that a kill has cut off.
+    package func finishRemovals() throws {
+        for (cluster, name) in entries where name.hasSuffix(Self.deleted) {
+            try removeIfPresent("\(root)/\(cluster)/\(name)")
+        }
+    }
+}
+
+// MARK: Backups, imports and moves
+
+extension VolumeStore {
+    private struct Loan: Record {
+        var node: String
+        var token: Int64
+    }
+
+    /// Saves the status of a volume's backups, unless another assignment has the volume by now.
+    package func save(_ status: BackupStatus, of key: VolumeKey, token: Int64, report: Report) throws {
+        try Self.changing.withLock { _ in
+            guard find(key)?.token == token else { return }
+            try replaceFile("\(folder(key))/backups", status.json, isDurable: true)
+            report(key, find(key))
+        }
+    }
+
+    /// Lets another node copy a volume, until a new assignment uses it here.
+    package func lend(_ key: VolumeKey, to node: String) throws(AgentError) {
+        guard let token = find(key)?.token else { throw AgentError("its disk lacks the volume \(key.id)") }
+        try replaceFile("\(folder(key))/loan", Loan(node: node, token: token).json, isDurable: true)
+    }
+
+    /// Returns the node that may copy a volume.
+    package func borrower(of key: VolumeKey) -> String? {
+        let loan = (try? readSmallFile("\(folder(key))/loan")).flatMap { try? Loan(json: $0) }
+        return loan?.token == find(key)?.token ? loan?.node : nil
+    }
+
+    package func stage(_ key: VolumeKey, _ suffix: String) -> String { folder(key) + suffix }
+    package func importFolder(_ key: VolumeKey, _ id: String) -> String { stage(key, Self.imported + id) }
+
+    /// Makes a stage that only the agent can enter, and returns its path.
+    package func makeStage(_ key: VolumeKey, _ suffix: String) throws(AgentError) -> String {
+        for folder in [root, "\(root)/\(key.cluster)"] { try makeDirectory(folder, mode: 0o711) }
+        try makeDirectory(stage(key, suffix), mode: 0o700)
+        return stage(key, suffix)
+    }
+
+    /// Makes a complete stage the volume's one waiting import.
+    package func keepImport(_ staged: String, of key: VolumeKey, as id: String) throws {
+        try removeImports(of: key)
+        guard rename(staged, importFolder(key, id)) == 0 else { throw AgentError(cannot: "rename", staged) }
+        try syncFile("\(root)/\(key.cluster)")
+    }
+
+    private func removeImports(of key: VolumeKey) throws {
+        for (cluster, name) in entries where "\(root)/\(cluster)/\(name)".hasPrefix(importFolder(key, "")) {
+            try removeIfPresent("\(root)/\(cluster)/\(name)")
+        }
+    }
+
+    /// Puts a complete stage in a volume's place, as used under `token`. The former content becomes the volume
+    /// `NAME-replaced-TOKEN`.
+    package func replace(_ key: VolumeKey, by staged: String, token: Int64, report: Report) throws {
+        try replaceFile("\(staged)/note", Note(cluster: key.cluster, since: .now, token: token).json, isDurable: true)
+        guard chmod(staged, 0o711) == 0 else { throw AgentError(cannot: "set the rights of", staged) }
+        let name = "\(key.id.name.prefix(32))-replaced-\(token)"
+        let former = VolumeKey(cluster: key.cluster, .init(key.id.instance, name: name))
+        try Self.changing.withLock { _ in
+            if rename(folder(key), folder(former)) == 0 {
+                unlink("\(folder(former))/backups")
+                report(former, find(former))
+            } else if errno != ENOENT {
+                throw AgentError(cannot: "rename", folder(key))
+            }
+            guard rename(staged, folder(key)) == 0 else { throw AgentError(cannot: "rename", staged) }
+        }
+        for folder in ["\(root)/\(key.cluster)", root, data.path] { try syncFile(folder) }
+    }
+}

@@ -1,0 +1,57 @@
+import LaunchModel
+import Timetable
+
+/// Decides when an instance is backed up. Due times that have passed while the agent was down lead to one backup.
+struct BackupAgenda {
+    enum Step: Equatable {
+        /// Reads the repository. That shows a wrong password long before the first due time, and finds earlier backups.
+        case list
+        case backUp(isRetry: Bool)
+        case wait(until: Timestamp?)
+    }
+
+    private static let retryPausesSeconds: [Int64] = [10, 60, 600, 3_600]
+    /// A failure at a later step has left a snapshot, and more of them would push older ones out.
+    private static let retriedSteps = ["secrets", "repository", "before", "upload", "agent"]
+
+    /// nil if the node does not know the time zone.
+    let timetable: Timetable?
+    /// The assembly is stopped, so its volumes do not change.
+    let isStopped: Bool
+
+    func next(_ status: BackupStatus, at now: Timestamp) -> Step {
+        let due = isStopped ? nil : timetable?.next(after: status.attemptedAt ?? status.since)
+        if let due, due <= now { return .backUp(isRetry: false) }
+        let retry = isStopped && status.attemptedAt != nil ? nil : status.retryAt
+        if let retry, retry <= now { return status.attemptedAt == nil ? .list : .backUp(isRetry: true) }
+        return .wait(until: [due, retry].compactMap(\.self).min())
+    }
+
+    /// Returns the status to go on from, given the one on the disk. No attempt is under way.
+    static func resume(_ stored: BackupStatus?, repository: String, at now: Timestamp) -> BackupStatus {
+        guard var status = stored, status.repository == repository else {
+            var fresh = BackupStatus(repository: repository, since: now)
+            fresh.retryAt = now
+            return fresh
+        }
+        if status.isRunning { end(&status, .init(step: "agent", detail: "it was interrupted"), at: now) }
+        // A clock that was wrong must not hold backups up until it reaches that time again.
+        let horizon = Timestamp(milliseconds: now.milliseconds + 2 * 3_600_000)
+        if status.since > horizon { status.since = now }
+        if status.attemptedAt ?? now > horizon { status.attemptedAt = now }
+        return status
+    }
+
+    /// Notes the end of an attempt.
+    static func end(_ status: inout BackupStatus, _ failure: BackupStatus.Failure?, at now: Timestamp) {
+        status.isRunning = false
+        status.failure = failure
+        status.retryAt = nil
+        if failure == nil { status.failures = 0 }
+        guard let failure else { return }
+        if retriedSteps.contains(failure.step), retryPausesSeconds.indices.contains(status.failures) {
+            status.retryAt = Timestamp(milliseconds: now.milliseconds + retryPausesSeconds[status.failures] * 1_000)
+        }
+        status.failures += 1
+    }
+}

@@ -1,0 +1,171 @@
+import AgentCore
+import LaunchModel
+import Logging
+import NodeKit
+import Timetable
+
+/// Backs up the volumes of one assignment, until its task is cancelled.
+struct BackupWorker: Sendable {
+    /// The status of each volume, in the order of the specification. They differ only in their snapshots.
+    private typealias Statuses = [(key: VolumeKey, status: BackupStatus)]
+
+    /// The wall clock may be set meanwhile.
+    private static let longestSleepMilliseconds: Int64 = 600_000
+    /// After a boot, a missed backup is due before the instance runs.
+    private static let readinessSeconds = 120
+
+    let node: NodeVolumes
+    let token: Int64
+    let assignment: Assignment
+    let backup: BackupSpecification
+
+    private var instance: InstanceID { assignment.instance }
+    private var volumes: [BackupSpecification.Volume] { assignment.component.backedUpVolumes }
+
+    /// Whether a worker of one assignment serves for the other too.
+    static func worksAlike(_ old: Assignment, _ new: Assignment) -> Bool {
+        old.run == new.run && old.component.backup == new.component.backup
+            && old.component.backedUpVolumes == new.component.backedUpVolumes
+    }
+
+    func run(backsUpNow: Bool) async {
+        let zone = ZoneRules.installed(backup.timeZone ?? "UTC")
+        let timetable = zone.flatMap { zone in (try? CronExpression(backup.schedule)).map { Timetable($0, in: zone) } }
+        let agenda = BackupAgenda(timetable: timetable, isStopped: !assignment.run)
+        var isAsked = backsUpNow
+        while !Task.isCancelled {
+            guard var statuses = await resume(), let first = statuses.first?.status else {
+                try? await Task.sleep(for: .seconds(assignment.run ? 1 : 60))
+                continue
+            }
+            let step = isAsked ? .backUp(isRetry: false) : agenda.next(first, at: .now)
+            isAsked = false
+            if case .wait(let moment) = step {
+                let pause = (moment?.milliseconds ?? .max) - Timestamp.now.milliseconds
+                try? await Task.sleep(for: .milliseconds(max(1, min(pause, Self.longestSleepMilliseconds))))
+                continue
+            }
+            var failure = await attempt(step, &statuses)
+            if Task.isCancelled { return }
+            if zone == nil {
+                failure = failure ?? .init(step: "agent", detail: "its time zone is unknown; install tzdata")
+            }
+            let metadata: Logger.Metadata = ["instance": "\(instance)"]
+            if let failure {
+                let reason = "\(failure.step): \(failure.detail)"
+                node.context.logger.error("a backup failed", metadata: metadata.with("error", reason))
+            } else if step != .list {
+                node.context.logger.info("backed up", metadata: metadata)
+            }
+            // If the disk takes no status, the same step would be due again at once.
+            if await !change(&statuses, { BackupAgenda.end(&$0, failure, at: .now) }) {
+                try? await Task.sleep(for: .milliseconds(Self.longestSleepMilliseconds))
+            }
+        }
+    }
+
+    /// Returns nil until this assignment has opened all volumes. Before that they may be old ones, or wait for a restore.
+    private func resume() async -> Statuses? {
+        let stored = try? await blocking {
+            try volumes.map { try node.key(instance, $0.name) }.map { (key: $0, record: node.store.find($0)) }
+        }
+        guard let stored, stored.allSatisfy({ $0.record?.token == token }) else { return nil }
+        let isComplete = stored.allSatisfy { $0.record?.backups?.repository == backup.to }
+        var statuses: Statuses = stored.map {
+            ($0.key, BackupAgenda.resume(isComplete ? $0.record?.backups : nil, repository: backup.to, at: .now))
+        }
+        if statuses.map(\.status) != stored.map(\.record?.backups) { await change(&statuses) { _ in } }
+        return statuses
+    }
+
+    /// Changes all statuses, and returns whether they are saved.
+    @discardableResult
+    private func change(_ statuses: inout Statuses, _ change: (inout BackupStatus) -> Void) async -> Bool {
+        for index in statuses.indices { change(&statuses[index].status) }
+        do {
+            try await blocking { [statuses] in
+                for (key, status) in statuses {
+                    try node.store.save(status, of: key, token: token, report: node.services.report)
+                }
+            }
+            return true
+        } catch {
+            node.context.logger.error(
+                "cannot note a backup", metadata: ["instance": "\(instance)", "error": "\(error)"])
+            return false
+        }
+    }
+
+    private func attempt(_ step: BackupAgenda.Step, _ statuses: inout Statuses) async -> BackupStatus.Failure? {
+        let (start, last) = (Timestamp.now, statuses.first?.status)
+        if case .backUp(let isRetry) = step {
+            await change(&statuses) {
+                $0.attemptedAt = start
+                $0.isRunning = true
+                if !isRetry { $0.failures = 0 }
+            }
+        }
+        do {
+            let sources = try volumes.map { try node.key(instance, $0.copy ?? $0.name) }
+            let user = try sources.map(node.user).first ?? nil
+            try await Repository.open(backup, of: node.owner(instance), as: user, on: node) { repository in
+                if step == .list || last?.listedAt == nil { await note(try repository.snapshotsOrCreate(), &statuses) }
+                guard step != .list else { return }
+                if last?.failure != nil || last?.attemptedAt == nil { try await repository.unlock() }
+                try await runBefore()
+                try await upload(sources, at: start, to: repository, &statuses)
+            }
+            return nil
+        } catch {
+            return error as? BackupStatus.Failure ?? .init(step: "agent", detail: "\(error)")
+        }
+    }
+
+    /// Saves all volumes and checks the repository, and only then deletes old snapshots. The list is read also after a failure.
+    private func upload(
+        _ sources: [VolumeKey], at time: Timestamp, to repository: Repository, _ statuses: inout Statuses
+    )
+        async throws
+    {
+        var failure: BackupStatus.Failure?
+        do throws(BackupStatus.Failure) {
+            for (volume, source) in zip(volumes, sources) {
+                do throws(BackupStatus.Failure) {
+                    try await repository.save("data", in: node.store.folder(source), as: volume.name, at: time)
+                } catch {
+                    guard error.step == "incomplete" else { throw error }
+                    failure = error
+                }
+            }
+            if failure == nil {
+                try await repository.verify()
+                for index in statuses.indices { statuses[index].status.verifiedAt = .now }
+                try await repository.prune(volumes.map(\.name))
+            }
+        } catch { failure = error }
+        do { await note(try repository.snapshots(), &statuses) } catch { throw failure ?? error }
+        if let failure { throw failure }
+    }
+
+    private func note(_ snapshots: [String: [BackupStatus.Snapshot]], _ statuses: inout Statuses) async {
+        for index in statuses.indices {
+            statuses[index].status.snapshots = snapshots[statuses[index].key.id.name] ?? []
+        }
+        await change(&statuses) { $0.listedAt = .now }
+    }
+
+    private func runBefore() async throws {
+        guard let command = backup.before else { return }
+        func ready() -> RunKey? { node.context.liveRuns.first { $0.key.instance == instance && $0.isReady }?.key }
+        for _ in 0..<Self.readinessSeconds where assignment.run && ready() == nil {
+            try await Task.sleep(for: .seconds(1))
+        }
+        var complaint: String? = "cannot run, because the instance is not running"
+        do {
+            if let key = ready() {
+                complaint = try await node.services.command(key, command, .milliseconds(backup.timeoutMilliseconds))
+            }
+        } catch { complaint = "cannot run: \(error)" }
+        if let complaint { throw BackupStatus.Failure(step: "before", detail: "the command \(complaint)") }
+    }
+}

@@ -1,0 +1,98 @@
+import AgentCore
+import Glibc
+import LaunchModel
+import NodeKit
+import VolumeTransfer
+
+extension NodeVolumes {
+    /// Gives volumes the content that their assignment names, unless they have it. No run of the instance is alive.
+    ///
+    /// A volume with the assignment's token has it. All content is gathered before the first volume is replaced, so a
+    /// failure leaves them all as they were.
+    ///
+    /// - Parameter owner: the user of the run.
+    package func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
+        guard let seed = order.seed else { return }
+        let user = confines(order.permissions) ? owner : nil
+        var staged: [(key: VolumeKey, folder: String, isImport: Bool)] = []
+        do {
+            for source in seed.sources {
+                guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
+                    store.find(key)?.token != order.key.token
+                else { continue }
+                let folder = source.upload.map { store.importFolder(key, $0) } ?? store.stage(key, VolumeStore.partial)
+                staged.append((key, folder, source.upload != nil))
+                try await gather(source, seed.backup, for: key, in: folder, as: user, progress)
+            }
+        } catch {
+            for (_, folder, isImport) in staged where !isImport { try? await blocking { try removeIfPresent(folder) } }
+            let reason = (error as? BackupStatus.Failure)?.detail ?? "\(error)"
+            throw AgentError(
+                "its volumes cannot be filled: \(reason); \"megam volumes cancel \(order.key.instance)\" gives that up")
+        }
+        try Task.checkCancellation()
+        try await blocking { [self, staged] in
+            for (key, folder, _) in staged {
+                try store.replace(key, by: folder, token: order.key.token, report: services.report)
+            }
+        }
+    }
+
+    private func gather(
+        _ source: VolumeSeed.Source, _ backup: BackupSpecification?, for key: VolumeKey, in folder: String,
+        as user: ComponentUser?, _ progress: PreparedRun.Progress
+    ) async throws {
+        if let id = source.upload {
+            guard VolumeCall.isID(id), access(folder, F_OK) == 0 else { throw AgentError("the import is gone") }
+            return
+        }
+        _ = try await blocking { [store] in
+            try removeIfPresent(folder)
+            return try store.makeStage(key, VolumeStore.partial)
+        }
+        if let snapshot = source.snapshot, let backup {
+            progress("restoring volume \(source.volume) from the backup of \(snapshot.time)")
+            try await restore(snapshot, backup, of: key.id.instance, into: folder, as: user)
+        } else if let node = source.node {
+            progress("copying volume \(source.volume) from \(node)")
+            try await copy(key.id, from: node, into: folder, as: user)
+        } else {
+            throw AgentError("this gulpd does not know the source of volume \(source.volume); upgrade it")
+        }
+        try await Tool(words: ["sync", "-f", folder]).run()
+    }
+
+    private func restore(
+        _ snapshot: BackupStatus.Snapshot, _ backup: BackupSpecification, of instance: InstanceID, into folder: String,
+        as user: ComponentUser?
+    ) async throws {
+        let target = "\(folder)/restored"
+        try makeDirectory(target, ownedBy: user)
+        try await Repository.open(backup, of: owner(instance), as: user, on: self) {
+            try await $0.restore(snapshot.id, into: target)
+        }
+        // The check follows the rename, after which only the agent can swap the directory for a link.
+        var top = stat()
+        guard rename("\(target)/data", "\(folder)/data") == 0, lstat("\(folder)/data", &top) == 0,
+            top.st_mode & S_IFMT == S_IFDIR
+        else { throw AgentError("the snapshot has no directory /data") }
+        try await blocking { try removeIfPresent(target) }
+    }
+
+    private func copy(_ volume: VolumeRecord.ID, from node: String, into folder: String, as user: ComponentUser?)
+        async throws
+    {
+        var unpacking = try Unpacking(into: folder, as: user)
+        do {
+            try await VolumeLink.open(.share, on: node, as: context.client) { link in
+                let id = VolumeCall.newID()
+                try await link.send(VolumeCall(.export, volume, name: id))
+                try await link.read(export: id, of: volume) { try await unpacking.write($0) }
+            }
+            try await unpacking.finish()
+        } catch {
+            await unpacking.cancel()
+            throw error
+        }
+    }
+}
