@@ -114,7 +114,8 @@ actor NodeLoop {
 
     private func perform(_ effects: [Effect]) {
         // A run may call its queues as soon as it has started, so the ports must know it before.
-        if plan.hasChanged, context.configuration.trust != nil {
+        // An open cluster needs the runs too: an instance without one loses its names.
+        if plan.hasChanged {
             context.openRuns = Dictionary(plan.openRuns.map { ($0.instance, $0.token) }) { $1 }
         }
         runs.perform(effects)
