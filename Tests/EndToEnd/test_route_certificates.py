@@ -167,6 +167,21 @@ def test_pebble_issues_after_an_admins_word_and_a_failure_says_why(site: Site, d
         site.megam("certificates", "acme", "rm")
     wait_for(lambda: door.status.get("thumbprint"), 60, "the door to forget the account")
     assert served(door, "acme.test", pebble.root) and "PRIVATE KEY" not in site.engines[0].log + door.agent.log
+    assert "means nothing" not in door.agent.log
+
+
+@pytest.mark.long
+def test_a_short_lived_certificate_is_renewed_unasked(site: Site, door: Door, processes: Processes) -> None:
+    pebble = Pebble(processes, ("127.0.0.1", door.http), certificateValidityPeriod=30)
+    change(site, "launch", "short", ["short.test"], "--wait")
+    try:
+        site.megam("certificates", "acme", "set", pebble.url, "--trust", pebble.own.ca, "--agree")
+        serial = served(door, "short.test", pebble.root)
+        wait_for(lambda: served(door, "short.test", pebble.root) == serial, 120, "the renewal")
+    finally:
+        site.megam("certificates", "acme", "rm")
+    # Without the service, the authority stands in for the expired certificate.
+    assert served(door, "short.test", wait_text(site, "BEGIN CERTIFICATE", "certificates", "authority"))
 
 
 @pytest.mark.long
@@ -199,3 +214,19 @@ def test_a_gateway_shows_and_changes_only_ones_own_hosts(site: Site, door: Door,
         assert megam(ours.token, "certificates", "rm", "gate-test").returncode == 0
         audit = json.dumps(platform.admin.items("/v2/audit"))
         assert "gate-test" in audit and "PRIVATE" not in audit
+
+
+@pytest.mark.long
+def test_a_thousand_hosts_get_their_certificates_and_the_door_loses_them_with_the_assembly(site: Site, door: Door) -> None:
+    def wait_copies(count: int) -> None:
+        prefix = b"/megam/agents/n2/certificates/many"
+        copies = rpc_pb2.RangeRequest(key=prefix + b"-", range_end=prefix + b".", count_only=True)
+        wait_for(lambda: "" if (found := site.ask(copies).count) == count else f"{found} are there", 300, f"{count} copies")
+
+    change(site, "launch", "many", [f"many-{number}.test" for number in range(1_000)], "--wait")
+    wait_copies(1_000)
+    assert served(door, "many-999.test", site.megam("certificates", "authority").out)
+    rows = site.megam("routes", "list", site.name("many"), "--json").json
+    assert len(rows) == 1_000 and all(row["certificate"] and not row["problems"] for row in rows)
+    site.megam("destroy", site.name("many"), "--wait")
+    wait_copies(0)

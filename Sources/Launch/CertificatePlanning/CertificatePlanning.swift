@@ -9,7 +9,7 @@
 import HostModel
 import LaunchModel
 
-/// What the routes of one host ask for.
+/// The owner of a host, and the kind of certificate that its routes ask for.
 package struct WantedHost: Hashable, Sendable {
     package var organisation: String
     package var tls: RouteSpecification.TLS
@@ -56,7 +56,7 @@ package enum Outcome: Hashable, Sendable {
     case failed(Cause, retryAt: Timestamp? = nil, isAccountLost: Bool = false)
 }
 
-/// All that a plan depends on.
+/// The facts that a plan depends on.
 package struct Situation: Sendable {
     /// Whether the doors answer the account's challenges.
     package enum Doors: Sendable { case down, catchingUp, ready }

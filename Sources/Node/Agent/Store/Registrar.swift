@@ -319,6 +319,9 @@ struct Registrar: Sendable {
 
     private func content(of kv: KeyValue) -> Content {
         if let id = Preflight.ID(key: kv.keyText) { return .preflight(id.instance) }
+        // The door follows these keys itself.
+        let node = configuration.nodeName
+        if kv.keyText == Keys.doorChallenge(node) || kv.keyText.hasPrefix(Keys.doorCertificates(node)) { return .other }
         switch ParsedKey(key: kv.key) {
         case .assignment(configuration.nodeName, let instance): return .assignment(instance)
         case .deletion(configuration.nodeName, let subject): return .deletion(subject)
