@@ -232,7 +232,9 @@ def test_an_image_is_built_once_travels_and_comes_back_with_a_rollback(builders:
         engine.call("DELETE", f"/images/{first}?force=1")
     direct(f"rollback {name} --to 1 --wait")
     builders.expect("a-one-0")
+    remote(f"restart {name} --wait")
     assert component(direct, name)["container"]["imageId"] == first
+    assert remote(f"run {name} -- cat /built").out == "a-one-0\n"
     assert sum(agent.log.count("built an image") for agent in builders.site.agents) == 3
 
 
@@ -261,3 +263,5 @@ def test_a_secure_cluster_builds_only_with_both_permissions(builders: Builders, 
         assert "build" in refusal and permission in refusal
         remote(f"organisations grant guests {permission}")
     remote("launch . --organisation guests --wait")
+    remote(f"destroy {builders.site.name('app')} --wait")
+    builders.platform.admin.ok("DELETE", "/v2/organisations/guests")

@@ -5,7 +5,7 @@ import TOSCAModel
 public struct SourceError: Error, Sendable, CustomStringConvertible {
     /// At least one. The reader of our own form stops at the first.
     public var errors: [Remark]
-    /// What has the errors, if there are several.
+    /// Names the file in the sentence that counts several errors.
     var subject = "the template"
 
     public init(_ errors: [Remark]) { self.errors = errors }
