@@ -7,6 +7,7 @@ public struct FeedbackSeries: Codable, Sendable {
         public var component: String
         public var metric: String
         /// Pairs of a step's end, in milliseconds since 1970, and the sum over the instances. Gaps have no point.
+        /// A latency is that of the slowest instance.
         public var points: [[Double]]
     }
 
@@ -51,7 +52,11 @@ public struct FeedbackSeries: Codable, Sendable {
         var sums: [String: [String: [Int64: Double]]] = [:]
         for (cell, mean) in cells {
             guard let component = InstanceID(cell.instance)?.component else { continue }
-            sums[component, default: [:]][cell.metric, default: [:]][cell.step, default: 0] += mean.sum / mean.weight
+            let value = mean.sum / mean.weight
+            let others: Double = sums[component]?[cell.metric]?[cell.step] ?? 0
+            let isLatency = cell.metric == RouteMetric.latency.rawValue
+            sums[component, default: [:]][cell.metric, default: [:]][cell.step] =
+                isLatency ? max(others, value) : others + value
         }
         for (component, metrics) in sums {
             for (metric, steps) in metrics {

@@ -110,3 +110,11 @@ private func specification() throws -> AssemblySpecification { try AssemblyFile.
     #expect(graphs.series.first?.points == expected)
     #expect(Array(graphs.latest.keys) == ["a.web.0"])
 }
+
+@Test func theLatenciesOfInstancesAreNotAddedUp() {
+    let samples = ["a.web.0": Sample(["route-latency": 20]), "a.web.1": Sample(["route-latency": 30])]
+    let frames = [Frame(time: 2_000, spanMilliseconds: 2_000, samples: samples)]
+    let graphs = FeedbackSeries(frames, until: Timestamp(milliseconds: 10_000), spanMilliseconds: 10_000, points: 5)
+    let expected: [[Double]] = [[2_000, 30]]
+    #expect(graphs.series.first?.points == expected)
+}
