@@ -164,7 +164,7 @@ class Browser:
 
         self.press(button)
         (file,) = self.wait(finished, "a download")
-        text = file.read_text()
+        text = file.read_text(errors="replace")
         file.unlink()
         return text
 

@@ -1,18 +1,22 @@
 """Takes pictures of every view of the page: wide and narrow, light and dark.
 
-    .venv/bin/python Tests/EndToEnd/page_pictures.py DIRECTORY
+    .venv/bin/python Tests/EndToEnd/page_pictures.py DIRECTORY [daily]
 
-The files sheet-N.png show them side by side. docs/page.png is status-wide-light.png.
+With `daily` it takes those of page_daily_scene.py. The files sheet-N.png show them side by side.
+docs/page.png is status-wide-light.png.
 """
 
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from browser import NARROW, WIDE, Browser
+from doors import site_with_doors
 from harness import Processes, Server, built
-from launch_harness import find_programs, running_site
+from launch_harness import find_programs
+from page_daily_scene import daily_tour, set_daily_scene
 from page_scene import FILES, set_scene, tour
 from platform_harness import Platform
 
@@ -20,9 +24,9 @@ GRAPH_SECONDS = 40
 VIEWS_ON_A_SHEET = 4
 
 
-def take_pictures(page: Browser, directory: Path) -> None:
+def take_pictures(page: Browser, views: Iterator[str], directory: Path) -> None:
     rows = []
-    for view in tour(page):
+    for view in views:
         rows.append("<div style='display: flex; gap: 8px; margin: 8px'>")
         for shape, (width, _) in {"narrow": NARROW, "wide": WIDE}.items():
             page.resize(width, 960)
@@ -40,23 +44,26 @@ def take_pictures(page: Browser, directory: Path) -> None:
     sheet.unlink()
 
 
-def main(directory: Path) -> None:
+def main(directory: Path, is_daily: bool) -> None:
     directory.mkdir(parents=True, exist_ok=True)
     server = Server(str(built("gulpd")), "gulpd")
     with (
         tempfile.TemporaryDirectory(prefix="gulp-pictures-") as scratch,
-        running_site(server, find_programs(server), Processes(scratch), engines=1, lease=30) as site,
-        Platform(site, analytics=True, flags=["--page-dir", FILES]) as platform,
-        Browser(site.processes) as page,
+        site_with_doors(server, find_programs(server), Processes(scratch), ["n1"], engines=1, lease=30) as doors,
+        Platform(doors[0].agent.site, analytics=True, flags=["--page-dir", FILES]) as platform,
+        Browser(platform.site.processes) as page,
     ):
-        set_scene(platform)
+        if is_daily:
+            set_daily_scene(platform)
+        else:
+            set_scene(platform)
         time.sleep(GRAPH_SECONDS)
         page.log_in(platform.login_link())
         page.press("Later")
-        take_pictures(page, directory)
+        take_pictures(page, daily_tour(page) if is_daily else tour(page), directory)
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2:
+    if len(sys.argv) < 2 or sys.argv[2:] not in ([], ["daily"]):
         sys.exit(__doc__)
-    main(Path(sys.argv[1]).resolve())
+    main(Path(sys.argv[1]).resolve(), is_daily=len(sys.argv) > 2)

@@ -3,15 +3,17 @@
 import base64
 import io
 import json
+import os
 import zipfile
 from collections.abc import Iterator
 from typing import Any
 
-from browser import Browser
+from browser import NARROW, WIDE, Browser
 from harness import ROOT, wait_until
 from platform_harness import Platform
 
 FILES = ROOT / "Sources/Platform/Page/Files"
+FLAGS = ["--page-dir", os.environ["MEGAM_PAGE_DIR"]] if "MEGAM_PAGE_DIR" in os.environ else []
 SSH_KEY = "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0\x20" + bytes(range(32))).decode()
 SHOP = """\
 name: shop
@@ -53,7 +55,7 @@ def launch(platform: Platform, text: str, wait: bool = True, **fields: Any) -> N
     wait_until(lambda: not wait or (platform.site.record(name) or {}).get("state") == "running", 60, f"{name} to run")
 
 
-def zipped(files: dict[str, str]) -> bytes:
+def zipped(files: dict[str, str | bytes]) -> bytes:
     with zipfile.ZipFile(buffer := io.BytesIO(), "w") as archive:
         for name, text in files.items():
             archive.writestr(name, text)
@@ -120,3 +122,21 @@ def tour(page: Browser) -> Iterator[str]:
     page.press("Log out")
     page.see("No password?")
     yield "login"
+
+
+def faults_of_views(page: Browser, views: Iterator[str]) -> dict[str, list[str]]:
+    """Looks at each view of a tour for errors, for barriers in both schemes, and for parts that are wider than a phone."""
+    page.errors()
+    faults = {}
+    for view in views:
+        found = page.errors(failed_calls=view != "login") + page.barriers()
+        page.prefer("dark")
+        found += page.barriers(only="color-contrast")
+        page.prefer("light")
+        page.resize(*NARROW)
+        boxes = "html, dialog, .sheet:not(.scrolling)"
+        if page.run("return [...document.querySelectorAll(arguments[0])].some(e => e.scrollWidth > e.clientWidth)", boxes):
+            found.append("too wide for a phone")
+        page.resize(*WIDE)
+        faults |= {view: found} if found else {}
+    return faults

@@ -14,16 +14,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from browser import NARROW, WIDE, Browser
+from browser import Browser
 from harness import ROOT, Processes, Server, wait_until
 from launch_harness import Programs, process_environment, running_site
-from page_scene import FILES, SHOP, SSH_KEY, launch, script, set_scene, tour, zipped
+from page_scene import FILES, FLAGS, SHOP, SSH_KEY, faults_of_views, launch, script, set_scene, tour, zipped
 from platform_harness import Client, Platform, Service, program
 from selenium.webdriver import Keys
 
 pytestmark = pytest.mark.gulpd_only("the page does not depend on the kind of store")
 
-FLAGS = ["--page-dir", os.environ["MEGAM_PAGE_DIR"]] if "MEGAM_PAGE_DIR" in os.environ else []
 HOSTILE = '<img src=x class=planted onerror="window.planted=1"></textarea><b class=planted>&amp;'
 COUNTING = "seq 200; i=0; while sleep 0.3; do echo tick $((i+=1)); done"
 SECRET = "Copy it now; it is not shown again"
@@ -128,7 +127,7 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.see("says Ahoy", ".time pre")
     page.see("running\n1 restart", "td")
 
-    page.press("Policies", "Add scaling…")
+    page.press("Policies", "Add scaling…", "Edit as text")
     page.fill("Policy", "policies:\n  busy:\n    scale: {metric: memory, target: 1KiB, maximum: none}")
     page.press("Set policy", "Line 3")
     page.fill("Policy", "policies:\n  busy:\n    scale: {metric: memory, target: 1KiB, maximum: 2, window: 1s, grace: 0s}")
@@ -186,19 +185,7 @@ def test_page_dir_serves_edits_at_once_and_nothing_but_the_page(platform: Platfo
 
 def test_every_view_is_accessible_and_fits_a_phone(page: Browser, platform: Platform) -> None:
     set_scene(platform)
-    page.errors()
-    faults = {}
-    for view in tour(page):
-        found = page.errors(failed_calls=view != "login") + page.barriers()
-        page.prefer("dark")
-        found += page.barriers(only="color-contrast")
-        page.prefer("light")
-        page.resize(*NARROW)
-        if page.run("return [...document.querySelectorAll('html, dialog, .sheet')].some(e => e.scrollWidth > e.clientWidth)"):
-            found.append("too wide for a phone")
-        page.resize(*WIDE)
-        faults |= {view: found} if found else {}
-    assert not faults, str(faults)
+    assert not (faults := faults_of_views(page, tour(page))), str(faults)
     page.run("document.querySelector('main').append(document.createElement('button'))")
     assert page.barriers(), "axe-core must notice a button without a name"
 

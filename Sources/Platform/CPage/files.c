@@ -27,6 +27,9 @@ static const page_file files[] = {
     {"assembly/assembly.js", (const unsigned char[]){
 #embed "../Page/Files/assembly/assembly.js"
     , 0}},
+    {"assembly/backups.js", (const unsigned char[]){
+#embed "../Page/Files/assembly/backups.js"
+    , 0}},
     {"assembly/graphs.js", (const unsigned char[]){
 #embed "../Page/Files/assembly/graphs.js"
     , 0}},
@@ -41,6 +44,15 @@ static const page_file files[] = {
     , 0}},
     {"assembly/policies.js", (const unsigned char[]){
 #embed "../Page/Files/assembly/policies.js"
+    , 0}},
+    {"assembly/policy-form.js", (const unsigned char[]){
+#embed "../Page/Files/assembly/policy-form.js"
+    , 0}},
+    {"assembly/runs.js", (const unsigned char[]){
+#embed "../Page/Files/assembly/runs.js"
+    , 0}},
+    {"assembly/schedules.js", (const unsigned char[]){
+#embed "../Page/Files/assembly/schedules.js"
     , 0}},
     {"assembly/status.js", (const unsigned char[]){
 #embed "../Page/Files/assembly/status.js"
@@ -72,6 +84,24 @@ static const page_file files[] = {
     {"base/words.js", (const unsigned char[]){
 #embed "../Page/Files/base/words.js"
     , 0}},
+    {"console/command.js", (const unsigned char[]){
+#embed "../Page/Files/console/command.js"
+    , 0}},
+    {"console/console.css", (const unsigned char[]){
+#embed "../Page/Files/console/console.css"
+    , 0}},
+    {"console/console.js", (const unsigned char[]){
+#embed "../Page/Files/console/console.js"
+    , 0}},
+    {"console/keys.js", (const unsigned char[]){
+#embed "../Page/Files/console/keys.js"
+    , 0}},
+    {"console/screen.js", (const unsigned char[]){
+#embed "../Page/Files/console/screen.js"
+    , 0}},
+    {"console/terminal.js", (const unsigned char[]){
+#embed "../Page/Files/console/terminal.js"
+    , 0}},
     {"icon.svg", (const unsigned char[]){
 #embed "../Page/Files/icon.svg"
     , 0}},
@@ -95,6 +125,15 @@ static const page_file files[] = {
     , 0}},
     {"machines/pools.js", (const unsigned char[]){
 #embed "../Page/Files/machines/pools.js"
+    , 0}},
+    {"manual/manual.js", (const unsigned char[]){
+#embed "../Page/Files/manual/manual.js"
+    , 0}},
+    {"manual/markdown.js", (const unsigned char[]){
+#embed "../Page/Files/manual/markdown.js"
+    , 0}},
+    {"parts/axes.js", (const unsigned char[]){
+#embed "../Page/Files/parts/axes.js"
     , 0}},
     {"parts/dialog.js", (const unsigned char[]){
 #embed "../Page/Files/parts/dialog.js"
@@ -135,11 +174,23 @@ static const page_file files[] = {
     {"routes.js", (const unsigned char[]){
 #embed "../Page/Files/routes.js"
     , 0}},
+    {"variables/edits.js", (const unsigned char[]){
+#embed "../Page/Files/variables/edits.js"
+    , 0}},
+    {"variables/variables.js", (const unsigned char[]){
+#embed "../Page/Files/variables/variables.js"
+    , 0}},
+    {"variables/yaml.js", (const unsigned char[]){
+#embed "../Page/Files/variables/yaml.js"
+    , 0}},
     {"views/catalogue.js", (const unsigned char[]){
 #embed "../Page/Files/views/catalogue.js"
     , 0}},
     {"views/data.js", (const unsigned char[]){
 #embed "../Page/Files/views/data.js"
+    , 0}},
+    {"views/doors.js", (const unsigned char[]){
+#embed "../Page/Files/views/doors.js"
     , 0}},
     {"views/history.js", (const unsigned char[]){
 #embed "../Page/Files/views/history.js"

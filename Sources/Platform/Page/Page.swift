@@ -5,7 +5,8 @@ import REST
 /// Serves the web page, whose sources are in `Files` and run in the browser as they are.
 ///
 /// The page speaks only the REST API, so any web server can serve `Files` instead. The C target `CPage` puts the files
-/// into the program. Each file has a route of its own, so no path of a request ever reaches the disk.
+/// into the program, and with them the pages of the manual. Each file has a route of its own, so no path of a request ever
+/// reaches the disk.
 public enum Page {
     /// The directory to serve has no page.
     public struct Missing: Error, CustomStringConvertible {
@@ -14,6 +15,7 @@ public enum Page {
 
     private static let mediaTypes = [
         "html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml",
+        "md": "text/markdown",
     ]
 
     /// Trusted types make the browser refuse every call that would parse text as markup.
@@ -26,27 +28,32 @@ public enum Page {
 
     /// Returns the routes of the files inside the program, or of those in `directory`.
     ///
-    /// The directory is listed now, and a file is read at each request.
+    /// The directory is listed now, and a file is read at each request. The manual always comes from the program.
     public static func routes(directory: String?) throws -> [Route] {
-        guard let directory else {
-            var count = 0
-            let files = page_files(&count)
-            return UnsafeBufferPointer(start: files, count: count).compactMap { file in
-                let bytes = Array(String(cString: file.text).utf8)
-                return route(String(cString: file.path)) { bytes }
-            }
-        }
+        let manual = builtIn(manual_files)
+        guard let directory else { return builtIn(page_files) + manual }
         guard FileManager.default.isReadableFile(atPath: "\(directory)/index.html") else {
             throw Missing(
                 description: "--page-dir: \(directory) has no index.html; name a copy of Sources/Platform/Page/Files")
         }
-        return try FileManager.default.subpathsOfDirectory(atPath: directory).compactMap { path in
+        let paths = try FileManager.default.subpathsOfDirectory(atPath: directory).filter { !$0.hasSuffix(".md") }
+        let files = paths.compactMap { path in
             route(path) {
                 guard let data = FileManager.default.contents(atPath: "\(directory)/\(path)") else {
                     throw Problem.notFound("\(path) cannot be read from --page-dir")
                 }
                 return Array(data)
             }
+        }
+        return files + manual
+    }
+
+    private static func builtIn(_ list: (UnsafeMutablePointer<Int>) -> UnsafePointer<page_file>) -> [Route] {
+        var count = 0
+        let files = list(&count)
+        return UnsafeBufferPointer(start: files, count: count).compactMap { file in
+            let bytes = Array(String(cString: file.text).utf8)
+            return route(String(cString: file.path)) { bytes }
         }
     }
 

@@ -10,3 +10,6 @@ typedef struct {
 
 /// Returns the files inside the program, and their number in `count`.
 const page_file *_Nonnull page_files(size_t *_Nonnull count);
+
+/// Returns the pages of the manual, and their number in `count`.
+const page_file *_Nonnull manual_files(size_t *_Nonnull count);

@@ -2,7 +2,7 @@
 //
 //   base/      drawing, calls, streams, the session
 //   parts/     pieces that several views use
-//   views/, assembly/, accounts/, machines/   the views, which routes.js lists
+//   the other folders have the views, which routes.js lists
 
 import { drawLogin, drawPasswordOffer, useLink } from "./accounts/login.js";
 import { address } from "./base/address.js";
@@ -16,8 +16,9 @@ import { drawOutages } from "./parts/outages.js";
 import { closeView, openView } from "./routes.js";
 
 const menu = () => [
-  ["#/", "Assemblies"], ["#/nodes", "Nodes"], ...isAdmin() ? [["#/machines", "Machines"]] : [], ["#/logs", "Logs"], ["#/data", "Data"],
-  ["#/catalogue", "Catalogue"], ["#/history", "History"], ["#/people", "People"],
+  ["#/", "Assemblies"], ["#/routes", "Routes"], ["#/nodes", "Nodes"], ...isAdmin() ? [["#/machines", "Machines"]] : [],
+  ["#/logs", "Logs"], ["#/data", "Data"], ["#/catalogue", "Catalogue"], ["#/history", "History"], ["#/people", "People"],
+  ["#/manual", "Manual"],
 ];
 
 /** @type {ReturnType<typeof openView> | undefined} */

@@ -8,9 +8,11 @@ import { cloudsView } from "./machines/clouds.js";
 import { clustersView } from "./machines/clusters.js";
 import { machineView, machinesView } from "./machines/machines.js";
 import { poolView, poolsView } from "./machines/pools.js";
+import { manualView } from "./manual/manual.js";
 import { empty, head, link } from "./parts/layout.js";
 import { catalogueView } from "./views/catalogue.js";
 import { dataView } from "./views/data.js";
+import { routesView } from "./views/doors.js";
 import { auditView, historyView, requestsView } from "./views/history.js";
 import { launchView, updateView } from "./views/launch.js";
 import { nodeView, nodesView } from "./views/nodes.js";
@@ -25,6 +27,7 @@ const routes = [
   ["assemblies", "#/", overviewView],
   ["assemblies/*/update", "#/", updateView],
   ["launch", "#/", launchView],
+  ["routes", "#/routes", routesView],
   ["nodes", "#/nodes", nodesView],
   ["nodes/*", "#/nodes", nodeView],
   ["machines", "#/machines", machinesView],
@@ -43,6 +46,8 @@ const routes = [
   ["people/*", "#/people", personView],
   ["organisations/*", "#/people", organisationView],
   ["account", "#/people", personView],
+  ["manual", "#/manual", manualView],
+  ["manual/*", "#/manual", manualView],
 ];
 
 const drawUnknown = () => [head("Not found"), empty("This address leads nowhere. ", link("#/", "Show the assemblies"))];

@@ -16,6 +16,7 @@
 
 /**
  * The answers of the gateway, as far as the page reads them. /v2/openapi.json has them in full.
+ * @typedef {{code: string, subject?: string}} Refusal
  * @typedef {{field: string, message: string, file?: string, line?: number}} Mistake
  * @typedef {{text?: string, base64?: string, fileName?: string, entry?: string}} Upload
  * @typedef {{name: string, type?: string, description?: string, missing: boolean, secret?: boolean, default?: string}} Input
@@ -28,18 +29,25 @@
  * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[]}} CurrentFile
  *
  * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
- * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string}} Note
+ * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string,
+ *   restarts?: string[]}} Note
  * @typedef {{revision: number, status: string, note?: Note, changes: Change[]}} Revision
- * @typedef {{since: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,
+ * @typedef {{since: string, startedAt?: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,
  *   lastEnd?: {time: string, text: string}}} Run
  * @typedef {{instance: string, node?: string, state: string, revision?: number, addresses?: Values, report?: Run,
- *   placement?: string}} Instance
- * @typedef {{name: string, components: string[], place?: {kind: string, by: string},
- *   scale?: {metric?: string, target?: number, isPercent?: boolean, minimum: number, maximum: number, schedules?: object[]},
- *   heal?: {afterMilliseconds: number, restarts: number, replacements: number}}} Policy
- * @typedef {{components: {name: string, volumes?: object[]}[], policies?: Policy[], revision?: Note, inputs: Values,
+ *   token?: number, placement?: string}} Instance
+ * @typedef {{from: string, until: string, days?: string[], timeZone?: string, minimum: number, maximum?: number}} TimeSpan
+ * @typedef {{metric?: string, target?: number, isPercent?: boolean, minimum: number, maximum: number, schedules?: TimeSpan[],
+ *   windowMilliseconds: number, graceMilliseconds: number, upCooldownMilliseconds: number, downCooldownMilliseconds: number}} Scaling
+ * @typedef {{name: string, components: string[], place?: {kind: string, by: string}, scale?: Scaling,
+ *   heal?: {afterMilliseconds: number, restarts: number, replacements: number, brakePercent: number}}} Policy
+ * @typedef {{name: string, count: number, environment: Values, secrets?: {variable: string, source: string, location: string}[],
+ *   volumes?: object[], ports?: object[], health?: {kind: string, path?: string}, isJob?: boolean, schedule?: object,
+ *   runsLifecycle?: boolean}} Component
+ * @typedef {{components: Component[], policies?: Policy[], revision?: Note, inputs: Values,
  *   givenInputs?: string[]}} Specification
- * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress}} Summary
+ * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress,
+ *   addresses?: string[]}} Summary
  * @typedef {Summary & {specification: Specification, counts: Record<string, number>, outputs?: Values, instances: Instance[],
  *   rollbackTo?: number, canCancel?: boolean}} Assembly
  * @typedef {Summary & {running: number, completed?: number, instances: number, tone: string, latest?: TimelineEntry}} Row
@@ -54,7 +62,8 @@
  * @typedef {{problems: ClusterProblem[], assemblies: Row[], nodes: Machine[], recent: TimelineEntry[]}} Overview
  * @typedef {Partial<Overview> & {touched: string[], removed?: string[], removedNodes?: string[]}} News
  *
- * @typedef {{id?: string | number, instance: string, node: string, time: string, stream: string, level?: string, text: string}} Line
+ * @typedef {{id?: string | number, instance: string, node: string, time: string, stream: string, level?: string, text: string,
+ *   unfinished?: boolean}} Line
  * @typedef {{component: string, metric: string, points: number[][]}} Series
  * @typedef {{stepMilliseconds: number, series: Series[], latest: Record<string, Record<string, number> | undefined>,
  *   gaps: string[]}} Feedback

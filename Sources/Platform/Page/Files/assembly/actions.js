@@ -9,11 +9,12 @@ import { may } from "../base/session.js";
 import { shortName } from "../base/words.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { button, checkbox, choice, field } from "../parts/forms.js";
-import { loaded, section } from "../parts/layout.js";
+import { aside, loaded, section, warning } from "../parts/layout.js";
+import { differences } from "../parts/plan.js";
 
 /**
  * A change with this ETag fails unless the assembly is still the one that the person saw.
- * @param {Summary} assembly
+ * @param {{launch: number, revision: number}} assembly
  */
 export const versionOf = ({ launch, revision }) => `"${launch}.${revision}"`;
 
@@ -32,7 +33,8 @@ export function actionButtons(assembly) {
     h("a.button.main", { href: assemblyLink(name, "update") }, "Update…"),
     canCancel && button("Cancel update", () => report(order(assembly, "cancel"), "The update is cancelled.")),
     !canCancel && rollbackTo && button(`Roll back to ${rollbackTo}…`, () => askRollback(assembly, rollbackTo), { key: "back" }),
-    button("Scale…", () => askScale(assembly)),
+    !isStopped && !canCancel && restartable(assembly).length > 0 && button("Restart…", () => askRestart(assembly)),
+    assembly.specification.components.some(each => !each.schedule) && button("Scale…", () => askScale(assembly)),
     !isStopped && assembly.instances.some(each => each.state === "failed") && button("Try again", start),
     button(isStopped ? "Start" : "Stop…", isStopped ? start : () => askStop(assembly), { key: "power" }),
     button("Destroy…", () => askDestroy(assembly), { class: "danger" }),
@@ -49,11 +51,43 @@ function askStop(assembly) {
   });
 }
 
+/** @param {Assembly} assembly */
+function restartable({ name, specification, instances }) {
+  const lasting = instances.filter(each => each.state !== "completed").map(each => each.instance);
+  const services = specification.components.filter(each => !each.isJob).map(each => each.name);
+  return services.filter(component => lasting.some(id => id.startsWith(`${name}.${component}.`)));
+}
+
+/** @param {Assembly} assembly */
+function askRestart(assembly) {
+  const names = restartable(assembly);
+  ask({
+    title: `Restart ${assembly.name}?`,
+    body: () => [
+      h("p", {}, "The instances are replaced in turn, by the rules of an update. The new runs read their secrets again."),
+      names.length > 1 && choice("Component", "component", [["", "All"], ...names]),
+    ],
+    verb: "Restart",
+    submit: async ({ component }) =>
+      tell(`${component || assembly.name} is restarting.`, await order(assembly, "restart", component ? { components: [component] } : {})),
+  });
+}
+
 /** @param {Assembly} assembly @param {number} to */
 export function askRollback(assembly, to) {
+  const life = new AbortController();
+  /** @type {Loaded<{changes: Change[], warnings: string[]}>} */
+  const preview = new Resource(life.signal, () => get(path`assemblies/${assembly.name}/rollback-preview`, { to }), 0);
   ask({
     title: `Roll ${assembly.name} back to revision ${to}?`,
-    body: () => h("p", {}, `This rolls out a new revision with the content of revision ${to}. The data in volumes is not restored.`),
+    life,
+    body: () => [
+      h("p", {}, `This rolls out a new revision with the content of revision ${to}. Volumes and stored secrets stay as they are.`),
+      loaded(preview, "the difference", ({ changes, warnings }) => [
+        warnings.map(warning),
+        section("What changes", changes.length ? h("div.sheet.padded", {}, differences(changes)) : aside("No field differs.")),
+      ]),
+    ],
     verb: "Roll back",
     async submit() {
       const answer = await order(assembly, "rollback", { to });
@@ -64,13 +98,15 @@ export function askRollback(assembly, to) {
 
 /** @param {Assembly} assembly */
 function askScale(assembly) {
+  // A scheduled job counts 0 between its runs, and to send that back would pause it.
+  const scheduled = assembly.specification.components.filter(each => each.schedule).map(each => each.name);
   ask({
     title: `Scale ${assembly.name}`,
-    body: () => Object.entries(assembly.counts).map(([name, value]) => {
+    body: () => [Object.entries(assembly.counts).filter(([name]) => !scheduled.includes(name)).map(([name, value]) => {
       const policy = assembly.specification.policies?.find(each => each.scale && each.components.includes(name));
-      const props = { type: "number", min: 1, max: 1000, required: true, value, disabled: Boolean(policy) };
+      const props = { type: "number", min: 0, max: 1000, required: true, value, disabled: Boolean(policy) };
       return field(name, `count:${name}`, props, policy && `The policy ${policy.name} chooses this count.`);
-    }),
+    }), aside("With 0 a component has no instance. Its volumes stay.")],
     verb: "Scale",
     async submit(values) {
       const counts = Object.entries(values).map(([name, value]) => [name.split(":")[1], Number(value)]);
@@ -117,13 +153,14 @@ export function askMove({ instance, node }, hasVolumes) {
     body: () => [
       choice("To", "to", [["", "The best node"], ...others]),
       hasVolumes && [
-        h("p", {}, "Volumes do not travel. They stay on their node, and the instance finds them again if it moves back."),
+        h("p", {}, "Its volumes stay on their node, unless you copy them. The instance is stopped during the copy."),
+        checkbox("Copy its volumes", "withData"),
         checkbox("Start it with empty volumes", "withoutData"),
       ],
     ],
     verb: "Move",
-    async submit({ to, withoutData }) {
-      const body = { to: to || undefined, withoutData: Boolean(withoutData) };
+    async submit({ to, withData, withoutData }) {
+      const body = { to: to || undefined, withData: withData ? true : undefined, withoutData: Boolean(withoutData) };
       tell(`${shortName(instance)} is moving.`, await change("POST", path`instances/${instance}/move`, body));
     },
   });

@@ -5,32 +5,63 @@ import { get, path, withQuery } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf, watched } from "../base/live.js";
 import { condition, count, plain, when, who } from "../base/words.js";
-import { empty, head, link, loaded, state, tabs } from "../parts/layout.js";
+import { consoleTab } from "../console/console.js";
+import { empty, head, link, loaded, state, tabs, webLink } from "../parts/layout.js";
 import { drawTroubles } from "../parts/troubles.js";
+import { variablesTab } from "../variables/variables.js";
 import { dataTables } from "../views/data.js";
-import { actionButtons } from "./actions.js";
+import { routesTab } from "../views/doors.js";
+import { actionButtons, mayChange } from "./actions.js";
+import { backupSection } from "./backups.js";
 import { graphsTab } from "./graphs.js";
 import { logTab } from "./log.js";
 import { revisionsTab, timelineTab } from "./past.js";
 import { policiesTab } from "./policies.js";
+import { schedulesTab } from "./schedules.js";
 import { statusTab } from "./status.js";
 import { workflowsTab } from "./workflows.js";
 
+const shownAddresses = 3;
+
+/** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
+function dataTab(visit) {
+  const [drawBackups, drawTables] = [backupSection(visit), dataTables(visit)];
+  return assembly => [drawBackups(assembly), drawTables()];
+}
+
 /** @type {[string, string, (visit: Visit) => (assembly: Assembly) => Content][]} */
 const parts = [
-  ["", "Status", statusTab], ["log", "Log", logTab], ["graphs", "Graphs", graphsTab], ["policies", "Policies", policiesTab],
-  ["data", "Data", dataTables], ["timeline", "Timeline", timelineTab], ["revisions", "Revisions", revisionsTab],
-  ["workflows", "Workflows", workflowsTab],
+  ["", "Status", statusTab], ["log", "Log", logTab], ["console", "Console", consoleTab], ["variables", "Variables", variablesTab],
+  ["routes", "Routes", routesTab], ["graphs", "Graphs", graphsTab], ["policies", "Policies", policiesTab],
+  ["schedules", "Schedules", schedulesTab], ["data", "Data", dataTab], ["timeline", "Timeline", timelineTab],
+  ["revisions", "Revisions", revisionsTab], ["workflows", "Workflows", workflowsTab],
 ];
 
 /** @param {Assembly} assembly */
-const partsOf = ({ specification }) => parts.filter(([key]) => key !== "workflows" || "workflows" in specification);
+function partsOf(assembly) {
+  const { specification, specification: { components } } = assembly;
+  /** @type {Record<string, boolean>} */
+  const applies = {
+    console: mayChange(assembly), routes: components.some(each => each.ports?.length), schedules: components.some(each => each.schedule),
+    workflows: "workflows" in specification,
+  };
+  return parts.filter(([key]) => applies[key] ?? true);
+}
+
+/** @param {Assembly} assembly */
+function drawAddresses({ name, addresses = [] }) {
+  const more = addresses.length - shownAddresses;
+  return addresses.length > 0 && h("div.row.addresses", {},
+    addresses.slice(0, shownAddresses).map(address => h("span", {}, webLink(address))),
+    more > 0 && link(assemblyLink(name, "routes"), `${more} more`));
+}
 
 /** @param {Assembly} assembly */
 function subtitle(assembly) {
   const { name, organisation, revision, specification: { revision: note } } = assembly;
   const summary = rowOf(name);
   return [
+    drawAddresses(assembly),
     state(summary?.tone ?? "idle", condition(assembly)),
     summary && ` · ${summary.running} of ${count(summary.instances - (summary.completed ?? 0), "instance")}`,
     summary?.completed ? ` · ${summary.completed} completed` : "",

@@ -1,11 +1,11 @@
 // The table of instances, with the reason for each one's place.
 
-import { logLink } from "../base/address.js";
+import { instanceLink } from "../base/address.js";
 import { h } from "../base/draw.js";
 import { ago, count, measure, plain, shortName, when } from "../base/words.js";
 import { report } from "../parts/dialog.js";
 import { rowButton } from "../parts/forms.js";
-import { aside, link, nodeLink, row, state, table } from "../parts/layout.js";
+import { aside, link, nodeLink, row, state, table, webLink } from "../parts/layout.js";
 import { askMove, mayChange, order } from "./actions.js";
 
 /** @type {Record<string, string[]>} */
@@ -22,12 +22,6 @@ export function instanceState(instance) {
   return state(tone, text);
 }
 
-/**
- * Makes a link of a web address, and of nothing else.
- * @param {string} value
- */
-export const output = value => /^https?:\/\/\S+$/.test(value) ? h("a", { href: value, target: "_blank", rel: "noreferrer" }, value) : value;
-
 /** @param {Instance} place @param {Assembly} assembly */
 function details(place, assembly) {
   const { instance, node, report: run } = place;
@@ -41,8 +35,10 @@ function details(place, assembly) {
     run?.lastEnd && aside(`Last end: ${run.lastEnd.text}, ${ago(run.lastEnd.time)}`),
     aside(run?.unhealthy ?? run?.reason),
     [place.addresses, run?.outputs].flatMap(values => Object.entries(values ?? {})).map(([name, value]) =>
-      aside(name, ": ", output(value))),
-    row(link(logLink(instance), "Its log"), mayChange(assembly) && node && (place.state === "completed"
+      aside(name, ": ", webLink(value))),
+    row(link(instanceLink(instance, "log"), "Its log"),
+      mayChange(assembly) && ["running", "unhealthy"].includes(place.state) && link(instanceLink(instance, "console"), "Its console"),
+      mayChange(assembly) && node && (place.state === "completed"
       ? rowButton("Run again", component, again)
       : rowButton("Move…", shortName(instance), () => askMove(place, hasVolumes)))));
 }
@@ -55,5 +51,5 @@ export function instanceTable(assembly, latest = {}) {
     Node: each => h("span", { title: each.placement }, nodeLink(each.node)),
     "CPU.number.wide": each => measure("cpu", latest[each.instance]?.cpu),
     "Memory.number.wide": each => measure("memory", latest[each.instance]?.memory),
-  });
+  }, "No instances. Its components are scaled to 0, or wait for their schedules.");
 }

@@ -31,7 +31,8 @@ const causes = {
 
 /** @param {Note} note */
 const origin = note => [
-  note.cause === "failure" ? "The engine rolled back" : `${causes[note.cause] ?? note.cause} by ${who(note)}`,
+  note.cause === "failure" ? "The engine rolled back"
+    : `${note.restarts ? `Restarted ${note.restarts.join(", ")}` : causes[note.cause] ?? note.cause} by ${who(note)}`,
   aside(when(note.time), note.restores && ` · restores revision ${note.restores}`, note.reason && ` · ${note.reason}`),
 ];
 

@@ -1,41 +1,17 @@
 // The policies of an assembly, and their replay on recorded feedback.
 
-import { call, change, getList, path } from "../base/api.js";
+import { Problem, call, change, getList, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { watched } from "../base/live.js";
 import { ago, count, measure, plain, when } from "../base/words.js";
 import { ask, confirmLoss, tell } from "../parts/dialog.js";
-import { editor } from "../parts/editor.js";
+import { editor, mistakeList } from "../parts/editor.js";
 import { bind, button, choice, rowButton } from "../parts/forms.js";
-import { aside, loaded, row, section, table, warning } from "../parts/layout.js";
+import { aside, help, loaded, row, section, table, warning } from "../parts/layout.js";
 import { timeline } from "../parts/timeline.js";
 import { mayChange } from "./actions.js";
 import { spans } from "./graphs.js";
-
-const starters = {
-  scaling: `scale:
-      metric: cpu     # or memory, or a metric of your own
-      target: 0.5     # the mean that one instance should have
-      minimum: 1
-      maximum: 4
-      window: 30s`,
-  healing: `heal:
-      after: 10s      # how long it must fail before each step
-      restarts: 2
-      replacements: 1`,
-  placement: "spread: node      # or together, apart; by node, zone or label:NAME",
-};
-
-/**
- * Writes a file to start from, under a name that replaces no policy.
- * @param {Assembly} assembly @param {string[]} starter
- */
-function starterFile({ counts, specification: { policies = [] } }, [kind, rule]) {
-  const [largest] = Object.keys(counts).sort((a, b) => counts[b] - counts[a]);
-  let name = kind;
-  for (let number = 2; policies.some(policy => policy.name === name); number++) name = `${kind}-${number}`;
-  return `policies:\n  ${name}:\n    components: [${largest}]\n    ${rule}\n`;
-}
+import { PolicyForm } from "./policy-form.js";
 
 /** @param {PolicyStatus} status */
 function sentence({ policy: { components, scale, heal, place }, count: now }) {
@@ -61,23 +37,41 @@ function drawReplay({ from, until, decisions, warnings, gaps }, assembly) {
   ];
 }
 
-/** @param {Assembly} assembly @param {string} text */
-function editPolicy(assembly, text) {
+/**
+ * Opens the form of a policy. A person may go on with its text instead.
+ * @param {Assembly} assembly @param {import("./policy-form.js").Kind | Policy} start
+ */
+function editPolicy(assembly, start) {
   const { name } = assembly;
-  const draft = { text, since: "24h" };
+  const draft = { text: "", since: "24h" };
   /** @type {Replay | undefined} */
   let replay;
   const forget = () => replay = undefined;
-  const tryIt = async () => replay = await call("POST", path`assemblies/${name}/policy-test`, draft);
+  /** @type {PolicyForm | undefined} */
+  let form = new PolicyForm(assembly, start, forget);
+  const text = () => {
+    if (form?.mistake) throw new Problem({ detail: form.mistake });
+    return form?.text ?? draft.text;
+  };
+  const useText = () => {
+    draft.text = form?.text ?? "";
+    form = undefined;
+  };
+  const tryIt = async () => replay = await call("POST", path`assemblies/${name}/policy-test`, { ...draft, text: text() });
   ask({
-    title: `A policy for ${name}`,
-    body: task => [
-      editor("Policy", { ...bind(draft, "text", forget), rows: 11 }, task.problem?.errors.filter(error => error.line) ?? []),
-      h("div.filters", {}, choice("Try it on", "since", spans, bind(draft, "since", forget)), button("Replay", () => task.run(tryIt))),
-      replay && drawReplay(replay, name),
-    ],
+    title: typeof start === "string" ? `A ${start} policy for ${name}` : `The policy ${start.name}`,
+    body(task) {
+      const mistakes = task.problem?.errors.filter(error => error.line) ?? [];
+      const byField = mistakes.map(({ field, message }) => ({ field: field.split(".").at(-1) ?? "", message }));
+      return [
+        form ? [form.draw(), mistakeList(byField, false)] : editor("Policy", { ...bind(draft, "text", forget), rows: 11 }, mistakes),
+        h("div.head.small", {}, help("policies", "", "About policies"), form && button("Edit as text", useText, { class: "bare" })),
+        h("div.filters", {}, choice("Try it on", "since", spans, bind(draft, "since", forget)), button("Replay", () => task.run(tryIt))),
+        replay && drawReplay(replay, name),
+      ];
+    },
     verb: mayChange(assembly) ? "Set policy" : undefined,
-    submit: async () => tell("The policy is set.", await change("POST", path`assemblies/${name}/policies`, { text: draft.text })),
+    submit: async () => tell("The policy is set.", await change("POST", path`assemblies/${name}/policies`, { text: text() })),
   });
 }
 
@@ -95,11 +89,11 @@ export function policiesTab({ signal, name }) {
         each.hindrance && h("div.small.warned", {}, plain(each.hindrance, name)),
         each.lastDecision && aside(`${ago(each.lastDecision.time)}: ${plain(each.lastDecision.text, name)}`),
       ],
-      ".actions": ({ policy, text }) => [
-        rowButton(mayChange(assembly) ? "Edit or replay…" : "Replay…", policy.name, () => editPolicy(assembly, text)),
+      ".actions": ({ policy }) => [
+        rowButton(mayChange(assembly) ? "Edit or replay…" : "Replay…", policy.name, () => editPolicy(assembly, policy)),
         mayChange(assembly) && rowButton("Remove…", policy.name, () => remove(policy)),
       ],
     }, "No policies yet. A policy scales, heals or places instances automatically. You can replay recorded metrics to test it first.")),
-    mayChange(assembly) && row(Object.entries(starters).map(starter =>
-      button(`Add ${starter[0]}…`, () => editPolicy(assembly, starterFile(assembly, starter)), { class: "slim" }))));
+    mayChange(assembly) && row(/** @type {const} */ (["scaling", "healing", "placement"]).map(kind =>
+      button(`Add ${kind}…`, () => editPolicy(assembly, kind), { class: "slim" }))));
 }

@@ -6,10 +6,10 @@ import { h } from "../base/draw.js";
 import { watched } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { graph, metricsOf } from "../parts/graph.js";
-import { aside, link, loaded, section, table } from "../parts/layout.js";
+import { aside, link, loaded, section, table, webLink } from "../parts/layout.js";
 import { timeline, withoutRepeats } from "../parts/timeline.js";
 import { recentFeedback } from "./graphs.js";
-import { instanceTable, output } from "./instances.js";
+import { instanceTable } from "./instances.js";
 import { LiveLog } from "./log.js";
 
 /** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
@@ -26,8 +26,8 @@ export function statusTab(visit) {
         section("Instances", instanceTable(assembly, feedback.problem ? {} : feedback.value?.latest),
           aside("Open one to see why it is there")),
         outputs.length > 0
-          && section("Outputs", table(outputs, ([key]) => key, { "Name.roomy": ([key]) => key, Value: ([, value]) => output(value) })),
-        section("Log", log.draw(), link(assemblyLink(name, "log"), "Search and download"))),
+          && section("Outputs", table(outputs, ([key]) => key, { "Name.roomy": ([key]) => key, Value: ([, value]) => webLink(value) })),
+        section("Log", log.draw(assembly), link(assemblyLink(name, "log"), "Search and download"))),
       h("div.column", {},
         loaded(feedback, "the graphs", value => metricsOf(value.series).slice(0, 1).map(metric => graph(value, metric, assembly))),
         section("What happened", loaded(moments, "the timeline", list => timeline(withoutRepeats(list.items).slice(0, 8))),

@@ -17,10 +17,13 @@ export function address() {
 /** @param {string} name @param {Query} query */
 export const assemblyLink = (name, part = "", query = {}) => withQuery(path`#/assemblies/${name}` + (part && `/${part}`), query);
 
-/** @param {string} instance */
-export function logLink(instance) {
+/** @param {string} page @param {string} [at] The anchor of a heading. */
+export const manualLink = (page, at) => withQuery(path`#/manual/${page}`, { at });
+
+/** @param {string} instance @param {"log" | "console"} part */
+export function instanceLink(instance, part) {
   const [assembly, ...rest] = instance.split(".");
-  return assemblyLink(assembly, "log", { instance: rest.join(".") });
+  return assemblyLink(assembly, part, { instance: rest.join(".") });
 }
 
 /**

@@ -14,11 +14,12 @@ export const calls = new EventTarget();
 
 /** A call that failed. The status is 0 if no answer came. */
 export class Problem extends Error {
-  /** @param {{status?: number, detail?: string, part?: string, errors?: Mistake[], cause?: {code: string}}} problem */
+  /** @param {{status?: number, detail?: string, part?: string, errors?: Mistake[], cause?: Refusal}} problem */
   constructor({ status = 0, detail, part, errors = [], cause }) {
     super(detail ?? (status === 413 ? "A proxy before the gateway finds the request too large. It must take bodies of 1 MiB."
       : status ? `The server answered with status ${status}.` : "The gateway does not answer."));
     this.code = cause?.code;
+    this.subject = cause?.subject;
     this.status = status;
     this.part = part;
     this.errors = errors;
@@ -145,7 +146,12 @@ export async function getList(address, query = {}, count = Infinity) {
  * @param {string} address @param {string} name
  */
 export async function download(address, name) {
-  const href = isElsewhere ? URL.createObjectURL(await (await request(address)).blob().catch(noAnswer)) : new URL(address, root).href;
+  save(isElsewhere ? await (await request(address)).blob().catch(noAnswer) : new URL(address, root), name);
+}
+
+/** @param {Blob | URL} content @param {string} name */
+export function save(content, name) {
+  const href = content instanceof Blob ? URL.createObjectURL(content) : content.href;
   Object.assign(document.createElement("a"), { href, download: name }).click();
-  if (isElsewhere) setTimeout(() => URL.revokeObjectURL(href), 60000);
+  if (content instanceof Blob) setTimeout(() => URL.revokeObjectURL(href), 60000);
 }

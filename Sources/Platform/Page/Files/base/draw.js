@@ -3,7 +3,7 @@
 
 /** @typedef {{sketch: Sketch | string, node: Element | Text, children: Map<string, Drawn>}} Drawn */
 
-const svgTags = new Set(["svg", "path"]);
+const svgTags = new Set(["svg", "path", "text"]);
 /** @type {Draw} */
 let drawPage = () => null;
 /** @type {Map<string, Drawn>} */

@@ -43,15 +43,15 @@ export async function follow(address, signal, listener) {
 
 /**
  * Reads one connection to its end.
- * @param {string} address @param {AbortController} connection @param {Listener} listener
+ * @param {string} address @param {AbortController} connection @param {Omit<Listener, "ended">} listener @param {RequestInit} options
  */
-async function read(address, connection, listener) {
+export async function read(address, connection, listener, options = {}) {
   /** @template T @param {Promise<T>} promise */
   const inTime = promise => {
     const timer = setTimeout(() => connection.abort(), silenceMilliseconds);
     return promise.finally(() => clearTimeout(timer));
   };
-  const response = await inTime(request(address, { signal: connection.signal, cache: "no-store" }));
+  const response = await inTime(request(address, { ...options, signal: connection.signal, cache: "no-store" }));
   const reader = (response.body ?? noAnswer()).pipeThrough(new TextDecoderStream()).getReader();
   listener.opened();
   for (let rest = ""; ;) {

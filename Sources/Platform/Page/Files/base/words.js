@@ -24,6 +24,8 @@ export function measure(metric, value) {
   if (value === undefined) return "–";
   if (metric === "cpu") return `${figure(Math.round(value * 1000) / 10)} %`;
   if (metric === "memory") return bytes(value);
+  if (metric === "route-latency") return `${figure(value)} ms`;
+  if (metric === "route-requests" || metric === "route-errors") return `${figure(value)}/s`;
   return /^(disk-(read|write)|network-(in|out))$/.test(metric) ? `${bytes(value)}/s` : figure(value);
 }
 
@@ -38,6 +40,12 @@ export function day(time) {
 
 /** @param {string | number} time */
 export const when = time => `${day(time)} ${clock(time).slice(0, 5)}`;
+
+/** @param {number} milliseconds */
+export function span(milliseconds) {
+  const seconds = Math.max(0, Math.round(milliseconds / 100) / 10);
+  return seconds < 120 ? `${figure(seconds)} s` : seconds < 7200 ? `${Math.round(seconds / 60)} min` : `${figure(seconds / 3600)} h`;
+}
 
 /** @param {string} time */
 export function ago(time) {

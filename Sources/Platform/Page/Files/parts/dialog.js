@@ -9,8 +9,8 @@ import { row } from "./layout.js";
  * @typedef {object} Question
  * @property {string} title
  * @property {(task: Task) => Content} body
- * @property {string} [verb] The text of the main button. Without one, the dialog only informs.
- * @property {(values: Values) => unknown} [submit] The dialog stays open if it fails.
+ * @property {string | (() => string)} [verb] The text of the main button. Without one, the dialog only informs.
+ * @property {(values: Values) => unknown} [submit] The dialog stays open if it fails, or returns "stay".
  * @property {boolean} [isDangerous]
  * @property {AbortController} [life] Is aborted when the dialog closes.
  */
@@ -87,10 +87,10 @@ export function drawDialog() {
   const { key, title, body, verb, submit, isDangerous, task } = open;
   const onclose = () => open?.key === key && closeDialog();
   const finish = async (/** @type {Values} */ values) => {
-    await submit?.(values);
-    onclose();
+    if (await submit?.(values) !== "stay") onclose();
   };
   return h("dialog", { key, "aria-label": title, onclose, created: (/** @type {HTMLDialogElement} */ dialog) => dialog.showModal() },
     task.form(finish, h("h2", {}, title), body(task), task.complaint(),
-      row(button(verb ? "Cancel" : "Close", closeDialog), verb && task.submitButton(verb, isDangerous))));
+      row(button(verb ? "Cancel" : "Close", closeDialog),
+        verb && task.submitButton(typeof verb === "string" ? verb : verb(), isDangerous))));
 }

@@ -105,6 +105,8 @@ export class Task {
     // The message of a file with several mistakes only counts them.
     const more = code === "invalid-file" && errors.length > 1 && errors.map(error => h("div", {}, `${error.field}: ${error.message}`));
     const text = code === "changed" ? "Somebody has changed this assembly meanwhile. Nothing was done; look at it and try again." : message;
-    return h("div.need.bad", { role: "alert" }, h("div", {}, text, more));
+    // A failed build sends the end of its log after the reason.
+    const [reason, ...lines] = text.split("\n");
+    return h("div.need.bad", { role: "alert" }, h("div", {}, reason, lines.length > 0 && h("pre", {}, lines.join("\n")), more));
   }
 }

@@ -2,9 +2,11 @@
 
 import { h } from "../base/draw.js";
 import { clock, day, measure, when } from "../base/words.js";
+import { timeTicks, valueTicks } from "./axes.js";
 import { section } from "./layout.js";
 
 const titles = new Map([
+  ["route-requests", "Requests"], ["route-latency", "Latency of the slowest instance"], ["route-errors", "Failed requests"],
   ["cpu", "CPU, in % of a core"], ["memory", "Memory"], ["disk-read", "Read from disk"], ["disk-write", "Written to disk"],
   ["network-in", "Received"], ["network-out", "Sent"], ["restarts", "Restarts"], ["healthy", "Healthy instances"],
 ]);
@@ -28,14 +30,18 @@ export function metricsOf(series) {
 /**
  * Maps points into a box of 100 by 100.
  * @param {number[][]} points @param {number} leastTop Keeps noise from filling the box.
+ * @param {string} [metric] Rounds the range to its ticks.
  */
-function scale(points, leastTop) {
+function scale(points, leastTop, metric) {
   const [from, until] = [Math.min, Math.max].map(pick => points.reduce((best, [time]) => pick(best, time), points[0][0]));
-  const bottom = points.reduce((least, [, value]) => Math.min(least, value), 0);
-  const top = points.reduce((most, [, value]) => Math.max(most, value), leastTop);
+  const lowest = points.reduce((least, [, value]) => Math.min(least, value), 0);
+  const highest = points.reduce((most, [, value]) => Math.max(most, value), leastTop);
+  const ticks = metric ? valueTicks(lowest, highest, metric) : [lowest, highest];
+  const [bottom, top] = [ticks[0], ticks[ticks.length - 1]];
   const x = (/** @type {number} */ time) => (100 * (time - from) / (until - from || 1)).toFixed(2);
-  const place = (/** @type {number[]} */ [time, value]) => `${x(time)} ${(100 - 100 * (value - bottom) / (top - bottom || 1)).toFixed(2)}`;
-  return { from, until, top, x, place };
+  const y = (/** @type {number} */ value) => (100 - 100 * (value - bottom) / (top - bottom || 1)).toFixed(2);
+  const place = (/** @type {number[]} */ [time, value]) => `${x(time)} ${y(value)}`;
+  return { from, until, ticks, x, y, place };
 }
 
 const box = { viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img" };
@@ -83,7 +89,8 @@ const reading = {
 /** @param {Feedback} feedback @param {string} metric @param {Assembly} assembly Its current revision is marked. */
 export function graph({ series: all, stepMilliseconds: step }, metric, assembly) {
   const series = all.filter(each => each.metric === metric && each.points.length);
-  const { from, until, top, x, place } = scale(series.flatMap(each => each.points), metric === "cpu" ? 0.01 : 0);
+  const { from, until, ticks, x, y, place } = scale(series.flatMap(each => each.points), metric === "cpu" ? 0.01 : 0, metric);
+  const times = timeTicks(from, until);
   const title = titles.get(metric) ?? metric;
   const moment = from + (cursor ?? 1) * (until - from);
   const revised = Date.parse(assembly.specification.revision?.time ?? "");
@@ -103,11 +110,15 @@ export function graph({ series: all, stepMilliseconds: step }, metric, assembly)
     const tint = tintOf(component);
     return [h("path.area", { class: tint, d: `${d}V100H${x(stretch[0][0])}Z` }), h("path.curve", { class: tint, d })];
   }));
+  const grid = [...ticks.map(value => `M0 ${y(value)}H100`), ...times.map(tick => `M${x(tick.time)} 0V104`)].join("");
+  // The curves stretch with their box, and letters must not, so each axis is a picture of its own.
   return section(title, h("div.sheet.padded.small", {},
-    h("div.head", {}, h("div.row", {}, legend), h("span.quiet", {}, `top ${measure(metric, top)}`)),
-    h("svg.graph", { ...box, ...reading, "aria-label": `${title}, from ${when(from)} until ${when(until)}` },
-      h("path.grid", { d: "M0 0H100M0 50H100M0 100H100" }), curves,
-      isMarked && h("path.marker", { d: `M${x(revised)} 0V100` }), cursor !== undefined && h("path.cursor", { d: `M${x(moment)} 0V100` })),
-    h("div.head.quiet", {}, [time(from), cursor !== undefined ? time(moment) : isMarked && mark, time(until)]
-      .map(text => h("span", {}, text)))));
+    h("div.row", {}, legend),
+    h("div.plot", {},
+      h("svg.values", { "aria-hidden": true }, ticks.map(value => h("text", { x: "100%", y: `${y(value)}%` }, measure(metric, value)))),
+      h("svg.graph", { ...box, ...reading, "aria-label": `${title}, from ${when(from)} until ${when(until)}` },
+        h("path.grid", { d: grid }), curves, isMarked && h("path.marker", { d: `M${x(revised)} 0V100` }),
+        cursor !== undefined && h("path.cursor", { d: `M${x(moment)} 0V100` })),
+      h("svg.times", { "aria-hidden": true }, times.map(tick => h("text", { x: `${x(tick.time)}%`, y: "100%" }, tick.label))))),
+  h("span.quiet", {}, cursor !== undefined ? time(moment) : isMarked && mark));
 }

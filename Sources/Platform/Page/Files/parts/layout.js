@@ -1,10 +1,24 @@
 // The pieces that all views are made of.
 
+import { manualLink } from "../base/address.js";
 import { path } from "../base/api.js";
 import { h } from "../base/draw.js";
 
 /** @param {string} href @param {Content} text */
 export const link = (href, text) => h("a", { href }, text);
+
+/**
+ * Makes a link of a web address, and of nothing else.
+ * @param {string} value
+ */
+export const webLink = value =>
+  /^https?:\/\/\S+$/.test(value) ? h("a", { href: value, target: "_blank", rel: "noreferrer" }, value) : value;
+
+/**
+ * A link into the manual. It opens another tab, so that a form keeps what was typed.
+ * @param {string} page @param {string} at @param {string} text
+ */
+export const help = (page, at, text) => h("a.help", { href: manualLink(page, at), target: "_blank" }, text);
 
 /** @param {string} [node] */
 export const nodeLink = node => node ? link(path`#/nodes/${node}`, node) : "–";

@@ -11,6 +11,8 @@ import { aside, because, empty, row, section, state } from "./layout.js";
 
 const largestFileBytes = 64 << 20;
 const largestTextBytes = 1 << 20;
+/** @type {Values} */
+const forms = { assembly: "assembly file", compose: "compose file", tosca: "TOSCA template" };
 const example = `name: greeter
 inputs:
   word: Hello
@@ -39,9 +41,26 @@ async function readFile(file) {
   return text.includes("\0") || text.includes("\ufffd") ? { base64, fileName } : { text, fileName };
 }
 
+/**
+ * Repeats a launch or an update while an image is built for it. After the signal the build goes on, but nothing is launched.
+ * @param {() => Promise<any>} send @param {AbortSignal} signal @param {(news: string) => void} progressed
+ */
+export async function afterBuilds(send, signal, progressed) {
+  for (;;) {
+    try {
+      return await send();
+    } catch (error) {
+      const { code, subject, message } = Problem.from(error);
+      if (code !== "timeout" || subject !== "component" || signal.aborted) throw error;
+      progressed(message);
+      redraw();
+    }
+  }
+}
+
 export class Source {
   /**
-   * @param {AbortSignal} signal @param {Values} draft Holds the fields of an Upload. @param {() => void} changed
+   * @param {AbortSignal} signal @param {Values} draft Holds the fields of an Upload, and the name. @param {() => void} changed
    * @param {string} [assembly] The assembly whose file is edited.
    */
   constructor(signal, draft, changed, assembly) {
@@ -72,7 +91,8 @@ export class Source {
 
   /** The upload as the gateway needs it. An edited text is read among the files that its assembly keeps. */
   get request() {
-    return this.assembly && !this.draft.base64 ? { ...this.upload, name: this.assembly, edited: true } : this.upload;
+    const named = { ...this.upload, name: this.draft.name.trim() || undefined };
+    return this.assembly && !this.draft.base64 ? { ...named, edited: true } : named;
   }
 
   /** @param {Upload} upload */
@@ -105,7 +125,8 @@ export class Source {
       this.open(target.files?.[0]);
       target.value = "";
     };
-    const placeholder = "Paste an assembly file or a TOSCA template,\nor drop a file or a CSAR here.";
+    const placeholder =
+      "Paste an assembly file, a compose file\nor a TOSCA template, or drop it here.\nDrop a folder as a zip or tar file.";
     const archive = () => [
       empty(h("b", {}, draft.fileName), ` · ${bytes(draft.base64.length * 3 / 4)} `, button("Remove", () => this.replace({}))),
       field("Main file in the archive", "entry", bind(draft, "entry", this.changed), "Needed only if the archive does not name it."),
@@ -115,7 +136,7 @@ export class Source {
       h("div.stack", { class: this.isDragging && "dragging" },
         draft.base64 ? archive() : editor("File", { ...bind(draft, "text", this.changed), placeholder, rows: 22 }, mistakes),
         problem && aside("Cannot check the file. ", because(problem)),
-        check && !mistakes.length && aside(state("good", check.form === "tosca" ? "A valid TOSCA template" : "A valid assembly file"))),
+        check && !mistakes.length && aside(state("good", `A valid ${forms[check.form ?? ""] ?? "file"}`))),
       row(this.isEmpty && button("Try an example", () => this.replace({ text: example }), { class: "slim" }),
         h("label.button.slim", {}, "Choose a file…", h("input.unseen", { type: "file", onchange }))));
   }

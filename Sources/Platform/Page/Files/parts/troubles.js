@@ -1,6 +1,6 @@
 // The problems that need a person, each with its reason and the next step.
 
-import { assemblyLink, logLink } from "../base/address.js";
+import { assemblyLink, instanceLink } from "../base/address.js";
 import { path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
@@ -26,10 +26,13 @@ const advice = {
 /** @param {ClusterProblem} trouble @param {string} [assembly] */
 function nextStep({ topic, instance, node, steps = [] }, assembly) {
   const offers = (/** @type {string} */ action) => steps.some(step => step.action === action);
+  if (assembly && (offers("restore-backup") || offers("back-up"))) {
+    return h("a.button", { href: assemblyLink(assembly, "data") }, "Show backups");
+  }
   if (instance && offers("move-without-data") && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
     return button("Move without data…", () => askMove({ instance, node }, true));
   }
-  if (instance && offers("read-logs")) return h("a.button", { href: logLink(instance) }, "Show log");
+  if (instance && offers("read-logs")) return h("a.button", { href: instanceLink(instance, "log") }, "Show log");
   if (assembly && topic === "policy") return h("a.button", { href: assemblyLink(assembly, "policies") }, "Show policies");
   if (node && topic === "not-reachable") return h("a.button", { href: path`#/nodes/${node}` }, "Show node");
   return ["not-placed", "brake", "node"].includes(topic) && h("a.button", { href: "#/nodes" }, "Show nodes");

@@ -1,6 +1,6 @@
 // Volumes, queues and secrets, of one assembly or of all.
 
-import { change, getList, path } from "../base/api.js";
+import { call, change, download, getList, path, withQuery } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf, watched } from "../base/live.js";
 import { Resource } from "../base/resource.js";
@@ -18,6 +18,11 @@ const mayDelete = assembly => may("operator", rowOf(assembly)?.organisation);
 function volumeTable({ items }) {
   const remove = (/** @type {Volume} */ { directory, node }) => confirmLoss("Delete", directory,
     `All its files on ${node} are deleted permanently.`, () => change("POST", "volumes/delete", { directories: [directory], node }));
+  const exportVolume = async (/** @type {Volume} */ { directory, node }) => {
+    const made = await call("POST", path`volumes/${directory}/exports`, { node });
+    await download(withQuery(path`volumes/${directory}/exports/${made.id}`, { node: made.node }), `${directory.replace(":", "-")}.tar`);
+    return made;
+  };
   return table(items, each => `${each.node} ${each.directory}`, {
     Name: each => [each.directory, aside(`${each.kind} on `, nodeLink(each.node), `, since ${when(each.since)}`)],
     "State.name": each => [
@@ -25,8 +30,11 @@ function volumeTable({ items }) {
       each.until && aside(`until ${when(each.until)}`),
     ],
     "Size.number.wide": each => each.bytes === undefined ? "–" : bytes(each.bytes),
-    ".actions": each => !["in-use", "deleting"].includes(each.state) && mayDelete(assemblyOf(each.instance))
-      && rowButton("Delete…", each.directory, () => remove(each)),
+    ".actions": each => each.state !== "deleting" && mayDelete(assemblyOf(each.instance)) && [
+      each.kind === "volume" && !["missing", "foreign"].includes(each.state)
+        && rowButton("Export", each.directory, () => report(exportVolume(each), "The download has begun.")),
+      each.state !== "in-use" && rowButton("Delete…", each.directory, () => remove(each)),
+    ],
   }, "No volumes, and no directories left behind.");
 }
 

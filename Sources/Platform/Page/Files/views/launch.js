@@ -9,9 +9,9 @@ import { may, session } from "../base/session.js";
 import { versionOf } from "../assembly/actions.js";
 import { tell } from "../parts/dialog.js";
 import { Task, bind, button, choice, field } from "../parts/forms.js";
-import { aside, empty, head, link, loaded, row, section, warning } from "../parts/layout.js";
+import { aside, empty, head, help, link, loaded, row, section, warning } from "../parts/layout.js";
 import { drawPlan } from "../parts/plan.js";
-import { Source } from "../parts/source.js";
+import { Source, afterBuilds } from "../parts/source.js";
 import { askToKeep } from "./catalogue.js";
 
 /**
@@ -41,6 +41,8 @@ class Proposal {
     /** @type {Plan | undefined} */
     this.plan = undefined;
     this.edits = 0;
+    /** The latest news of an image's build. */
+    this.progress = "";
     this.task = new Task();
     this.edited = () => {
       drafts.set(this.key, this.draft);
@@ -71,7 +73,7 @@ class Proposal {
       .filter(([name]) => !check?.valid || check.inputs.some(input => input.name === name));
     const resetInputs = typed.filter(([name, value]) => value === "" && this.given(name) !== undefined).map(([name]) => name);
     return {
-      ...this.source.request, name: draft.name.trim() || undefined, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
+      ...this.source.request, inputs: Object.fromEntries(typed.filter(([, value]) => value)),
       ...this.current ? { resetInputs } : { organisation: draft.organisation, ownMachines: draft.machines === "own" || undefined },
     };
   }
@@ -90,9 +92,12 @@ class Proposal {
   /** @param {Plan} plan */
   async carryOut({ name, revision = 0, warnings }) {
     // After a failure the person must see a fresh plan.
-    const answer = await (this.current
-      ? change("PUT", path`assemblies/${name}`, this.body, versionOf({ ...this.current, revision }))
-      : change("POST", "assemblies", this.body)).finally(() => this.plan = undefined);
+    const { body, current } = this;
+    const send = () => current
+      ? change("PUT", path`assemblies/${name}`, body, versionOf({ ...current, revision }))
+      : change("POST", "assemblies", body);
+    const answer = await afterBuilds(send, this.signal, news => this.progress = news)
+      .finally(() => Object.assign(this, { plan: undefined, progress: "" }));
     drafts.delete(this.key);
     const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
     const updated = answer.changed ? `${name} is updating to revision ${answer.revision}.` : `The file of ${name} is saved.`;
@@ -119,19 +124,21 @@ class Proposal {
     // A file that the gateway wrote from values uses none of the old inputs, so a field for one would change nothing.
     const isUsed = (/** @type {Input} */ { name }) => check?.form !== "assembly" || draft.base64 || draft.text.includes(`\${${name}}`);
     const inputs = check?.inputs.filter(input => isUsed(input) || input.missing && !this.hadInput(input.name)) ?? [];
+    const unnamed = check?.errors.some(error => error.element === "name") ? "required" : "as in the file";
     const newest = current && rowOf(current.name)?.revision;
     return task.form(() => this.plan ? this.carryOut(this.plan) : this.foresee(),
       newest && newest > Number(draft.revision)
         && warning(`Revision ${newest} was made meanwhile. The plan shows what your file would undo.`),
       h("div.two", {}, source.draw(task.problem?.errors ?? []), h("div.stack", {},
         section("Settings", h("div.sheet.padded.stack", {},
-          !current && field("Name", "title", { ...bind(draft, "name", this.edited), placeholder: check?.name ?? "as in the file" }),
+          !current && field("Name", "title", { ...bind(draft, "name", source.changed), placeholder: check?.name ?? unnamed }),
           organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation", this.edited)),
           !current && choice("Machines", "machines", [["shared", "Shared with others"], ["own", "One from a pool for each component"]],
             bind(draft, "machines", this.edited)),
           inputs.length ? inputs.map(input => this.drawInput(input)) : aside("If the file uses inputs, they appear here."))),
         h("div", { "aria-live": "polite" },
           plan && (plan.changed ? drawPlan(plan) : aside("Only the file's text changes. Everything runs on as it is."))),
+        this.progress && h("p.need.busy", { role: "status" }, h("span", {}, this.progress, aside("Stay here until it ends."))),
         task.complaint(),
         row(task.submitButton(!plan ? "Show plan" : !plan.changed ? "Save file" : current ? "Update" : "Launch"),
           current ? h("a.button", { href: assemblyLink(current.name), onclick: () => drafts.delete(this.key) }, "Cancel")
@@ -153,7 +160,9 @@ export function launchView({ signal, query }) {
     return new Proposal(signal, entry ? (await get(path`catalogue/${home}/${entry}`)).file : {}, names);
   }, 0);
   return () => [
-    head("Launch", ["From a file, or from the ", link("#/catalogue", "catalogue"), ". You see the plan before anything starts."]),
+    head("Launch", ["From a file, or from the ", link("#/catalogue", "catalogue"), ". You see the plan before anything starts. ",
+      "The manual describes ", help("assemblies", "", "assembly files"), ", ", help("compose", "", "compose files"), " and ",
+      help("tosca", "", "TOSCA"), "."]),
     may("operator") ? loaded(proposal, "the form", value => value.draw()) : empty(notAllowed),
   ];
 }
@@ -166,7 +175,8 @@ export function updateView({ signal, name }) {
     return { assembly, file, proposal: new Proposal(signal, { text: file.text ?? "", fileName: file.fileName }, [], assembly) };
   }, 0);
   return () => [
-    head(`Update ${name}`, "Edit the file, or paste or drop a new one. You see the plan before anything changes."),
+    head(`Update ${name}`, ["Edit the file, or paste or drop a new one. You see the plan before anything changes. ",
+      help("updates", "", "About updates")]),
     loaded(start, "the file", ({ assembly, file, proposal }) => may("operator", assembly.organisation)
       ? [
         (file.reason ? [file.reason] : file.notes).map(note => h("p.need.busy", {}, note)),

@@ -9,7 +9,7 @@ import { may } from "../base/session.js";
 import { ago, condition, count, plain } from "../base/words.js";
 import { bind, choice, debounced, field } from "../parts/forms.js";
 import { sparkline } from "../parts/graph.js";
-import { aside, head, link, section, state, table } from "../parts/layout.js";
+import { aside, head, help, link, section, state, table, webLink } from "../parts/layout.js";
 import { withOverview } from "../parts/outages.js";
 import { drawTroubles } from "../parts/troubles.js";
 import { nodesInBrief } from "./nodes.js";
@@ -45,12 +45,16 @@ export function overviewView({ signal, query }) {
 
   /** @param {Row[]} all @param {Row[]} rows */
   const list = (all, rows) => table(rows, row => row.name, {
-    "Name.roomy": row => [link(assemblyLink(row.name), row.name), row.organisation !== "default" && aside(row.organisation)],
+    "Name.roomy": ({ name, organisation, addresses: [first, ...others] = [] }) => [
+      link(assemblyLink(name), name), organisation !== "default" && aside(organisation),
+      first && h("div.quiet.small.address", {}, webLink(first), others.length > 0 && ` and ${others.length} more`),
+    ],
     "State.name": row => state(row.tone, condition(row)),
     "Instances.number": row => `${row.running} of ${row.instances - (row.completed ?? 0)}`,
     "CPU.wide": rows.length <= shortList && (row => sparklines?.value?.get(row.name)),
     "Latest.wide": ({ name, latest }) => latest && h("div.quiet.small.brief", {}, `${ago(latest.time)}: ${plain(latest.text, name)}`),
-  }, all.length ? "No assembly matches." : ["Nothing is launched yet. ", may("operator") && link("#/catalogue", "See the catalogue")]);
+  }, all.length ? "No assembly matches." : ["Nothing is launched yet. ", may("operator") && link("#/catalogue", "See the catalogue"), " ",
+    help("tutorial", "", "Read the tutorial")]);
 
   return () => [
     head("Assemblies", null, may("operator") && h("a.button.main", { href: "#/launch" }, "Launch…")),

@@ -9,7 +9,7 @@ import { clock, count, day } from "../base/words.js";
 import { spans } from "../assembly/graphs.js";
 import { ask, report } from "../parts/dialog.js";
 import { Task, bind, button, choice, field } from "../parts/forms.js";
-import { aside, empty, head, loaded, row, section } from "../parts/layout.js";
+import { aside, empty, head, help, loaded, row, section } from "../parts/layout.js";
 import { lineText } from "../parts/lines.js";
 
 /** @typedef {List<Line> & {timedOut?: boolean, asked: Values}} Found */
@@ -95,7 +95,7 @@ export function searchView({ signal, query }) {
       field(label, name, { type: "datetime-local", ...bind(filter, name) })),
     searching.submitButton("Search")));
   return () => [
-    head("Logs", "The kept lines of all assemblies, also of those that are gone."),
+    head("Logs", ["The kept lines of all assemblies, also of those that are gone. ", help("logs-and-health", "search", "How to search")]),
     live.parts.analytics === "none"
       ? empty(h("b", {}, "There is no analytics, so no logs are kept to search. "),
         "Each assembly still shows its live log. Start megam-analytics to keep them.")

@@ -21,7 +21,8 @@ function askSecret(known, organisations) {
       !known.assembly && field("Assembly", "assembly", { required: true }, "It need not be launched yet."),
       !known.assembly && organisations.length > 1
         && choice("Organisation", "organisation", [["", "That of the assembly, or the default"], ...organisations]),
-      !known.name && field("Name", "title", { required: true }, "A component gets it by secrets: {VARIABLE: {secret: NAME}}."),
+      !known.name && field("Name", "title", { required: true },
+        "This only stores it. An assembly's tab Variables gives a secret to a component."),
       labelled("Value", h("textarea", { name: "value", rows: 4, required: true, autocomplete: "off", spellcheck: "false" }),
         "It is not shown again."),
     ],

@@ -1,0 +1,62 @@
+// The backups of an assembly's volumes, and their restore.
+
+import { change, get, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { nodes, watched } from "../base/live.js";
+import { ago, clock, count, day, plain, shortName, when } from "../base/words.js";
+import { ask, report, tell } from "../parts/dialog.js";
+import { choice, rowButton } from "../parts/forms.js";
+import { aside, help, loaded, section, state, table } from "../parts/layout.js";
+import { mayChange } from "./actions.js";
+
+/**
+ * @typedef {{instance: string, node?: string, schedule: string, to: string, next?: string, backups: string[], isRunning: boolean,
+ *   verifiedAt?: string, failure?: {step: string, detail: string}, warnings: string[]}} Backups
+ */
+
+/** @param {Backups} item */
+function askRestore({ instance, backups }) {
+  const usable = nodes().filter(each => each.up && !each.drain).map(each => each.record.name);
+  ask({
+    title: `Restore ${shortName(instance)}?`,
+    body: () => [
+      h("p", {}, "The instance stops, and starts again with the backup's data. Its present data is kept as a volume of its own."),
+      choice("Backup", "from", backups.map(time => [time, `${day(time)} ${clock(time)}`])),
+      choice("On", "to", [["", "The best node"], ...usable]),
+    ],
+    verb: "Restore",
+    isDangerous: true,
+    async submit({ from, to }) {
+      const answer = await change("POST", path`instances/${instance}/restore`, { from, to: to || undefined });
+      tell(`${shortName(instance)} is being restored.`, answer);
+    },
+  });
+}
+
+/** @param {Backups} item */
+function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings }) {
+  return [
+    isRunning ? state("busy", "backing up") : state(failure ? "bad" : newest ? "good" : "idle", newest ? ago(newest) : "none yet"),
+    failure && h("div.small.failed", {}, `The last attempt failed (${failure.step}): ${plain(failure.detail)}`),
+    warnings.map(text => h("div.small.warned", {}, plain(text))),
+    verifiedAt && aside(`verified ${ago(verifiedAt)}`),
+  ];
+}
+
+/** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
+export function backupSection({ signal, name }) {
+  /** @type {Loaded<List<Backups>>} */
+  const list = watched(signal, name, () => get(path`assemblies/${name}/backups`), 5);
+  const start = (/** @type {string} */ instance) => report(change("POST", path`instances/${instance}/backup`), "The backup has started.");
+  return assembly => assembly.specification.components.some(each => each.volumes?.length) && section("Backups",
+    loaded(list, "the backups", ({ items }) => table(items, each => each.instance, {
+      Instance: each => [shortName(each.instance), aside(`${count(each.backups.length, "backup")} at ${each.to}`)],
+      Latest: condition,
+      "Schedule.wide": each => [h("code", {}, each.schedule), each.next && aside(`next ${when(each.next)}`)],
+      ".actions": mayChange(assembly) && (each => [
+        each.node && !each.isRunning && rowButton("Back up", shortName(each.instance), () => start(each.instance)),
+        each.backups.length > 0 && rowButton("Restore…", shortName(each.instance), () => askRestore(each)),
+      ]),
+    }, ["No backups, so these volumes are lost with their nodes. Add ", h("code", {}, "backup"), " to their components."])),
+    help("volumes", "", "About backups"));
+}
