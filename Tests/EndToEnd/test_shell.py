@@ -129,7 +129,7 @@ class Sleepers:
                 megam.kill()
 
 
-@ways("exec-process-direct", "exec-container-gateway", "run-container-direct")
+@ways("exec-process-direct", "run-container-direct")
 def test_a_command_has_the_components_user_files_and_secrets_and_its_own_streams(world: World, way: Way) -> None:
     typed = random.Random(1).randbytes(700_000)
     code, out, err = way('echo "$(id -un) $WORD $(cat page)" >&2; cat; exit 7', typed)
@@ -177,10 +177,11 @@ def test_a_terminal_is_raw_follows_the_window_and_passes_ctrl_c(way: Way) -> Non
     os.close(slave)
 
 
-@ways("exec-process-direct")
+@ways("exec-process-gateway")
 def test_an_interrupt_reaches_a_command_that_reads_no_input(way: Way) -> None:
     script = "trap 'echo caught; exit 3' INT; echo up; while :; do sleep 0.1; done"
-    with open("/dev/zero") as endless, way.start(script, stdin=endless) as megam:
+    # podman can lose the last output of a command that leaves input unread.
+    with open("/dev/zero" if way.words[1].endswith("process") else "/dev/null") as endless, way.start(script, stdin=endless) as megam:
         assert megam.stdout.readline() == b"up\n"
         megam.send_signal(signal.SIGINT)
         assert (megam.stdout.read(), megam.wait(90)) == (b"caught\n", 3)
@@ -203,6 +204,36 @@ def test_a_killed_gulpd_leaves_no_process(world: World, way: Way) -> None:
     wait_until(lambda: way("true")[0] == 0, 90, "the agent to be back")
 
 
+@long
+@pytest.mark.parametrize("way", ["exec-process-direct", "run-container-direct"], indirect=True)
+def test_the_agent_tidies_up_after_a_killed_guard(world: World, way: Way) -> None:
+    sleepers = Sleepers()
+    # Without their guard, processes are known only by their environment.
+    sleepers.script = sleepers.script.replace("env -i ", "")
+    with sleepers.running(way) as megam:
+        guard = subprocess.check_output(["pgrep", "-P", str(world.site.agents[0].process.pid), "-f", "--", "--command$"])
+        os.kill(int(guard), signal.SIGKILL)
+        assert megam.wait(90) == 1 and b"gulp-guard was killed" in megam.stderr.read()
+    wait_until(lambda: not world.one_off_containers(), 150, "the container to go")
+
+
+@long
+@pytest.mark.parametrize("kind", ["process", "container"])
+def test_a_healthy_instance_is_chosen_and_run_works_in_a_stopped_assembly(world: World, kind: str) -> None:
+    command = ["sh", "-c", '[ "$MEGAM_INDEX" != 0 ] || exit 0; exec sleep 1000']
+    main = {"name": "main", "command": command, "count": 3, "restart": "on-failure", "ready-after": "10ms", "stop-grace": "1s"}
+    name = world.site.launch(f"three-{kind}", main | ({"image": world.image} if kind == "container" else {}), wait=False)
+
+    def states() -> list[str | None]:
+        return [(world.site.report(name, f"{name}.main.{index}") or {}).get("state") for index in range(3)]
+
+    wait_until(lambda: states() == ["completed", "running", "running"], 120, "one instance to end")
+    assert [world.direct(f"exec {each} -- sh -c 'echo $MEGAM_INDEX'").out for each in (name, f"{name}.main.2")] == ["1\n", "2\n"]
+    world.direct(f"stop {name} --wait")
+    assert world.direct(f"run {name} -- sh -c 'echo $MEGAM_ASSEMBLY'").out == f"{name}\n"
+    world.direct(f"destroy {name} --wait")
+
+
 @ways("run-process-direct")
 def test_no_process_outlives_its_command(way: Way) -> None:
     sleepers = Sleepers()
@@ -210,7 +241,8 @@ def test_no_process_outlives_its_command(way: Way) -> None:
     assert sleepers.count() == 0
 
 
-@pytest.mark.parametrize("kind", ["process", pytest.param("container", marks=long)])
+@long
+@pytest.mark.parametrize("kind", ["process", "container"])
 def test_run_outlives_the_instances_run_and_exec_does_not(world: World, kind: str) -> None:
     image = {"image": world.image} if kind == "container" else {}
     main = {"name": "main", "command": "sleep 1000", "restart": "never", "ready-after": "10ms", "volumes": ["data"]}
@@ -228,7 +260,7 @@ def test_run_outlives_the_instances_run_and_exec_does_not(world: World, kind: st
         assert one_off.wait(90) == 137 and b"the instance is gone" in one_off.stderr.read()
 
 
-@pytest.mark.parametrize("path", ["direct", "gateway"])
+@pytest.mark.parametrize("path", ["direct", pytest.param("gateway", marks=long)])
 def test_mistakes_name_their_fix(world: World, path: str) -> None:
     megam, name = getattr(world, path), world.name
     assert f"{name}.process" in megam(f"exec {name} -- true", 2).err

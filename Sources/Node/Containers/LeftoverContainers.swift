@@ -44,6 +44,7 @@ final class LeftoverContainers: Sendable {
         wanted[Self.instanceLabel] = instance?.description
         var failure: (any Error)?
         for container in try await engine.containers(labelled: wanted) {
+            if isAbandoned(container) { try? await engine.remove(container.id) }
             guard let instance = container.labels?[Self.instanceLabel].flatMap({ InstanceID($0) }),
                 let key = container.labels?[Self.runLabel].flatMap({ RunKey(instance, directoryName: $0) }),
                 !spared.withLock({ $0.contains(key) }),
@@ -55,6 +56,12 @@ final class LeftoverContainers: Sendable {
             } catch { failure = error }
         }
         if let failure { throw failure }
+    }
+
+    /// Whether this is a one-off container whose attendant was killed. A reused pid only delays the removal.
+    private func isAbandoned(_ container: ListedContainer) -> Bool {
+        guard let pid = container.labels?[CommandPlan.label].flatMap({ pid_t($0) }), pid > 0 else { return false }
+        return kill(pid, 0) != 0 && errno == ESRCH
     }
 
     /// Leaves a run's containers alone during `work`. A run that is being prepared has no directory yet.

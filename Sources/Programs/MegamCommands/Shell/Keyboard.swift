@@ -30,13 +30,14 @@ final class Keyboard: Sendable {
 
     /// Starts to pass on. It goes on until the process ends, because a read of standard input cannot be cancelled.
     func connect(to id: String, by send: @escaping CommandAccess.SendInput) {
+        let signals = Self.catchSignals()
         var modes = termios()
         if hasTerminal, tcgetattr(STDIN_FILENO, &modes) == 0 {
             savedModes.withLock { $0 = modes }
             cfmakeraw(&modes)
             tcsetattr(STDIN_FILENO, TCSADRAIN, &modes)
         }
-        Task { await passSignals(id, send) }
+        Task { await pass(signals, id, send) }
         if readsInput { Task { await passInput(id, send) } }
     }
 
@@ -46,15 +47,25 @@ final class Keyboard: Sendable {
         savedModes.withLock { if var modes = $0.take() { tcsetattr(STDIN_FILENO, TCSADRAIN, &modes) } }
     }
 
-    private func passSignals(_ id: String, _ send: @escaping CommandAccess.SendInput) async {
+    /// Returns when the handlers are installed, so that no signal after the command's first output ends megam instead.
+    private static func catchSignals() -> AsyncStream<Int32> {
         let (signals, continuation) = AsyncStream.makeStream(of: Int32.self)
+        let installed = DispatchSemaphore(value: 0)
         let sources = [SIGINT, SIGTERM, SIGHUP, SIGWINCH].map { number in
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
             source.setEventHandler { continuation.yield(number) }
+            source.setRegistrationHandler { installed.signal() }
             source.resume()
+            installed.wait()
             return source
         }
-        defer { withExtendedLifetime(sources) {} }
+        // This closure keeps the sources alive.
+        nonisolated(unsafe) let kept = sources
+        continuation.onTermination = { _ in for source in kept { source.cancel() } }
+        return signals
+    }
+
+    private func pass(_ signals: AsyncStream<Int32>, _ id: String, _ send: @escaping CommandAccess.SendInput) async {
         var lastInterrupt: ContinuousClock.Instant?
         var lastSend: Task<Void, Never>?
         for await number in signals {
