@@ -22,6 +22,7 @@ PERMISSIONS = ["root", "node-files", "outside-keys", "container-engine", "metada
 OPEN_ONLY = {
     "test_analytics.py::test_a_released_agent_is_followed_through_its_upgrade": "it is about releases without secure clusters",
     "test_changing_store.py": "it founds its stores by etcd's flags",
+    "test_daily_commands.py::test_a_restore_repeats_no_run": "it restores its store by etcd's flags",
     "test_launch_changes.py::test_a_change_whose_answer_is_lost_is_made_once": "its relay reads the plain connection",
     "test_launch_harness.py": "it tests the harness",
     "test_launch_links.py": "a worker finds the members itself, and would go past the links",

@@ -5,6 +5,7 @@ import re
 import time
 from collections.abc import Iterator
 from datetime import datetime
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -32,6 +33,14 @@ def wait_runs(site: Site, name: str, states: str, deadline: float = 60) -> list[
 
     wait_for(differs, deadline, f"the runs to be {states}")
     return runs
+
+
+def shared_folder(site: Site) -> Path:
+    """Makes a folder in which the user of any component may write."""
+    folder = site.processes.directory / "shared"
+    folder.mkdir()
+    folder.chmod(0o777)
+    return folder
 
 
 def test_a_day_with_an_application(site: Site) -> None:
@@ -93,7 +102,7 @@ def test_a_day_with_an_application(site: Site) -> None:
 @pytest.mark.long
 def test_each_minute_has_one_run_while_engines_die(server: Server, programs: Programs, processes: Processes) -> None:
     with running_site(server, programs, processes, agents=2, engines=2, lease=10) as site:
-        started = site.stamps / "started.txt"
+        started = shared_folder(site) / "started"
         name = site.launch("jobs", site.shell("tick", f"echo $MEGAM_DUE >> {started}", kind="job", schedule="* * * * *"))
         # The leader dies before a due time, and then as it starts a run.
         for count, second in enumerate((55, 0.02), start=1):
@@ -111,7 +120,8 @@ def test_each_minute_has_one_run_while_engines_die(server: Server, programs: Pro
 
 @pytest.mark.long
 def test_a_restore_repeats_no_run(site: Site, gulpctl: str) -> None:
-    started, go = site.stamps / "started.txt", site.stamps / "go.txt"
+    folder = shared_folder(site)
+    started, go = folder / "started", folder / "go"
     script = f"echo $MEGAM_DUE >> {started}; until [ -e {go} ]; do sleep 0.1; done"
     name = site.launch("jobs", site.shell("tick", script, kind="job", schedule={"cron": "* * * * *", "overlap": "wait"}))
     site.megam("start", name, "--again", "tick")
