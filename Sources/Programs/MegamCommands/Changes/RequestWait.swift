@@ -3,20 +3,24 @@ import Operations
 
 extension Session {
     /// With `--wait`, follows a request to its end and throws unless it is done. Without, returns it as it is.
-    func follow(_ request: TrackedRequest, _ waiting: WaitOptions) async throws -> TrackedRequest {
+    ///
+    /// - Parameter title: the name of the request in messages, if its action does not say enough.
+    func follow(_ request: TrackedRequest, _ waiting: WaitOptions, title: String? = nil) async throws -> TrackedRequest
+    {
         guard waiting.wait else { return request }
+        let title = title ?? request.title
         let wait = RequestWait(session: self, request: request)
         guard let ended = try await within(waiting.waitTimeout, { try await wait.run() }) else {
             throw CommandFailure(
                 .timedOut,
-                "\(request.title) was not done within \(Words.duration(waiting.waitTimeout))\(await wait.complaint()); "
+                "\(title) was not done within \(Words.duration(waiting.waitTimeout))\(await wait.complaint()); "
                     + "it goes on, and megam requests \(request.id) --wait follows it")
         }
         let reason = ended.value.reason.map { ": \(printable($0))" } ?? ""
         switch ended.value.state {
-        case .failed: throw CommandFailure(.assemblyError, "\(request.title) has failed\(reason)")
-        case .superseded: throw CommandFailure(.failed, "\(request.title) was superseded\(reason)")
-        default: progress("\(request.title) is done\(reason)")
+        case .failed: throw CommandFailure(.assemblyError, "\(title) has failed\(reason)")
+        case .superseded: throw CommandFailure(.failed, "\(title) was superseded\(reason)")
+        default: progress("\(title) is done\(reason)")
         }
         return ended
     }

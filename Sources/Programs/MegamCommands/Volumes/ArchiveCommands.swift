@@ -80,7 +80,7 @@ struct VolumesImportCommand: StoreCommand {
             return piece
         }
         let order = try await session.cluster.finish(import: id, of: volume)
-        try await session.finish(order, "importing \(volume) on \(order.to)", waiting)
+        try await session.finish(order, "importing \(volume) on \(order.to)", title: "the import of \(volume)", waiting)
     }
 }
 

@@ -111,7 +111,8 @@ struct BackupsRestoreCommand: StoreCommand {
     func run(in session: Session) async throws {
         let limit = from.map { Timestamp(milliseconds: $0.upperBound) }
         let order = try await session.cluster.restore(instance, from: limit, to: to)
-        try await session.finish(order, "restoring \(instance) on \(order.to)", waiting)
+        try await session.finish(
+            order, "restoring \(instance) on \(order.to)", title: "the restore of \(instance)", waiting)
     }
 }
 
@@ -122,11 +123,11 @@ struct BackupsRestoreCommand: StoreCommand {
 
 extension Session {
     /// Ends a command that has ordered other content for an instance's volumes.
-    func finish(_ order: Moving, _ words: String, _ waiting: WaitOptions) async throws {
+    func finish(_ order: Moving, _ words: String, title: String? = nil, _ waiting: WaitOptions) async throws {
         var order = order
         let notes = order.warnings.map { "    \(printable($0))\n" }.joined()
         await announce("\(words) (request \(order.request.id))\n" + notes)
-        order.request = try await follow(order.request, waiting)
+        order.request = try await follow(order.request, waiting, title: title)
         conclude(order)
     }
 }
