@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from harness import Processes, Server, free_ports
-from launch_harness import Agent, Programs, Site, component, running_site, wait_for
+from launch_harness import Agent, MachineAgent, Programs, Site, component, running_site, wait_for
 
 # It answers with the request's headers and its own variables. After a request to upgrade, it sends back what it gets.
 ECHO = r"""
@@ -61,8 +61,10 @@ class Door:
     def on(cls, agent: Agent) -> "Door":
         """Call it before the agent starts."""
         door = cls(agent, *free_ports(2))
-        agent.flags = (
-            *agent.flags, "--agent-labels", "door=true", "--agent-door-tcp-ports", "1024-65535",
+        # A member's gulpd is its agent too.
+        gulpd = agent.member if isinstance(agent, MachineAgent) else agent
+        gulpd.flags = (
+            *gulpd.flags, "--agent-labels", "door=true", "--agent-door-tcp-ports", "1024-65535",
             "--agent-door-http", f"127.0.0.1:{door.http}", "--agent-door-https", f"127.0.0.1:{door.https}",
         )  # fmt: skip
         return door

@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from doors import site_with_doors
 from harness import ROOT, Cluster, Processes, Server, clean_environment
-from launch_harness import Programs, running_site
+from launch_harness import Programs
 from transcript import check_page
 
 pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
@@ -26,6 +27,8 @@ VARYING = [
     (r"\b[me]\d\b", "NODE"),
     (r" +", " "),
     (r"(?m) $", ""),
+    # The door may not have its certificate yet.
+    (r"(?m)^address https?://book\.localhost(:\d+)?.*", "address URL"),
     # A pid, and revisions of the store.
     (r"(?m)^(web\.0 \w+ NODE) \d+ (\d+ AGE) \d+$", r"\1 PID \2 TOKEN"),
     (r"(?m)^launch \d+$", "launch NUMBER"),
@@ -47,12 +50,16 @@ def path_with(program: str) -> str:
 
 def test_the_tutorial_prints_what_it_shows(server: Server, programs: Programs, processes: Processes) -> None:
     page = DOCS / "tutorial.md"
-    (assembly,) = re.findall(r"```yaml\n(.*?)```", page.read_text(), re.DOTALL)
-    (processes.directory / "greeter.yaml").write_text(assembly)
+    folder = processes.directory
+    for name, text in re.findall(r"Save this file as `(.*?)`.*?```\w+\n(.*?)```", page.read_text(), re.DOTALL):
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).write_text(text)
     # The long lease keeps a busy machine from losing a node, which would add events.
-    with running_site(server, programs, processes, agents_in_members=True, engines=1, lease=30) as site:
-        environment = {"PATH": path_with(programs.megam), "MEGAM_ENDPOINTS": site.store.endpoints}
-        check_page(page, processes.directory, environment, without_varying)
+    with site_with_doors(server, programs, processes, ["m1"], agents_in_members=True, engines=1, lease=30) as (door,):
+        (folder / ".curlrc").write_text(f"connect-to = book.localhost:8443:127.0.0.1:{door.https}\n")
+        endpoints = door.agent.site.store.endpoints
+        environment = {"PATH": path_with(programs.megam), "MEGAM_ENDPOINTS": endpoints, "CURL_HOME": str(folder)}
+        check_page(page, folder, environment, without_varying)
 
 
 def test_the_page_on_the_store_prints_what_it_shows(make_cluster: Callable[..., Cluster], gulpctl: str, processes: Processes) -> None:

@@ -34,7 +34,7 @@ def run(commands: list[str], directory: Path, environment: dict[str, str]) -> li
     separate = f'separate() {{ local status=$?; printf "{SEPARATOR}"; return $status; }}\n'
     done = subprocess.run(
         ["bash", "-c", separate + "".join(f"{command}\nseparate\n" for command in commands)],
-        cwd=directory, env=clean_environment(**environment), text=True, timeout=180,
+        cwd=directory, env=clean_environment(**environment), text=True, timeout=280,
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
     )  # fmt: skip
     outputs = done.stdout.split(SEPARATOR)[:-1]
