@@ -5,7 +5,7 @@ struct NameRules: Hashable {
     /// The facts about this node that are not in the store.
     struct Node {
         var name: String
-        /// Those addresses of nodes that are this machine's own.
+        /// The addresses of nodes that are this machine's own.
         var localAddresses: Set<IPAddress> = []
         /// The addresses of metadata services.
         var closedAddresses: Set<IPAddress> = []
