@@ -264,4 +264,5 @@ def test_a_secure_cluster_builds_only_with_both_permissions(builders: Builders, 
         remote(f"organisations grant guests {permission}")
     remote("launch . --organisation guests --wait")
     remote(f"destroy {builders.site.name('app')} --wait")
-    builders.platform.admin.ok("DELETE", "/v2/organisations/guests")
+    for permission in "container-engine", "metadata":
+        remote(f"organisations revoke guests {permission}")
