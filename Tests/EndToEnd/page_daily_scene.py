@@ -56,7 +56,7 @@ def daily_tour(page: Browser) -> Iterator[str]:
     """Shows each view and dialog, and yields its name."""
     for name, address, words, *buttons in [
         ("addresses", "", "https://notes.test"),
-        ("address", "assemblies/notes", "says hello at debug"),
+        ("address", "assemblies/notes", "GET /?alive"),
         ("restart", "assemblies/notes", "replaced in turn", "Restart…"),
         ("rollback", "assemblies/notes", "env.LEVEL", "Roll back to 1…"),
         ("scaled-to-0", "assemblies/idle", "scaled to 0"),
