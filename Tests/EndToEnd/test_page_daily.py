@@ -256,7 +256,9 @@ def test_the_manual_is_in_the_program_and_links_only_to_itself(page: Browser, pl
     for name, anchor in page.run("return [...arguments[0].matchAll(/help\\(\"(.*?)\", \"(.*?)\"/g)].map(m => m.slice(1))", sources):
         assert name in files and (not anchor or f"# {anchor.replace('-', ' ')}\n" in files[name].lower()), (name, anchor)
 
-    page.press("Manual", "Routes")
+    page.press("Manual")
+    page.see("Run your services", "h2")
+    page.press("Routes")
     page.see("The forms of a route", "h2")
     assert "routes: [shop.example.com]" in page.text("pre") and "504" in page.text("td")
     page.press("lingers")
