@@ -84,7 +84,7 @@ def daily_tour(page: Browser) -> Iterator[str]:
         yield name
         if page.count("dialog"):
             page.confirm("Cancel")
-    page.go("#/assemblies/notes/console")
+    page.go("#/assemblies/notes/console?instance=web.0")
     page.press("Start")
     page.see("Connected")
     type_line(page, r"ls --color -d /e*; printf '\033[1;32m%s\033[m\n' $WORD$WORD")

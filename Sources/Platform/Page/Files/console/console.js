@@ -117,6 +117,7 @@ export function consoleTab({ signal, name, query }) {
     const start = () => {
       if (isOpen || !instance) return;
       command = new Command(name, { instance, oneOff, command: ["sh", "-c", chosen.line.trim() || shell] }, sizeOf(element));
+      element?.parentElement?.scrollIntoView({ block: "nearest" });
       focus();
     };
     const { started, outcome } = command ?? {};
