@@ -51,7 +51,8 @@ extension FileReader {
             bytes += takers.count * (variable.utf8.count + value.text.utf8.count + 6)
             guard bytes <= AssemblyFile.maximumBytes else {
                 throw complaint(
-                    at: value.field.mark, "env", "makes more than 1 MiB for all components; give it to those that need it")
+                    at: value.field.mark, "env",
+                    "makes more than 1 MiB for all components; give it to those that need it")
             }
             for index in takers where !components[index].sets(variable) { components[index].set(variable, to: value) }
         }

@@ -115,7 +115,9 @@ final class StoreLink: Sendable {
             guard exists else { return nil }
             let value = try? Value(json: kv.value)
             // The error could quote a private key.
-            if value == nil { context.logger.warning("the door ignores an unreadable key", metadata: ["key": "\(key)"]) }
+            if value == nil {
+                context.logger.warning("the door ignores an unreadable key", metadata: ["key": "\(key)"])
+            }
             return value
         }
         if key.hasPrefix(Keys.routes) {

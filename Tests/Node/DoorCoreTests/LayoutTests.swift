@@ -129,7 +129,8 @@ extension Layout {
     }
 
     @Test func theMasterListsItsWorkers() {
-        let answer = "#<PID> <type>\n10 master 2 [failed: 1] 0d\n# workers\n12 worker 0 0d\n# old workers\n11 worker 1 0d\n"
+        let answer =
+            "#<PID> <type>\n10 master 2 [failed: 1] 0d\n# workers\n12 worker 0 0d\n# old workers\n11 worker 1 0d\n"
         let found = Processes(answer: answer)
         #expect(found?.worker == 12 && found?.reloads == 2 && found?.oldWorkers == 1)
         #expect(Processes(answer: "10 master 0\n") == nil)

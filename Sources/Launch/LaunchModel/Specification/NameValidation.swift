@@ -42,7 +42,9 @@ extension AssemblySpecification {
                 for reference in EnvironmentTemplate(component.environment[variable] ?? "").references {
                     guard component.isBound(to: reference.source), let known = ports[reference.source] else { continue }
                     let fields = known.isEmpty ? [] : ["port"] + known.map { "port.\($0.name)" }
-                    guard (reference.field + ".").hasPrefix("port."), !fields.contains(reference.field) else { continue }
+                    guard (reference.field + ".").hasPrefix("port."), !fields.contains(reference.field) else {
+                        continue
+                    }
                     return SpecificationComplaint(
                         component: component.name, field: "env.\(variable)",
                         "\(reference) names no port of \(reference.source); add it to its `ports`")
@@ -57,7 +59,8 @@ extension AssemblySpecification {
         var owners = Dictionary(components.map { ($0.name, $0.name) }) { first, _ in first }
         for component in components {
             for alias in component.aliases ?? [] {
-                guard let owner = owners.updateValue(component.name, forKey: alias.lowercased()), owner != component.name
+                guard let owner = owners.updateValue(component.name, forKey: alias.lowercased()),
+                    owner != component.name
                 else { continue }
                 return SpecificationComplaint(
                     component: component.name, field: "aliases", "\"\(alias)\" already names \(owner); choose another")
