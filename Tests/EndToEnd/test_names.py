@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from container_harness import busybox_layer
-from fleet import ASK, Fleet
+from names_fleet import ASK, Fleet
 from harness import Processes, built, wait_until
 from hosts import Host
 from launch_harness import Programs

@@ -110,6 +110,7 @@ struct ShellCall {
                 var start = cguard_start()
                 (start.path, start.directory) = (UnsafePointer(arguments[0]), UnsafePointer(directory))
                 (start.argv, start.envp) = (arguments.baseAddress, environment.baseAddress)
+                (start.standard_input, start.cgroup) = (-1, -1)
                 // One pipe for both keeps the lines in their order.
                 (start.standard_output, start.standard_error, start.start_pipe) = (1, 1, ends[1])
                 return cguard_start_child(&start)
