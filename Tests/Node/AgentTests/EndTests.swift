@@ -45,7 +45,7 @@ extension WithProcesses {
                 let agent = try WorkingAgent(try scene.configuration())
                 try await scene.client.put(Keys.assignment(Scene.node, Scene.instance), "{}")
                 #expect(try await scene.reported(.failed).reason?.contains("is missing") ?? false)
-                try await scene.assign(Scene.shell("") { $0.count = 0 })
+                try await scene.assign(Scene.shell("") { $0.count = -1 })
                 _ = try await scene.reported(.failed) { $0.reason?.contains("count") ?? false }
                 try await scene.assign(Scene.shell("exec sleep 1000"))
                 try await scene.reported(.running)
