@@ -207,6 +207,27 @@ def test_a_user_keeps_data_in_a_volume(app: App) -> None:
     assert app.wait("running", lambda report: report["outputs"])["outputs"] == {"RUNS": "65534 65534"}
 
 
+@long
+@containers_only
+def test_a_containers_volume_is_backed_up_after_a_command_and_restored(app: App) -> None:
+    backup = {"schedule": "0 0 29 2 *", "to": "node:n1", "password": {"secret": "word"}}
+    backup["before"] = ["busybox", "sh", "-c", "echo saved >/kept/note"]
+    app.launch(SERVE, user="nobody", volumes={"data": "/kept"}, backup=backup)
+    secret = app.site.processes.directory / "word"
+    secret.write_text("a password for the repository")
+    app.site.megam("secrets", "set", app.name, "word", "--file", secret)
+    app.wait("running")
+    instance = f"{app.name}.main.0"
+
+    def inside(script: str) -> str:
+        return app.site.megam("exec", instance, "-n", "--", "busybox", "sh", "-c", script).out
+
+    app.site.megam("backups", "run", instance, "--wait")
+    inside("echo spoilt >/kept/note")
+    app.site.megam("backups", "restore", instance, "--wait")
+    assert inside("echo more >>/kept/note; busybox cat /kept/note") == "saved\nmore\n"
+
+
 def test_a_health_command_runs_in_the_surroundings_of_its_run(app: App) -> None:
     check = ["sh", "-c", 'test -e $MEGAM_OUTPUTS || { echo "$MEGAM_COMPONENT is cold"; exit 7; }']
     health = {"command": check, "interval": "300ms", "timeout": "30s", "threshold": 1, "grace": "0s"}
