@@ -1,7 +1,7 @@
 import Glibc
 import RunModel
 
-/// The cgroup (version 2) that bounds the processor time and the memory of a run. The guard itself stays outside, so
+/// The cgroup (version 2) that bounds the CPU time and the memory of a run. The guard itself stays outside, so
 /// that a run at its limits cannot delay its own deadline. See docs/decisions/084-limits.md.
 public struct ControlGroup: Hashable, Sendable {
     private static let mount = "/sys/fs/cgroup"

@@ -31,7 +31,7 @@ public struct RunSpecification: Hashable, Sendable {
     /// The child's view of the machine; nil for the guard's.
     public var enclosure: Enclosure?
 
-    /// The group that bounds the child's processor time and memory; nil for no limits.
+    /// The group that bounds the child's CPU time and memory; nil for no limits.
     public var controlGroup: ControlGroup?
 
     /// The signal by which the child is asked to end. Its own processes do not get it.

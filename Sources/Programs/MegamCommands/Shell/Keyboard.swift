@@ -59,7 +59,7 @@ final class Keyboard: Sendable {
             installed.wait()
             return source
         }
-        // This closure keeps the sources alive.
+        // The closure keeps the sources alive. It only cancels them, which Dispatch allows from any thread.
         nonisolated(unsafe) let kept = sources
         continuation.onTermination = { _ in for source in kept { source.cancel() } }
         return signals
