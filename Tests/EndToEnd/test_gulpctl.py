@@ -332,6 +332,7 @@ def test_transactions(pair, form):
 
 
 def test_a_lease_can_be_compared_though_etcdctl_crashes_on_it(pair):
+    same(pair, "put", "t", "v")
     ours = pair[0].run("txn", stdin=b'lease("t") = "0"\n\nget t --keys-only\n\n\n')
     assert ours == (b"SUCCESS\n\nt\n\n", [], 0)
     unknown = pair[0].run("txn", stdin=b'val("t") == "v"\n')

@@ -257,6 +257,13 @@ def test_a_restore_with_wrong_flags_writes_nothing(gulpctl: str, source: Member,
         assert complaint in done.stderr and os.listdir(processes.directory) == []
 
 
+def test_the_drafts_of_a_killed_member_do_not_stop_a_restore(gulpctl: str, saved: Path, processes: Processes) -> None:
+    for name in ("cluster.json.new", "earlier-cluster.new"):
+        (processes.directory / name).write_text("{")
+    snapshot(gulpctl, "restore", saved, "--data-dir", processes.directory)
+    assert (processes.directory / "member/identity").exists()
+
+
 def test_a_failed_save_leaves_the_old_file(gulpctl: str, source: Member, processes: Processes) -> None:
     file = processes.directory / "old.db"
     file.write_text("old")

@@ -6,8 +6,10 @@ import Glibc
 package struct StagedMember {
     private static let stageName = "unfinished-restore"
     /// A file system's own directory, and what outlasts a member: see ``DataDirectory``. Components outlive a restore.
+    /// A gulpd that is killed while it replaces a note leaves the note's draft behind.
     private static let toleratedNames = [
-        "lost+found", "agent", "cluster.json", "credentials", "earlier-cluster", "set-aside", "trust",
+        "lost+found", "agent", "cluster.json", "cluster.json.new", "credentials", "earlier-cluster",
+        "earlier-cluster.new", "set-aside", "trust",
     ]
     /// A member's entries in the data directory and in the log's directory.
     private static let memberNames = ["member", "records"]
