@@ -229,7 +229,7 @@ addWing(
         .testTarget(name: "BackupsTests", dependencies: ["Backups"]),
         .testTarget(name: "TransportTests", dependencies: ["SeededRandom", "TLS", "Transport"]),
         .testTarget(name: "StateTransferTests", dependencies: ["StateTransfer"]),
-        .testTarget(name: "StoreWireTests", dependencies: ["SeededRandom", "StoreWire"] + nio),
+        .testTarget(name: "StoreWireTests", dependencies: ["FuzzTargets", "SeededRandom", "StoreWire"] + nio),
         .testTarget(name: "MemberRuntimeTests", dependencies: ["LaunchModel", "MemberRuntime", "SeededRandom"] + nio),
         .testTarget(
             name: "DiscoveryClientTests",

@@ -20,7 +20,7 @@ extension Entry {
 extension TransactionCommand {
     fileprivate var isBrief: Bool {
         compares.allSatisfy(\.rangeEnd.isEmpty)
-            && (success + failure).allSatisfy { operation in
+            && allOperations { operation in
                 switch operation {
                 case .put: true
                 case .range(let query): query.rangeEnd.isEmpty

@@ -61,6 +61,13 @@ struct FieldWriter {
         count &+= bytes.count
     }
 
+    /// Writes the tag and the length of a message whose fields follow.
+    @inline(__always)
+    mutating func beginNested(_ field: UInt8, bytes: Int) {
+        tag(field, type: 2)
+        varint(UInt64(bytes))
+    }
+
     @inline(__always)
     mutating func tag(_ field: UInt8, type: UInt8) {
         precondition(room.count > count, "more fields than there was said to be")

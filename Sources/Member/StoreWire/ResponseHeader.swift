@@ -24,8 +24,7 @@ package struct ResponseHeader: Sendable {
     /// Writes the header as field 1 of an answer.
     package func write(into buffer: inout ByteBuffer) {
         buffer.writeFields(atMost: 5 * FieldWriter.largestVarintField) { fields in
-            fields.tag(1, type: 2)
-            fields.varint(UInt64(encodedCount))
+            fields.beginNested(1, bytes: encodedCount)
             fields.varint(1, clusterID)
             fields.varint(2, memberID)
             fields.varint(3, UInt64(bitPattern: revision))

@@ -1,3 +1,4 @@
+import ByteCoding
 import NIOCore
 import Replica
 
@@ -46,33 +47,55 @@ extension ByteBuffer {
         for response in result.responses {
             // ResponseOp { oneof: range 1, put 2, delete range 3, transaction 4 }; the headers inside carry
             // the revision alone.
-            writeNested(3) { operation in
-                switch response {
-                case .range(let result): operation.writeInner(1, result.revision) { $0.write(result) }
-                case .put(let result): operation.writeInner(2, result.revision) { $0.write(result) }
-                case .deleteRange(let result): operation.writeInner(3, result.revision) { $0.write(result) }
-                case .transaction(let result): operation.writeInner(4, result.revision) { $0.write(result) }
-                }
+            let (field, revision, bytes) = response.layout
+            let header = varintFieldBytes(revision)
+            let answer = lengthFieldBytes(header) + bytes
+            writeFields(atMost: 4 * FieldWriter.largestVarintField) { fields in
+                fields.beginNested(3, bytes: lengthFieldBytes(answer))
+                fields.beginNested(field, bytes: answer)
+                fields.beginNested(1, bytes: header)
+                fields.varint(3, UInt64(bitPattern: revision))
+            }
+            switch response {
+            case .range(let result): write(result)
+            case .put(let result): write(result)
+            case .deleteRange(let result): write(result)
+            case .transaction(let result): write(result)
             }
         }
     }
+}
 
-    /// Writes the answer to one operation of a transaction.
-    private mutating func writeInner(_ field: UInt8, _ revision: Int64, _ body: (inout ByteBuffer) -> Void) {
-        writeNested(field) { answer in
-            answer.writeNested(1) { $0.writeVarintField(3, UInt64(bitPattern: revision)) }
-            body(&answer)
+extension OperationResult {
+    /// Its field in a `ResponseOp`, its header's revision, and the size of its fields after the header. Knowing the
+    /// sizes first lets nested answers be written in place.
+    fileprivate var layout: (field: UInt8, revision: Int64, bytes: Int) {
+        switch self {
+        case .range(let result):
+            let records = result.kvs.reduce(0) { $0 + lengthFieldBytes($1.count) }
+            return (
+                1, result.revision, records + varintFieldBytes(result.more ? 1 : 0) + varintFieldBytes(result.count)
+            )
+        case .put(let result):
+            return (2, result.revision, result.previous.map { lengthFieldBytes($0.count) } ?? 0)
+        case .deleteRange(let result):
+            let records = result.previous.reduce(0) { $0 + lengthFieldBytes($1.count) }
+            return (3, result.revision, varintFieldBytes(result.deleted) + records)
+        case .transaction(let result):
+            let responses = result.responses.reduce(0) { sum, response in
+                let (_, revision, bytes) = response.layout
+                return sum + lengthFieldBytes(lengthFieldBytes(lengthFieldBytes(varintFieldBytes(revision)) + bytes))
+            }
+            return (4, result.revision, varintFieldBytes(result.succeeded ? 1 : 0) + responses)
         }
     }
+}
 
-    private mutating func writeNested(_ field: UInt8, _ body: (inout ByteBuffer) -> Void) {
-        var inner = ByteBuffer()
-        body(&inner)
-        writeInteger(field << 3 | 2)
-        writeVarint(UInt64(inner.readableBytes))
-        writeBuffer(&inner)
-    }
+/// The size of a field with a tag of one byte and so many bytes of content.
+private func lengthFieldBytes(_ count: Int) -> Int { 1 + Varint.byteCount(of: UInt64(count)) + count }
 
+private func varintFieldBytes(_ value: Int64) -> Int {
+    value == 0 ? 0 : 1 + Varint.byteCount(of: UInt64(bitPattern: value))
 }
 
 extension ByteBuffer {

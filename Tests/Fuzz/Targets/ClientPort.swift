@@ -119,5 +119,18 @@ extension FuzzTarget {
         if let request = try? Etcdserverpb_RangeRequest(serializedBytes: bytes) {
             try expect(range == RangeQuery(request), "\(String(describing: range)) is \(request)")
         }
+        if let request = try? Etcdserverpb_DeleteRangeRequest(serializedBytes: bytes) {
+            try expect(try DeleteRangeCommand(message: message) == DeleteRangeCommand(request), "\(request) is read")
+        }
+        if let request = try? Etcdserverpb_LeaseKeepAliveRequest(serializedBytes: bytes) {
+            try expect(try decodeRenewal(message) == request.id, "\(request) is read")
+        }
+        // swift-protobuf merges the requests of one operation, and etcd takes the last. So only its own form is compared.
+        _ = try? TransactionCommand(message: message, operationsAtMost: 128)
+        if let request = try? Etcdserverpb_TxnRequest(serializedBytes: bytes) {
+            let written = ByteBuffer(bytes: try request.serializedBytes() as [UInt8])
+            let transaction = try? TransactionCommand(message: written, operationsAtMost: .max)
+            try expect(transaction == TransactionCommand(request), "\(String(describing: transaction)) is \(request)")
+        }
     }
 }

@@ -1,5 +1,6 @@
 import EtcdAPI
 import Foundation
+import FuzzTargets
 import GRPC
 import NIOCore
 import Replica

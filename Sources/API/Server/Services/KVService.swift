@@ -47,7 +47,7 @@ final class KVService: APIService {
     }
 
     private func deleteRange(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
-        let command = DeleteRangeCommand(try decode(Etcdserverpb_DeleteRangeRequest.self, message))
+        let command = try DeleteRangeCommand(message: message)
         guard !command.key.isEmpty else { throw .emptyKey }
         try calls.propose(.deleteRange(command), for: call, requestBytes: message.readableBytes)
     }

@@ -93,9 +93,14 @@ public struct TransactionCommand: Sendable, Equatable {
         self.failure = failure
     }
 
+    /// Whether all operations of both branches pass the test. It does not descend into nested transactions.
+    @inlinable public func allOperations(_ passes: (Operation) -> Bool) -> Bool {
+        success.allSatisfy(passes) && failure.allSatisfy(passes)
+    }
+
     /// True if neither branch writes, at any depth: then it needs no log entry.
     public var isReadOnly: Bool {
-        (success + failure).allSatisfy { operation in
+        allOperations { operation in
             switch operation {
             case .range: true
             case .put, .deleteRange: false
@@ -106,7 +111,7 @@ public struct TransactionCommand: Sendable, Equatable {
 
     /// True if each read in it may be answered from a member's own state (`serializable`).
     public var isSerializable: Bool {
-        (success + failure).allSatisfy { operation in
+        allOperations { operation in
             switch operation {
             case .range(let query): query.serializable
             case .put, .deleteRange: false

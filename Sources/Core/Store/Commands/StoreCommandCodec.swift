@@ -224,10 +224,10 @@ extension TransactionCommand {
     fileprivate func encode(into buffer: inout [UInt8]) {
         buffer.appendVarint(UInt64(compares.count))
         for compare in compares { compare.encode(into: &buffer) }
-        for branch in [success, failure] {
-            buffer.appendVarint(UInt64(branch.count))
-            for operation in branch { operation.encode(into: &buffer) }
-        }
+        buffer.appendVarint(UInt64(success.count))
+        for operation in success { operation.encode(into: &buffer) }
+        buffer.appendVarint(UInt64(failure.count))
+        for operation in failure { operation.encode(into: &buffer) }
     }
 
     fileprivate init(from reader: inout ByteReader, depth: Int) throws(CodecError) {
@@ -236,8 +236,17 @@ extension TransactionCommand {
         }
         self.init()
         for _ in 0..<(try reader.requireElementCount()) { compares.append(try Compare(from: &reader)) }
-        for _ in 0..<(try reader.requireElementCount()) { success.append(try Operation(from: &reader, depth: depth)) }
-        for _ in 0..<(try reader.requireElementCount()) { failure.append(try Operation(from: &reader, depth: depth)) }
+        success = try Self.branch(from: &reader, depth: depth)
+        failure = try Self.branch(from: &reader, depth: depth)
+    }
+
+    private static func branch(from reader: inout ByteReader, depth: Int) throws(CodecError) -> [Operation] {
+        let count = try reader.requireElementCount()
+        var branch: [Operation] = []
+        // The count is untrusted, so only the room of an ordinary branch is reserved.
+        if count > 0 { branch.reserveCapacity(min(count, 128)) }
+        for _ in 0..<count { branch.append(try Operation(from: &reader, depth: depth)) }
+        return branch
     }
 }
 

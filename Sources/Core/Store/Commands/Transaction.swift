@@ -103,6 +103,7 @@ extension StoreCore {
         let succeeded = path[position]
         position += 1
         var result = TransactionResult(revision: 0, succeeded: succeeded)
+        result.responses.reserveCapacity(transaction.branch(succeeded).count)
         for operation in transaction.branch(succeeded) {
             switch operation {
             case .range(let query):

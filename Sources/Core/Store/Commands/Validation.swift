@@ -30,28 +30,47 @@ extension TransactionCommand {
     /// ones leave; and no key written twice.
     public func validate(maxTxnOps: Int) -> StoreError? {
         if let error = validateOperations(atMost: maxTxnOps, depth: 1) { return error }
-        for branch in [success, failure] {
-            var writes = WrittenKeys()
-            if !writes.add(branch) { return .duplicateKey }
+        return Self.writesKeysOnce(success) && Self.writesKeysOnce(failure) ? nil : .duplicateKey
+    }
+
+    private static func writesKeysOnce(_ branch: [Operation]) -> Bool {
+        // Most branches are a few puts and reads. Comparing their keys is cheaper than hashing them.
+        if branch.count <= 8, let isDistinct = hasDistinctPuts(branch) { return isDistinct }
+        var writes = WrittenKeys()
+        return writes.add(branch)
+    }
+
+    /// Returns nil for a branch with a deletion or a nested transaction.
+    private static func hasDistinctPuts(_ branch: [Operation]) -> Bool? {
+        for index in branch.indices {
+            switch branch[index] {
+            case .range: break
+            case .deleteRange, .transaction: return nil
+            case .put(let put):
+                for case .put(let earlier) in branch[..<index] where compareBytes(earlier.key, put.key) == 0 {
+                    return false
+                }
+            }
         }
-        return nil
+        return true
     }
 
     private func validateOperations(atMost limit: Int, depth: Int) -> StoreError? {
         let count = max(compares.count, success.count, failure.count)
         if count > limit || depth > StoreCommand.maximumDepth { return .tooManyOperations }
         if compares.contains(where: \.key.isEmpty) { return .emptyKey }
-        for operation in success + failure {
-            let error: StoreError? =
+        var error: StoreError?
+        _ = allOperations { operation in
+            error =
                 switch operation {
                 case .range(let query): query.validate()
                 case .put(let put): put.validate()
                 case .deleteRange(let delete): delete.key.isEmpty ? .emptyKey : nil
                 case .transaction(let nested): nested.validateOperations(atMost: limit - count, depth: depth + 1)
                 }
-            if let error { return error }
+            return error == nil
         }
-        return nil
+        return error
     }
 }
 

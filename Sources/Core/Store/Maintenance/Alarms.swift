@@ -96,11 +96,11 @@ struct AlarmTable: Sendable {
 extension TransactionCommand {
     /// Whether either branch puts a key, at any depth.
     public var puts: Bool {
-        (success + failure).contains { operation in
+        !allOperations { operation in
             switch operation {
-            case .put: true
-            case .range, .deleteRange: false
-            case .transaction(let nested): nested.puts
+            case .put: false
+            case .range, .deleteRange: true
+            case .transaction(let nested): !nested.puts
             }
         }
     }

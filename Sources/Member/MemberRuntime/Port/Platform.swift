@@ -78,7 +78,7 @@ extension TransactionCommand {
     package var reserve: SpaceQuota.Reserve {
         var reserve = SpaceQuota.Reserve.whole
         var endsSomething = false
-        for operation in success + failure {
+        _ = allOperations { operation in
             switch operation {
             case .put(let put):
                 reserve = min(reserve, put.publishesEndpoints ? .whole : put.reserve)
@@ -87,6 +87,7 @@ extension TransactionCommand {
             case .deleteRange: endsSomething = true
             case .range: break
             }
+            return reserve > .nothing
         }
         // An agent reports a stopped or destroyed instance in one transaction with the reports of its other instances.
         return reserve == .half && endsSomething ? .whole : reserve
