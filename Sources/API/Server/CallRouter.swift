@@ -107,7 +107,8 @@ final class CallRouter: RPCLoopService {
             }
         }
         if !batch.watches.isEmpty { for service in services { service.deliver(batch.watches) } }
-        if hasReleased { calls.submit() }
+        // The answer to a renewal lets the next one of its stream go.
+        if hasReleased || calls.hasLeaderReads { calls.submit() }
     }
 
     // MARK: Ends

@@ -66,6 +66,9 @@ final class PendingCalls {
 
     var isEmpty: Bool { waiting.isEmpty }
 
+    /// Whether reads for the leader wait for ``submit()``.
+    var hasLeaderReads: Bool { !leaderReads.isEmpty }
+
     func header(revision: Int64) -> ResponseHeader {
         ResponseHeader(
             clusterID: ids.cluster, memberID: ids.member, revision: revision,

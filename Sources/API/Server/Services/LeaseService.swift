@@ -5,7 +5,7 @@ import NIOCore
 import Replica
 
 /// A `LeaseKeepAlive` stream: requests are answered one after the other, in order, as etcd does.
-struct KeepAliveStream {
+private final class KeepAliveStream {
     /// The leases that wait behind the renewal in progress.
     var queue = CircularBuffer<Int64>()
     var isAsking = false
@@ -128,42 +128,48 @@ final class LeaseService: APIService {
     private static let mostWaitingKeepAlives = 1 << 20
 
     private func leaseKeepAlive(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
-        let request = try decode(Etcdserverpb_LeaseKeepAliveRequest.self, message)
+        let lease = try decodeRenewal(message)
         // A late message of an ended stream must not start a new stream.
         guard call.isOpen else { return }
-        guard keepAliveStreams[call]?.queue.count ?? 0 < Self.mostWaitingKeepAlives else { throw .tooManyRequests }
-        keepAliveStreams[call, default: KeepAliveStream()].queue.append(request.id)
-        askNextKeepAlive(call)
+        let stream = keepAliveStream(of: call)
+        guard stream.queue.count < Self.mostWaitingKeepAlives else { throw .tooManyRequests }
+        stream.queue.append(lease)
+        askNext(of: stream, call)
     }
 
     func requestsEnded(_ call: RPCCall) {
-        keepAliveStreams[call, default: KeepAliveStream()].requestsEnded = true
-        askNextKeepAlive(call)
+        let stream = keepAliveStream(of: call)
+        stream.requestsEnded = true
+        askNext(of: stream, call)
     }
 
-    private func askNextKeepAlive(_ call: RPCCall) {
-        // Change the stream in place, because a copy would copy its queue.
-        guard keepAliveStreams[call]?.isAsking == false else { return }
-        guard let lease = keepAliveStreams[call]?.queue.popFirst() else {
-            if keepAliveStreams[call]?.requestsEnded == true { end(call, .ok) }
+    private func keepAliveStream(of call: RPCCall) -> KeepAliveStream {
+        if let stream = keepAliveStreams[call] { return stream }
+        let stream = KeepAliveStream()
+        keepAliveStreams[call] = stream
+        return stream
+    }
+
+    private func askNext(of stream: KeepAliveStream, _ call: RPCCall) {
+        guard !stream.isAsking else { return }
+        guard let lease = stream.queue.popFirst() else {
+            if stream.requestsEnded { end(call, .ok) }
             return
         }
-        keepAliveStreams[call]?.isAsking = true
+        stream.isAsking = true
         calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
     }
 
     private func answerKeepAlive(_ call: RPCCall, _ id: Int64, _ ttl: Int64?, _ header: ResponseHeader) {
-        guard hasStream(call) else { return }
-        var response = Etcdserverpb_LeaseKeepAliveResponse()
-        response.header = header.message
-        response.id = id
-        // A lease that is gone is no error: its TTL is 0.
-        response.ttl = ttl ?? 0
-        guard let bytes: [UInt8] = try? response.serializedBytes() else { return }
-        call.send { $0.writeBytes(bytes) }
-        keepAliveStreams[call]?.isAsking = false
-        askNextKeepAlive(call)
-        calls.submit()
+        guard let stream = keepAliveStreams[call] else { return }
+        call.send { response in
+            header.write(into: &response)
+            response.writeVarintField(2, UInt64(bitPattern: id))
+            // A lease that is gone is no error: its TTL is 0.
+            response.writeVarintField(3, UInt64(bitPattern: ttl ?? 0))
+        }
+        stream.isAsking = false
+        askNext(of: stream, call)
     }
 
     func end(_ call: RPCCall, _ status: GRPCStatus?) {

@@ -13,7 +13,7 @@ enum ConsensusEvent: Sendable {
     case membershipChange(MembershipProposal)
     case withdrawn(Set<RequestID>)
     case reads(ReadBatch)
-    /// A single read that the leader must answer. A follower forwards it.
+    /// Reads that the leader must answer. A follower forwards them one by one.
     case leaderRead(ReadBatch)
     case peerResponse(request: UInt64, body: [UInt8])
     case receipt(StageReceipt)
@@ -346,6 +346,13 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             transport.send([(member, .response(id: request, body: LeaderAnswer.notLeader.encoded()))])
         } else if leader == .none || leader == id {
             parked.append(token)
+        } else if batch.items.count > 1, let waiting = waitingReads.removeValue(forKey: token) {
+            // The peer protocol has one question in each request.
+            for item in batch.items {
+                let single = remember(ReadBatch(origin: batch.origin, items: [item]))
+                waitingReads[single]?.sinceTick = waiting.sinceTick
+                redirect(single, to: leader)
+            }
         } else if let item = batch.items.first, let question = LeaderQuestion(item.operation, by: item.caller) {
             askedOfLeader[token] = ticks
             transport.send([(leader, .request(id: token.rawValue, body: question.encoded()))])

@@ -90,8 +90,7 @@ package final class MemberPort: Sendable {
         case .linearizable: pipeline.consensus.runOrEnqueue(.reads(batch))
         case .serializable: pipeline.apply.enqueue(.serializableReads(batch))
         case .afterCompaction: pipeline.apply.enqueue(.afterCompaction(batch))
-        case .onLeader:
-            for item in items { pipeline.consensus.enqueue(.leaderRead(ReadBatch(origin: .loop(loop), items: [item]))) }
+        case .onLeader: pipeline.consensus.runOrEnqueue(.leaderRead(batch))
         }
     }
 
