@@ -22,8 +22,9 @@ final class LogFileSupply: Sendable {
     private let returned = Mutex<[LogSegment]>([])
     private let isWanting = Atomic(false)
 
-    /// How many of the returned files are kept.
-    private static let mostKept = 2
+    /// How many of the returned files are kept. One cut of a busy log returns this many, and a new file would have to be
+    /// written twice, first with zeros.
+    private static let mostKept = 6
 
     /// - Parameters:
     ///   - last: the number of the log's newest file; 0 for none.

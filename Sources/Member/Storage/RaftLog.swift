@@ -150,8 +150,8 @@ private struct Contents {
 
     /// After each record: they say that there is no other yet.
     private static let zeros = [UInt8](repeating: 0, count: LogRecord.headerSize)
-    /// A buffer that a large record needed is not kept.
-    private static let largestBuffer = 1 << 20
+    /// A buffer that an unusually large record needed is not kept.
+    private static let largestBuffer = 8 << 20
 
     init(_ files: LogFiles, _ reading: LogReading, _ supply: LogFileSupply, durability: RaftLog.Durability) {
         self.files = files

@@ -5,9 +5,13 @@ import Testing
 @Suite struct LogMachineTests {
     private var machine = LogMachine<Int>(id: MemberID(1), hardState: HardState())
 
-    private mutating func append(_ indexes: ClosedRange<UInt64>, term: UInt64, snapshotAt: UInt64? = nil) {
+    private mutating func append(
+        _ indexes: ClosedRange<UInt64>, term: UInt64, snapshotAt: UInt64? = nil, bytes: Int = 0
+    ) {
         var append = LogAppend<Int>()
-        append.entries = indexes.map { Entry(term: Term(term), index: LogIndex($0), payload: []) }
+        append.entries = indexes.map {
+            Entry(term: Term(term), index: LogIndex($0), payload: [UInt8](repeating: 0, count: bytes))
+        }
         append.mustSync = true
         append.messages = [Message(kind: .appendResponse, to: MemberID(2))]
         if let index = snapshotAt.map({ LogIndex($0) }) {
@@ -46,6 +50,12 @@ import Testing
         append(1...3, term: 1)
         append(2...2, term: 2)
         #expect(steps() == ["write 1/1 2/2", "send 2"])
+    }
+
+    @Test mutating func largeAppendsAreWrittenAndAcknowledgedInParts() {
+        for index: UInt64 in 1...3 { append(index...index, term: 1, bytes: LogMachine<Int>.groupBytes / 2) }
+        append(3...3, term: 2, bytes: 1)
+        #expect(steps() == ["write 1/1 2/1", "send 2", "write 3/2", "send 2"])
     }
 
     @Test mutating func anAppendDuringASyncIsNotAcknowledgedByThatSync() {

@@ -37,6 +37,12 @@ public struct LogMachine<Snapshot> {
     private var hardState: HardState
     private var isHardStateWritten = true
     private var endsInEntries = false
+    /// The bytes of payload in the last of `groups`.
+    private var gatheredBytes = 0
+
+    /// A group takes no more appends at this size. A larger write saves no time, and its first entries could be applied
+    /// while the rest is written.
+    public static var groupBytes: Int { 2 << 20 }
 
     /// - Parameter hardState: the hard state that the log holds.
     public init(id: MemberID, hardState: HardState) {
@@ -52,11 +58,16 @@ public struct LogMachine<Snapshot> {
 
     /// Adds an append behind all earlier ones.
     public mutating func enqueue(_ append: LogAppend<Snapshot>) {
+        let bytes = append.entries.reduce(0) { $0 + $1.payload.count }
         // No write may move across a snapshot, in either direction.
-        if append.snapshot == nil, let last = groups.indices.last, groups[last].snapshot == nil {
+        if append.snapshot == nil, let last = groups.indices.last, groups[last].snapshot == nil,
+            bytes == 0 || gatheredBytes < Self.groupBytes
+        {
             groups[last].merge(append)
+            gatheredBytes += bytes
         } else {
             groups.append(append)
+            gatheredBytes = bytes
         }
     }
 
@@ -99,10 +110,11 @@ public struct LogMachine<Snapshot> {
             endsInEntries = !group.entries.isEmpty
         }
         if !(group.entries.isEmpty && group.messages.isEmpty && group.committed.isEmpty) {
-            steps.append(.claimApply)
+            // While more is to be written, the apply stage works on its own thread.
+            if groups.isEmpty { steps.append(.claimApply) }
             planRelease(of: group.committed)
             planAcknowledgements(of: group)
-            steps.append(.runApply)
+            if groups.isEmpty { steps.append(.runApply) }
         }
         if group.mustSync { steps.append(.writeWitness) }
     }
