@@ -25,13 +25,13 @@ public struct Store<History: HistoryLog> {
 
     /// Rebuilds the index, the leases and the marks from what the history holds.
     ///
-    /// - Parameter cacheBytes: the most memory that the newest records may take.
+    /// - Parameter cacheBytes: the most memory that the newest records may take. Writes alone fill a quarter of it.
     /// - Throws: what the history throws; `CodecError` for a record that is none.
     public init(history: History, cacheBytes: Int = 64 << 20) throws {
         self.history = history
         auth = try AuthState(notesOf: history)
         core = StoreCore()
-        core.cacheLimit = cacheBytes
+        core.cache = RecordCache(limit: cacheBytes)
         try core.rebuild(from: history)
         try rebuildRoster()
     }
@@ -39,7 +39,7 @@ public struct Store<History: HistoryLog> {
     /// Becomes the store of another history. The old index goes first, so that the two never take memory together.
     /// After an error the store must not be used.
     public mutating func replaceHistory(with history: History) throws {
-        let cacheBytes = core.cacheLimit
+        let cacheBytes = core.cache.limit
         core = StoreCore()
         self = try Store(history: history, cacheBytes: cacheBytes)
     }

@@ -15,10 +15,7 @@ struct StoreCore: Sendable {
     var compaction = Compaction()
     var totals = StoreTotals()
 
-    /// The most bytes of records kept in the index.
-    var cacheLimit = 64 << 20
-    private var evictionCursor: [UInt8] = []
-    private var evictionThreshold = Int64.max
+    var cache = RecordCache(limit: 64 << 20)
 
     /// The main revision that a command's changes share, and how many there were.
     struct Write {
@@ -81,7 +78,7 @@ struct StoreCore: Sendable {
         var write = Write(begin: revision)
         let outcome = try body(&self, &write)
         revision = write.current
-        if index.cachedBytes > cacheLimit { shedRecords() }
+        cache.shed(&index, revision: revision)
         return outcome
     }
 
@@ -162,31 +159,8 @@ struct StoreCore: Sendable {
         return record
     }
 
-    // MARK: The cache of records
-
-    /// Goes round the keys and drops records until the rest fits. A record written since the last round stays, so what is
-    /// written often stays cached, unless nothing else is found within a few leaves: a command must not wait for a whole round.
-    private mutating func shedRecords() {
-        var leaves = 0
-        while index.cachedBytes > cacheLimit {
-            leaves += 1
-            let threshold = leaves > 64 ? Int64.max : evictionThreshold
-            if let next = index.evict(at: evictionCursor, writtenBefore: threshold) {
-                evictionCursor = next
-            } else {
-                evictionCursor = []
-                evictionThreshold = revision
-            }
-        }
-    }
-
     mutating func remember(_ records: [[UInt8]]) throws {
-        for record in records {
-            let layout = try KeyValueLayout(record)
-            // A record without its value (`keys_only`) must not pass for the whole: an empty value is cheap to read anyway.
-            if layout.value.isEmpty { continue }
-            index.remember(record, of: Array(record[layout.key]), modRevision: layout.modRevision)
-        }
-        if index.cachedBytes > cacheLimit { shedRecords() }
+        for record in records { try cache.offer(record, to: &index) }
+        cache.shed(&index, revision: revision)
     }
 }

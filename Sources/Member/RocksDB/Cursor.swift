@@ -15,7 +15,9 @@ public struct Cursor: ~Copyable {
     private let end: UnsafeMutableRawBufferPointer
     private var started = false
 
-    fileprivate init(_ database: Database, snapshot: Snapshot?, first: [UInt8], end bound: [UInt8], fillCache: Bool) {
+    fileprivate init(
+        _ database: Database, snapshot: Snapshot?, first: [UInt8], end bound: [UInt8], fillCache: Bool, readBytes: Int
+    ) {
         precondition(snapshot == nil || snapshot?.database === database, "the snapshot belongs to another database")
         self.database = database
         self.snapshot = snapshot
@@ -24,6 +26,7 @@ public struct Cursor: ~Copyable {
         options = rocksdb_readoptions_create()
         rocksdb_readoptions_set_verify_checksums(options, 1)
         rocksdb_readoptions_set_fill_cache(options, fillCache ? 1 : 0)
+        rocksdb_readoptions_set_readahead_size(options, readBytes)
         rocksdb_readoptions_set_iterate_upper_bound(options, UnsafeRawBufferPointer(end).characters, bound.count)
         if let snapshot { rocksdb_readoptions_set_snapshot(options, snapshot.handle) }
         iterator = rocksdb_create_iterator(database.handle, options)
@@ -70,9 +73,11 @@ public struct Cursor: ~Copyable {
 extension Database {
     /// A walk over `first <= key < end`, of the snapshot if one is given.
     /// With `fillCache` false the walk leaves the block cache to others, as one over everything should.
+    /// - Parameter readBytes: how much to read from a file at once; 0 for single blocks.
     public func cursor(
-        from first: [UInt8], to end: [UInt8], of snapshot: Snapshot? = nil, fillCache: Bool = true
+        from first: [UInt8], to end: [UInt8], of snapshot: Snapshot? = nil, fillCache: Bool = true,
+        readBytes: Int = 0
     ) -> Cursor {
-        Cursor(self, snapshot: snapshot, first: first, end: end, fillCache: fillCache)
+        Cursor(self, snapshot: snapshot, first: first, end: end, fillCache: fillCache, readBytes: readBytes)
     }
 }

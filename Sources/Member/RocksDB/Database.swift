@@ -68,6 +68,8 @@ public final class Database: @unchecked Sendable {
         self.options = options
         readOptions = rocksdb_readoptions_create()
         rocksdb_readoptions_set_verify_checksums(readOptions, 1)
+        // The store caches single records itself, and a block that is loaded for one is seldom needed again.
+        rocksdb_readoptions_set_fill_cache(readOptions, 0)
         persistedReadOptions = rocksdb_readoptions_create()
         rocksdb_readoptions_set_verify_checksums(persistedReadOptions, 1)
         rocksdb_readoptions_set_read_tier(persistedReadOptions, 2)

@@ -119,6 +119,9 @@ public final class StateDatabase: HistoryLog, StoredState {
         applied.index.rawValue - flushedIndex.rawValue >= policy.entries || bytesSinceFlush >= policy.bytes
     }
 
+    /// Whether a flush would free enough memory to be worth a table file of its own, when nothing else is to do.
+    public var gainsByIdleFlush: Bool { bytesSinceFlush >= policy.bytes / 8 }
+
     /// Counts again towards the next flush.
     public func flushStarted() {
         flushedIndex = applied.index

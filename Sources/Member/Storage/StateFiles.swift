@@ -18,7 +18,7 @@ public final class StateFiles: Sendable {
         max_write_buffer_number=4;keep_log_file_num=4;info_log_level=HEADER_LEVEL;paranoid_checks=true;\
         memtable_insert_with_hint_prefix_extractor=fixed:1;level0_file_num_compaction_trigger=8;\
         max_background_jobs=2;bytes_per_sync=1048576;target_file_size_base=67108864;\
-        block_based_table_factory={block_cache=16777216;block_size=8192;format_version=5}
+        block_based_table_factory={block_cache=16777216;block_size=4096;format_version=5}
         """
 
     /// Opens the state at `path`, made if missing. A state that is only being received need not be flushed when it
@@ -118,7 +118,7 @@ public final class StateFiles: Sendable {
         return records
     }
 
-    /// The block cache is left to single reads.
+    /// The block cache is left to ranges of keys.
     func scan(
         from first: Revision, through last: Revision, of snapshot: Snapshot? = nil,
         _ body: (_ key: HistoryKey, _ record: UnsafeRawBufferPointer) throws -> Bool
@@ -126,8 +126,10 @@ public final class StateFiles: Sendable {
         guard first <= last else { return }
         // The smallest key after everything at `last`.
         let end = HistoryKey(last, tombstone: true).bytes + [0]
+        // Only a long scan gains by large reads, because each file that it touches costs one.
         var cursor = database.cursor(
-            from: HistoryKey(first, tombstone: false).bytes, to: end, of: snapshot, fillCache: false)
+            from: HistoryKey(first, tombstone: false).bytes, to: end, of: snapshot, fillCache: false,
+            readBytes: last.main - max(0, first.main) > 20_000 ? 256 << 10 : 0)
         while try reading({ try cursor.advance() }) {
             let goesOn = try cursor.withEntry { key, value in
                 guard let key = HistoryKey(key) else { throw damaged("a key of its history is malformed") }

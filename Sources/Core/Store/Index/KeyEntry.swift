@@ -50,8 +50,9 @@ struct KeyEntry: Sendable {
     }
     var newest: OlderRevision { OlderRevision(revision, tombstone: !isLive, size: size) }
 
-    /// Bytes of memory that `record` takes: an array has 32 beside its elements.
-    var recordMemory: Int { record.map { 32 + $0.count } ?? 0 }
+    /// Bytes of memory that a record takes: an array has 32 beside its elements.
+    static func memory(of record: [UInt8]) -> Int { 32 + record.count }
+    var recordMemory: Int { record.map(Self.memory) ?? 0 }
     var revisionCount: Int { 1 + (older?.count ?? 0) }
 
     /// The key's state as of a main revision: nil when it had none yet (or compaction dropped it).

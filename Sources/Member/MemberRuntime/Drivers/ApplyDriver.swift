@@ -62,6 +62,7 @@ final class ApplyDriver: TurnWorker {
     let readers = ReaderThreads()
     private var nextLeaseTurn: Int64 = 0
     private var nextProgress: Int64 = 0
+    private var appliedAtLastLook = LogIndex.zero
     private(set) var hasFailed = false
 
     // Access.
@@ -243,6 +244,7 @@ final class ApplyDriver: TurnWorker {
             }
             if let version = machine.versionToRaise { proposeAsLeader([.protocolVersion(version)]) }
             if hasUnflushedRights { flushRights() }
+            flushIfIdle()
             if machine.publicationIsDue { onPublicationDue() }
             tendCorruptionChecks(now: now)
         }
@@ -300,8 +302,7 @@ final class ApplyDriver: TurnWorker {
             stateSender.appendRejected(by: follower, at: index)
         case .settle(let completion):
             consensus.enqueue(.cutLogAtNextFlush)
-            machine.store.history.flushStarted()
-            flushThread.request(machine.store.history.flusher)
+            requestFlush()
             flushThread.waitUntilIdle()
             completion.finish(true)
         case .install(let metadata, let staged, let completion):
@@ -392,19 +393,25 @@ final class ApplyDriver: TurnWorker {
         try machine.commit { try $0.commit(applied: $1, term: $2, configuration: $3) }
         metrics.stateCommits.observe(nanoseconds: monotonicNanoseconds() - start)
         publishProgress()
-        let state = machine.store.history
-        if state.needsFlush {
-            state.flushStarted()
-            flushThread.request(state.flusher)
-        }
+        if machine.store.history.needsFlush { requestFlush() }
+    }
+
+    private func requestFlush() {
+        machine.store.history.flushStarted()
+        flushThread.request(machine.store.history.flusher)
+    }
+
+    /// After a burst of writes, a flush frees the write buffer and lets the log be cut.
+    private func flushIfIdle() {
+        if machine.applied == appliedAtLastLook, machine.store.history.gainsByIdleFlush { requestFlush() }
+        appliedAtLastLook = machine.applied
     }
 
     /// After a crash the member serves from the state's files until it has replayed its log. They must not be so old
     /// that they lack logins or a revocation.
     private func flushRights() {
         hasUnflushedRights = false
-        machine.store.history.flushStarted()
-        flushThread.request(machine.store.history.flusher)
+        requestFlush()
     }
 
     private func publishProgress() {
