@@ -244,7 +244,7 @@ addWing(
         .target(
             name: "Server",
             dependencies: [
-                "Sealing",
+                "Sealing", "ByteCoding",
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
                 "DiscoveryProtocol", "EtcdAPI", "TLS", "Certificates", "EtcdClient", "Trust", "TrustService",
                 "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,

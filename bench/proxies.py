@@ -33,8 +33,8 @@ SECONDS = float(os.environ.get("BENCH_SECONDS", 20))
 STARTED_AT_ONCE = 5
 SPARE_MEMORY_KIB = 2 << 20
 COLUMNS = [
-    "proxies", "connections", "watches", "calls/s", "memory, MiB", "processor, % of a core", "log entries", "written, KiB",
-    "one proxy: MiB", "one proxy: % of a core",
+    "proxies", "connections", "watches", "calls/s", "messages/s", "memory, MiB", "CPU, % of a core", "log entries",
+    "written, KiB", "one proxy: MiB", "one proxy: % of a core",
 ]  # fmt: skip
 
 
@@ -106,8 +106,9 @@ class Fleet:
         leader = self.voters[0]
         return {
             "seconds": [time.monotonic()],
-            "calls": [metric(voter, "grpc_server_msg_received_total") for voter in self.voters],
-            "processor": [cpu_seconds(voter.process.pid) for voter in self.voters],
+            "calls": [metric(voter, "grpc_server_started_total") for voter in self.voters],
+            "messages": [metric(voter, "grpc_server_msg_received_total") for voter in self.voters],
+            "cpu": [cpu_seconds(voter.process.pid) for voter in self.voters],
             "entries": [metric(leader, "etcd_server_proposals_committed_total")],
             "written": [figure(f"/proc/{leader.process.pid}/io", "write_bytes")],
             "proxies": [sum(cpu_seconds(proxy.process.pid) for proxy in self.proxies)],
@@ -126,9 +127,10 @@ class Fleet:
             (0, [self.size]),
             (0, [connections(voter) for voter in self.voters]),
             (0, [metric(voter, "etcd_debugging_mvcc_watcher_total") for voter in self.voters]),
-            (0, [calls / seconds for calls in used["calls"]]),
+            (1, [calls / seconds for calls in used["calls"]]),
+            (0, [messages / seconds for messages in used["messages"]]),
             (0, [memory_kib(voter.process.pid)[1] / 1024 for voter in self.voters]),
-            (1, [100 * spent / seconds for spent in used["processor"]]),
+            (1, [100 * spent / seconds for spent in used["cpu"]]),
             (0, used["entries"]),
             (0, [used["written"][0] / 1024]),
             (1, [sum(memory_kib(proxy.process.pid)[0] for proxy in sample) / len(sample) / 1024]),

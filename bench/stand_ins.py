@@ -12,11 +12,14 @@ from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1), ("grpc.http2.bdp_probe", 0)]
 # etcd3's messages are too old to have these fields.
 LINEARIZABLE, PROGRESS = b"\x08\x01", b"\x1a\x00"
+BACKGROUND = (("hasleader", "true"), ("gulp-background", "1"))
+PROGRESS_SECONDS, MEMBERS_SECONDS = 30, 120
 
 
-async def repeat(seconds: float, action: Callable[[], Awaitable]) -> None:
-    """Keeps to a fixed schedule, so that a busy machine does not lower the load."""
-    due = time.monotonic() + random.uniform(0, seconds)
+async def repeat(seconds: float, origin: float, action: Callable[[], Awaitable]) -> None:
+    """Acts at `origin` plus the multiples of `seconds`, so that a busy machine does not lower the load."""
+    now = time.monotonic()
+    due = now + (origin - now) % seconds
     while True:
         await asyncio.sleep(due - time.monotonic())
         await action()
@@ -45,8 +48,9 @@ class StandIns:
         self.channels.append(channel)
         prefix = b"/megam/agents/" + name
         keys = [(b"/megam/nodes/" + name, 0), (prefix + b"/alive", 10), (b"/gulp/standbys/" + name, 30)]
+        origin = random.uniform(0, MEMBERS_SECONDS)
         for (key, seconds), value in zip(keys, self.records):
-            lease = await self._keep_lease(channel, seconds) if seconds else 0
+            lease = await self._keep_lease(channel, seconds, origin) if seconds else 0
             await rpc_pb2_grpc.KVStub(channel).Put(rpc_pb2.PutRequest(key=key, value=value, lease=lease))
         watch = channel.stream_stream("/etcdserverpb.Watch/Watch")()
 
@@ -56,13 +60,20 @@ class StandIns:
 
         await ask(rpc_pb2.WatchRequest(create_request={"key": prefix + b"/", "range_end": prefix + b"0"}).SerializeToString())
         members = channel.unary_unary("/etcdserverpb.Cluster/MemberList")
-        self.tasks += [asyncio.create_task(repeat(5, action)) for action in (lambda: ask(PROGRESS), lambda: members(LINEARIZABLE))]
+        for seconds, action in (PROGRESS_SECONDS, lambda: ask(PROGRESS)), (MEMBERS_SECONDS, lambda: members(LINEARIZABLE)):
+            self.tasks.append(asyncio.create_task(repeat(seconds, random.uniform(0, seconds), action)))
 
-    async def _keep_lease(self, channel: grpc.aio.Channel, seconds: int) -> int:
+    async def _keep_lease(self, channel: grpc.aio.Channel, seconds: int, origin: float) -> int:
         lease = (await rpc_pb2_grpc.LeaseStub(channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=seconds))).ID
-        renew = channel.unary_unary("/etcdserverpb.Lease/LeaseKeepAlive")
+        stream = channel.stream_stream("/etcdserverpb.Lease/LeaseKeepAlive")(metadata=BACKGROUND)
         request = rpc_pb2.LeaseKeepAliveRequest(ID=lease).SerializeToString()
-        self.tasks.append(asyncio.create_task(repeat(seconds / 3, lambda: renew(request))))
+
+        async def renew() -> None:
+            await stream.write(request)
+            await stream.read()
+
+        await renew()
+        self.tasks.append(asyncio.create_task(repeat(seconds / 3, origin, renew)))
         return lease
 
     async def _close(self) -> None:

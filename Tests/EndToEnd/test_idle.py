@@ -1,16 +1,30 @@
-"""Idle programs rarely wake up."""
+"""Idle programs rarely wake up, and an idle node asks the voters for nothing but its renewals."""
 
+import queue
+import signal
 import time
+import urllib.request
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
+from discovery_harness import Seeker, control
+from etcd3.etcdrpc import rpc_pb2 as pb
+from etcd3.etcdrpc import rpc_pb2_grpc as stubs
+from harness import Cluster, Member, Processes, Server, wait_until
 from launch_harness import running_site, wait_for
+from proxy_harness import Proxy, metric
+from secure_cluster import SecureCluster
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
 SECONDS = 5
 MOST_PER_SECOND = 10
+WAIT = 90
+AGENT = ["--agent", "--agent-lease-ttl=6s", "--agent-listen-address=127.0.0.1:0"]
+BACKGROUND = (("hasleader", "true"), ("gulp-background", "1"))
+MakeCluster = Callable[..., Cluster]
 
 
 def wakings(process):
@@ -38,3 +52,101 @@ def test_idle_agents_engines_and_clients_sleep(server, programs, gulpctl, proces
         # The work after a start may take a while.
         wait_for(restless, 60, "the programs to come to rest")
         assert all(process.poll() is None for process in idle.values())
+
+
+def traffic(page: str) -> tuple[int, int, int]:
+    """Returns the calls, the messages and the renewals that a voter's `/metrics` has counted."""
+    names = "grpc_server_started_total", "grpc_server_msg_received_total", "etcd_debugging_lease_renewed_total"
+    return tuple(sum(int(line.split()[-1]) for line in page.splitlines() if line.startswith(name)) for name in names)
+
+
+def wait_until_only_renewals(read_page: Callable[[], str], renewals: int) -> None:
+    """Waits for a run of renewals without a new call, and with at most one other message."""
+    start = traffic(read_page())
+
+    def complaint() -> str:
+        nonlocal start
+        time.sleep(0.3)
+        now = traffic(read_page())
+        calls, messages, renewed = (new - old for old, new in zip(start, now))
+        # A start, or an answer that a busy machine delays, causes calls. The count then begins again.
+        if calls:
+            start = now
+        elif renewed >= renewals and messages <= renewed + 1:
+            return ""
+        return f"{calls} calls and {messages} messages for {renewed} renewals"
+
+    wait_for(complaint, WAIT, "the node to do nothing but renew")
+
+
+def test_an_idle_node_only_renews_and_still_hears_of_its_promotion(make_cluster: MakeCluster, server: Server, processes: Processes) -> None:
+    voter = make_cluster(1).start().members[0]
+    node = Seeker.make(server, processes, "node", f"--join={voter.endpoint}", *AGENT).start().wait_ready(WAIT)
+    # Five renewals take longer than the five seconds after which a proxy would poll.
+    wait_until_only_renewals(lambda: voter.http("/metrics", timeout=30)[1], renewals=5)
+    # The wait for this is shorter than the two minutes after which the proxy reads the list anyway.
+    control(voter, "member", "add", "node", "--learner", f"--peer-urls={node.peer_url}")
+    node.wait_log("this proxy joins the members")
+
+
+@pytest.mark.long
+def test_an_idle_machine_of_a_secure_cluster_only_renews(server: Server, processes: Processes) -> None:
+    cluster = SecureCluster(server, processes).start()
+    voter = cluster.voters[0]
+    cluster.add_voter("standby", *AGENT)
+    wait_until(lambda: cluster.control("get", "--prefix", "--keys-only", "/gulp/standbys/"), WAIT, "the offer")
+
+    def read_page() -> str:
+        with urllib.request.urlopen(f"{voter.client_url}/metrics", timeout=30, context=voter.admin.ssl_context()) as answer:
+            return answer.read().decode()
+
+    # Eight renewals include one of the offer's lease.
+    wait_until_only_renewals(read_page, renewals=8)
+    cluster.close()
+
+
+class Renewer:
+    """Renews leases on one background stream."""
+
+    def __init__(self, target: Member) -> None:
+        self.requests: queue.SimpleQueue = queue.SimpleQueue()
+        self.answers = stubs.LeaseStub(target.channel).LeaseKeepAlive(iter(self.requests.get, None), timeout=WAIT, metadata=BACKGROUND)
+
+    def renew(self, lease: int) -> int:
+        self.requests.put(pb.LeaseKeepAliveRequest(ID=lease))
+        return next(self.answers).TTL
+
+
+@pytest.mark.parametrize("is_etcd", [False, True])
+def test_background_renewals_are_the_members_own_answers(make_cluster: MakeCluster, server: Server, reference: Server, is_etcd: bool) -> None:
+    member = make_cluster(1, server=reference if is_etcd else server).start().members[0]
+    leases = stubs.LeaseStub(member.channel)
+    leases.LeaseGrant(pb.LeaseGrantRequest(ID=7, TTL=600), timeout=WAIT)
+    renewer = Renewer(Proxy.before([member], server=server).wait_ready())
+    assert [renewer.renew(7) for _ in range(3)] == [600] * 3
+    leases.LeaseRevoke(pb.LeaseRevokeRequest(ID=7), timeout=WAIT)
+    assert [renewer.renew(7) for _ in range(2)] == [0, 0]
+    # One stream lasts until the lease is gone. etcd gets a stream for each renewal.
+    streams = 'grpc_server_started_total{grpc_method="LeaseKeepAlive"'
+    assert metric(member, streams) == (5 if is_etcd else 2)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP], ids=["killed", "frozen"])
+def test_a_proxy_in_a_herd_leaves_a_failed_leader(make_cluster: MakeCluster, fault: signal.Signals) -> None:
+    cluster = make_cluster(3).start()
+    leader = cluster.leader()
+    request = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"k"))
+    herd = [stubs.WatchStub(leader.channel).Watch(iter([request])) for _ in range(500)]
+    assert all(next(stream).created for stream in herd)
+    stubs.LeaseStub(leader.channel).LeaseGrant(pb.LeaseGrantRequest(ID=7, TTL=600), timeout=WAIT)
+    proxy = Proxy.before([leader]).wait_ready()
+    renewer = Renewer(proxy)
+    assert renewer.renew(7) == 600
+    assert metric(proxy, "gulpd_proxy_member_clients") == len(herd)
+
+    leader.process.send_signal(fault)
+    if fault == signal.SIGSTOP:
+        assert renewer.renew(7) == 600
+    wait_until(lambda: proxy.upstream() not in (None, leader.endpoint) and metric(proxy, "etcd_server_has_leader"), WAIT, "another voter")
+    assert Renewer(proxy).renew(7) == 600

@@ -6,7 +6,10 @@ import TLS
 ///
 /// Other fields stay behind: all clients share one connection, which a member would end over bad headers.
 struct CallMetadata: Hashable, Sendable {
-    private static let names = ["token", "authorization", "hasleader", "client-api-version", Platform.header]
+    private static let names = [
+        "token", "authorization", "hasleader", "client-api-version", Platform.header, background,
+    ]
+    private static let background = RenewalNote.header.description
     private static let mark = "grpcgateway-accept"
     private static let maxValueBytes = 8 << 10
 
@@ -44,6 +47,8 @@ struct CallMetadata: Hashable, Sendable {
     /// one of the user that the connection's certificate names, so no client gets the rights of the proxy.
     var fields: RPCClient.Metadata { [(Self.mark, "*/*")] + values.map { ($0.key, $0.value) } }
     var requiresLeader: Bool { values["hasleader"] == "true" }
+    /// Whether the call belongs to the node's own upkeep, so that no person or program waits for it.
+    var isInBackground: Bool { values[Self.background] != nil }
     var isOfStranger: Bool { values["token"] == CallerRule.nobody }
     var hasCredentials: Bool { values["token"] != nil }
 

@@ -15,6 +15,9 @@
 ///   proxy's own login and certificate serve only its own calls (``OwnIdentity``).
 /// - In a secure cluster, the identity in a caller's certificate becomes its token (``CallerRule``).
 ///
+/// An idle node only renews its leases. The answers tell the proxy that its member is well and whether the members have
+/// changed (``RenewalStreams``), and how large the herd is that would look for another member with it (``HerdPace``).
+///
 /// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the way in from other threads.
 /// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them.
 

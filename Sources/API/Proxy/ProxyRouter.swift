@@ -54,8 +54,9 @@ final class ProxyRouter: JSONGateway {
     func start(endpoints: [String]) {
         monitor.onLinkChanged = { [self] in
             reads.linkChanged()
-            watches.linkChanged()
+            // The renewals must not wait behind watches that catch up.
             upstream.linkChanged()
+            watches.linkChanged()
         }
         monitor.suggest(endpoints)
         tick()
@@ -76,7 +77,7 @@ final class ProxyRouter: JSONGateway {
         viewWaiters.removeAll { $0.known != view }
         guard monitor.isQuiet, upstream.isQuiet, watches.isQuiet else { return setTimer(now + Self.tickInterval) }
         // Most proxies are idle most of the time.
-        setTimer(max(monitor.pace.nextRegularCheck, now + Self.tickInterval))
+        setTimer(max(min(monitor.pace.nextRegularCheck, watches.nextProgress), now + Self.tickInterval))
         monitor.resumeTicks = { [self] in setTimer(.now() + Self.tickInterval) }
     }
 

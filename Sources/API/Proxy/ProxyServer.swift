@@ -98,6 +98,12 @@ public final class ProxyServer: Sendable {
         try Task.checkCancellation()
     }
 
+    /// Returns a random pause that keeps the nodes of a large fleet from acting together. It is zero in a small cluster.
+    public func jitter() async throws -> Duration {
+        try await router.eventLoop.submit { [router] in .nanoseconds(router.value.monitor.herd.jitter().nanoseconds) }
+            .get()
+    }
+
     /// Adds client URLs at which a voter may be found.
     public func suggest(_ endpoints: [String]) {
         router.eventLoop.execute { [router] in router.value.monitor.suggest(endpoints) }

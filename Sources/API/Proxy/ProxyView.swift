@@ -10,7 +10,7 @@ public struct ProxyView: Equatable, Sendable {
     }
 
     public var cluster: KnownCluster
-    /// The last list of members that a quorum has confirmed. It is read every five seconds. It is empty until ready,
+    /// The last list of members that a quorum has confirmed. It is at most five seconds old. It is empty until ready,
     /// and while the members ask for a login that the proxy lacks.
     public var members: [ClusterMember] = []
     /// The list as the member in use has it, while no quorum confirms one; else nil.

@@ -44,6 +44,9 @@ public struct EtcdClientOptions: Sendable {
 
     /// The client is an agent or an engine. gulpd then grants it a lease also when the store is full, as it takes its writes under `/megam/`.
     public var isOfPlatform = false
+    /// The client does a node's upkeep, which thousands of nodes do alike. Behind a proxy of gulpd, its renewals may then
+    /// wait a quarter of a second for those of other nodes, and its quiet watches follow the revision only every 30 s.
+    public var isInBackground = false
 
     /// Seals and opens the values that may hold secrets. `sealSecrets()` of module Sealing sets it. ``EtcdClient/call(_:_:timeout:mayRepeat:needsLeader:at:)``
     /// bypasses it.
@@ -70,6 +73,7 @@ public struct EtcdClientOptions: Sendable {
     func metadata(requiresLeader: Bool, token: String?) -> RPCClient.Metadata {
         var metadata: RPCClient.Metadata = requiresLeader ? [("hasleader", "true")] : []
         if isOfPlatform { metadata.append(("gulp-platform", "1")) }
+        if isInBackground { metadata.append(("gulp-background", "1")) }
         if let token { metadata.append(("token", token)) }
         return metadata
     }

@@ -113,9 +113,12 @@ public final class LeaseKeeper: Sendable {
 
     // MARK: Renewing
 
-    /// When to renew next: a third of the time after the last renewal was sent.
+    /// When to renew next: at most a third of the time after the last renewal was sent.
     private var nextRenewal: ContinuousClock.Instant? {
-        state.withLock { $0.loss == nil ? $0.certainUntil - timeToLive * 2 / 3 : nil }
+        guard let due = state.withLock({ $0.loss == nil ? $0.certainUntil - timeToLive * 2 / 3 : nil }) else {
+            return nil
+        }
+        return client.options.isInBackground ? RenewalGrid.ofProcess.slot(notAfter: due, every: timeToLive / 3) : due
     }
 
     private func renew() async {
@@ -138,7 +141,7 @@ public final class LeaseKeeper: Sendable {
             } catch {
                 failure = "\(error)"
                 // The pause ends with the lease, so that its holder hears of the loss before another can have its lock.
-                let pause = min(timeToLive / 20, .milliseconds(500))
+                let pause = min(timeToLive / 20, .milliseconds(500)) * Double.random(in: 0.5...1)
                 try? await Task.sleep(until: min(.now + pause, limit), clock: .continuous)
             }
         }

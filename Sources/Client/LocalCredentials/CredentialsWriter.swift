@@ -123,6 +123,7 @@ package actor CredentialsWriter {
     private func followMembers() async {
         var options = EtcdClientOptions()
         options.tls = trust.clientTLS
+        options.isInBackground = true
         guard let client = try? EtcdClient(endpoints: Array(endpoints.prefix(1)), options: options) else { return }
         var pause = Duration.zero
         while (try? await Task.sleep(for: pause)) != nil {

@@ -36,6 +36,8 @@ package struct RepairRecords: Sendable {
         var blocker: RepairBlocker?
         var hasBlockerKey = false
         var term: UInt64 = 0
+        /// The revision of the read, and the number of keys that it found.
+        var extent = (revision: Int64(0), keys: 0)
         /// The store has no agents and none of these keys, so its revisions belong to its clients alone.
         var isPlain = true
     }
@@ -59,16 +61,33 @@ package struct RepairRecords: Sendable {
 
     static func dismissalKey(of member: HexID) -> String { "\(dismissed)\(member)" }
 
-    package func read() async throws -> Contents {
-        let keys = [Self.current, Self.blocker, Self.wanted, Self.platform].map { KeyRange.key($0) }
-        let ranges = keys + [Self.standbys, Self.zones, Self.demoted, Self.retired].map { KeyRange.prefix($0) }
-        let result = try await client.commit(Transaction().then(ranges.map { .get($0) }))
-        return Self.contents(of: ranges.indices.flatMap { result.get($0)?.kvs ?? [] }, result.header)
+    private static var ranges: [KeyRange] {
+        [current, blocker, wanted, platform].map { .key($0) } + [standbys, zones, demoted, retired].map { .prefix($0) }
+    }
+
+    /// - Parameter earlier: is returned if it still holds. That spares reading the offer of every proxy in the fleet.
+    package func read(unlessStill earlier: Contents? = nil) async throws -> Contents {
+        if let earlier, try await isCurrent(earlier) { return earlier }
+        let result = try await client.commit(Transaction().then(Self.ranges.map { .get($0) }))
+        return Self.contents(of: Self.ranges.indices.flatMap { result.get($0)?.kvs ?? [] }, result.header)
+    }
+
+    /// If no key is newer than a read, then none was added, and an equal count shows that none was deleted.
+    private func isCurrent(_ earlier: Contents) async throws -> Bool {
+        var counting = GetOptions()
+        counting.countOnly = true
+        let result = try await client.commit(
+            Transaction.if(Self.ranges.map { .modRevision($0, .less, earlier.extent.revision + 1) })
+                .then(Self.ranges.map { .get($0, options: counting) }))
+        let count = Self.ranges.indices.reduce(0) { $0 + (result.get($1)?.count ?? 0) }
+        return result.succeeded && count == earlier.extent.keys && result.header.raftTerm == earlier.term
+            && result.header.clusterID == earlier.cluster.rawValue
     }
 
     private static func contents(of keys: [KeyValue], _ header: ResponseHeader) -> Contents {
         let cluster = HexID(header.clusterID)
         var contents = Contents(cluster: cluster, term: header.raftTerm)
+        contents.extent = (header.revision, keys.count)
         // The newest offer comes first, because a proxy that has restarted at another address still has its old one.
         for kv in keys.sorted(by: { $0.modRevision > $1.modRevision }) {
             let key = kv.keyText

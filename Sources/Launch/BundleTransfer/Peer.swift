@@ -39,6 +39,18 @@ package struct Peer: Hashable, Sendable {
         return peers
     }
 
+    /// Returns whether each of the peers is still registered as it was when it was read.
+    package static func areUnchanged(_ peers: [Peer], in client: EtcdClient) async throws -> Bool {
+        // A transaction has at most 128 compares.
+        for start in stride(from: 0, to: peers.count, by: 100) {
+            let compares = peers[start...].prefix(100).map { peer in
+                Transaction.Compare.modRevision(.key(Keys.alive(peer.name)), .equal, peer.registration)
+            }
+            guard try await client.commit(.if(compares)).succeeded else { return false }
+        }
+        return true
+    }
+
     private init(_ node: NodeRecord, registration: Int64) {
         name = node.name
         address = node.agentAddress

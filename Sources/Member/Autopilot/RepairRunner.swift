@@ -37,6 +37,7 @@ package struct RepairRunner {
     private var recordSeen = (revision: Int64(0), at: ContinuousClock.now)
     /// The result of the last read in this leadership.
     private var status: VoterStatus?
+    private var lastRead: RepairRecords.Contents?
     private var blocker: RepairBlocker?
 
     /// - Parameter leadership: returns nil while this member does not lead.
@@ -71,6 +72,7 @@ package struct RepairRunner {
                 metrics.show(status, blocker)
             } else {
                 (settled, status, blocker) = (nil, nil, nil)
+                lastRead = nil
                 metrics.show(nil, nil)
             }
         }
@@ -88,7 +90,8 @@ package struct RepairRunner {
         settled = nil
         let records = RepairRecords(client)
         // The list is read second, so it has every member that the record names and that was not removed.
-        let stored = try await records.read()
+        let stored = try await records.read(unlessStill: lastRead)
+        lastRead = stored
         let members = try await client.members()
         guard let view = leadership() else { return false }
         if stored.revision != recordSeen.revision { recordSeen = (stored.revision, .now) }

@@ -84,6 +84,7 @@ public final class Agent: Sendable {
     /// register the node. Any other error is fatal, such as a data directory that cannot be read.
     public func run() async throws {
         var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
+        options.isInBackground = true
         // After a cut, the pause before the next connection must not use up the rest of a short lease.
         options.backOff = (.zero...configuration.leaseTTL / 10).clamped(to: options.backOff)
         // The client then ends the lease, so the agent registers again.

@@ -10,6 +10,9 @@ import NodeKit
 struct ShelfUpkeep {
     /// How often all copies are read from the disk and offered again, although nothing seems to have changed.
     private static let scrubInterval = Duration.seconds(86_400)
+    /// Up to this many peers, every round reads them all. Each further peer puts the next such read off by a second, or
+    /// the store's work would grow with the square of the fleet.
+    private static let smallFleet = 50
 
     private let context: NodeContext
     private let shelf: BundleShelf
@@ -20,6 +23,9 @@ struct ShelfUpkeep {
     private var peers: [Peer] = []
     /// The bundles that have all their copies among ``peers``.
     private var settled: Set<String> = []
+    /// The peers that have those copies.
+    private var keepers: Set<Peer> = []
+    private var peersReadAt = ContinuousClock.now
 
     init(_ context: NodeContext, shelf: BundleShelf, fetcher: BundleFetcher) {
         self.context = context
@@ -51,11 +57,14 @@ struct ShelfUpkeep {
         let held = Set(try await blocking { try shelf.takeStock() }.keys)
         isEmpty = held.isEmpty
         guard !isEmpty, let cluster = try context.data.readCluster()?.id else { return }
+        let (start, grace) = (ContinuousClock.now, max(context.configuration.keep, .seconds(1)))
+        let isSurveyDue = lastSurvey.map { start - $0 >= grace / 4 } ?? true
+        let isScrubDue = start - lastScrub >= Self.scrubInterval
+        if !isSurveyDue, !isScrubDue, try await areCopiesSafe(at: start) { return }
         let survey = UseSurvey(client: context.client, cluster: cluster)
         guard try await survey.ownRevision() != nil else { return }
 
-        let (start, grace) = (ContinuousClock.now, max(context.configuration.keep, .seconds(1)))
-        if lastSurvey.map({ start - $0 >= grace / 4 }) ?? true {
+        if isSurveyDue {
             let used =
                 try await context.configuration.holdsCopies
                 ? survey.used(among: held) : neededByWorker(among: held)
@@ -63,19 +72,34 @@ struct ShelfUpkeep {
             try await blocking { try shelf.dropUnused(among: held, used: used, start: start, grace: grace) }
             lastSurvey = start
         }
-        if start - lastScrub >= Self.scrubInterval {
+        if isScrubDue {
             (lastScrub, settled) = (start, [])
             for digest in held where !Task.isCancelled { _ = try await blocking { try shelf.verified(digest) } }
         }
 
         guard context.configuration.holdsCopies else { return }
-        let (stock, unused) = try await blocking { (try shelf.takeStock(), shelf.unused) }
-        let wanted = stock.filter { !unused.contains($0.key) }
+        let wanted = try await wantedBundles()
         await fetcher.wish(for: Array(wanted.filter { $0.value == 0 }.keys))
         let current = try await Peer.holders(in: context.client)
-        if current != peers { (peers, settled) = (current, []) }
+        peersReadAt = start
+        if current != peers { (peers, settled, keepers) = (current, [], []) }
         settled.formIntersection(wanted.keys)
         await restoreCopies(of: wanted.filter { $0.value > 0 && !settled.contains($0.key) }.map(\.key))
+    }
+
+    /// Returns the shelf's stock without the bundles that no revision names.
+    private func wantedBundles() async throws -> [String: Int] {
+        let (stock, unused) = try await blocking { [shelf] in (try shelf.takeStock(), shelf.unused) }
+        return stock.filter { !unused.contains($0.key) }
+    }
+
+    /// Returns true if no copy needs work, and finds that out without reading all peers.
+    private func areCopiesSafe(at now: ContinuousClock.Instant) async throws -> Bool {
+        guard context.configuration.holdsCopies else { return true }
+        guard now - peersReadAt < .seconds(peers.count - Self.smallFleet),
+            try await wantedBundles().allSatisfy({ $0.value > 0 && settled.contains($0.key) })
+        else { return false }
+        return try await Peer.areUnchanged(Array(keepers), in: context.client)
     }
 
     /// Returns the bundles of this worker's instances, and those that the cluster needs and a holder still lacks. A worker
@@ -110,6 +134,7 @@ struct ShelfUpkeep {
                         continue
                     }
                 }
+                if !answer.digests.isEmpty { keepers.insert(peer) }
                 for digest in answer.digests { copies[digest, default: 0] += 1 }
                 for digest in answer.coming { coming[digest, default: 0] += 1 }
             }

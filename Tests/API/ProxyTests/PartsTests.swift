@@ -9,6 +9,7 @@ import struct MemberIdentity.MemberURL
 
 @testable import EtcdClient
 @testable import Proxy
+@testable import Server
 
 @Suite struct PartsTests {
     @Test func aCallerNeverJoinsTheRoundThatIsUnderWay() {
@@ -30,6 +31,53 @@ import struct MemberIdentity.MemberURL
             #expect(pace.isCheckDue(due, hasDoubt: true) && !pace.isCheckDue(due, hasDoubt: false))
             #expect(!pace.isCheckDue(due - .milliseconds(1), hasDoubt: true))
         }
+    }
+
+    @Test func renewalsPutTheRegularCheckOffButNotForEver() {
+        var pace = CheckPace()
+        let start = NIODeadline.uptimeNanoseconds(60_000_000_000)
+        pace.recordCheck(from: start, to: start)
+        #expect(pace.nextRegularCheck == start + .seconds(5))
+        pace.recordVouching(at: start + .seconds(3))
+        #expect(pace.nextRegularCheck == start + .seconds(8))
+        #expect(pace.isCheckDue(start + .seconds(3), hasDoubt: true))
+        pace.recordVouching(at: start + .seconds(119))
+        #expect(pace.nextRegularCheck == start + .seconds(120))
+    }
+
+    @Test func onlyALargeHerdIsSpreadAndNeverPastTheLease() {
+        var herd = HerdPace()
+        herd.record(crowd: 400)
+        #expect(herd.jitter() == .zero && herd.patience() == .zero)
+        herd.record(crowd: 1000)
+        #expect(herd.spread == .milliseconds(600))
+        herd.record(crowd: .max)
+        herd.record(crowd: 1)
+        #expect(herd.spread == .seconds(2))
+        let tenths = Set((0..<2000).map { _ in herd.jitter().nanoseconds / 200_000_001 })
+        #expect(tenths == Set(0..<10))
+        #expect((0..<100).allSatisfy { _ in (.seconds(1) ... .seconds(2)).contains(herd.patience()) })
+        for _ in 0..<100 { herd.record(crowd: 1) }
+        #expect(herd.spread == .zero)
+    }
+
+    @Test func aMemberVouchesOnlyWhileItIsLessThanASecondBehind() {
+        var lag = LagGauge()
+        let steps: [(own: Int64, leader: Int64, milliseconds: Int64)] = [
+            (5, 9, 0), (9, 12, 250), (10, 15, 500), (10, 20, 1000), (12, 25, 1500), (30, 30, 1750),
+        ]
+        let verdicts = steps.map { lag.keepsUp(own: $0.own, leader: $0.leader, now: $0.milliseconds * 1_000_000) }
+        #expect(verdicts == [false, true, true, false, false, true])
+    }
+
+    @Test func aLateRenewalDoesNotShiftTheNextAndLeasesMeetOnTheGrid() {
+        let grid = RenewalGrid(origin: .now)
+        func next(sentAt milliseconds: Int, every seconds: Int) -> Duration {
+            let due = grid.origin + .milliseconds(milliseconds) + .seconds(seconds)
+            return grid.slot(notAfter: due, every: .seconds(seconds)) - grid.origin
+        }
+        #expect(next(sentAt: 6001, every: 3) == .seconds(9) && next(sentAt: 8500, every: 3) == .seconds(9))
+        #expect(next(sentAt: 1, every: 9) == .seconds(9))
     }
 
     @Test func theCacheKeepsItsLimitAndTheEntriesInUse() {

@@ -10,6 +10,8 @@ final class WatchRelay: MetricsSource {
     private static let largestBacklog = 4 << 20
     private static let largestBacklogOfAll = 64 << 20
     private static let progressInterval = TimeAmount.seconds(5)
+    /// The node's own watches read their keys again if they end as compacted, so they ask only at every sixth interval.
+    private static let intervalsInBackground = 6
     /// After so many dropped progress requests, a new stream costs less than the round trips to make up for them.
     private static let mostUnansweredProgress = 16
 
@@ -21,6 +23,7 @@ final class WatchRelay: MetricsSource {
         var feedAwaitedAtLastTick: Int64?
         var hadEventsSinceLastTick = false
         var isSampling = false
+        var intervalsWithoutProgress = 0
 
         init(_ coalescer: WatchCoalescer<RPCCall>, _ credentials: CallMetadata) {
             self.coalescer = coalescer
@@ -59,7 +62,11 @@ final class WatchRelay: MetricsSource {
         let login = loginsByCall[call] ?? login(of: metadata.credentials)
         loginsByCall[call] = login
         upstream.monitor.expectTicks()
-        if let link = upstream.monitor.link { login.coalescer.header = link.header }
+        if let link = upstream.monitor.link {
+            login.coalescer.header = link.header
+        } else if !metadata.isInBackground {
+            upstream.monitor.hurry()
+        }
         login.coalescer.handle(request, from: call)
         call.weigh(bytes: login.coalescer.bytes(of: call))
     }
@@ -80,6 +87,9 @@ final class WatchRelay: MetricsSource {
     /// Whether a tick has nothing to do but to ask for progress.
     var isQuiet: Bool { logins.values.allSatisfy { $0.stream != nil && $0.coalescer.awaitedFeed == nil } }
 
+    /// When a tick must ask for progress.
+    var nextProgress: NIODeadline { logins.isEmpty ? .distantFuture : progressAskedAt + Self.progressInterval }
+
     func tick(_ now: NIODeadline) {
         let isProgressDue = now - progressAskedAt >= Self.progressInterval
         if isProgressDue { progressAskedAt = now }
@@ -93,10 +103,21 @@ final class WatchRelay: MetricsSource {
             login.feedAwaitedAtLastTick = coalescer.awaitedFeed
             if coalescer.progress.unanswered > Self.mostUnansweredProgress { login.disconnect() }
             if login.stream == nil { connect(login) }
-            if isProgressDue { coalescer.refreshProgress() }
+            if isProgressDue { refreshProgress(of: login) }
             if isProgressDue || login.hadEventsSinceLastTick && login.gate == nil { sampleRight(of: login) }
             login.hadEventsSinceLastTick = false
         }
+    }
+
+    private func refreshProgress(of login: Login) {
+        login.intervalsWithoutProgress += 1
+        // etcd may drop a request, which must then be repeated soon.
+        let canWait =
+            upstream.monitor.link?.hasSentNote == true && login.intervalsWithoutProgress < Self.intervalsInBackground
+            && login.coalescer.clients.allSatisfy { $0.withHeader(RenewalNote.header) { _ in true } != nil }
+        if canWait { return }
+        login.intervalsWithoutProgress = 0
+        login.coalescer.refreshProgress()
     }
 
     func stop() {

@@ -7,14 +7,19 @@ import NIOCore
 struct CheckPace {
     private(set) var lateAfter = TimeAmount.milliseconds(500)
     private var checkedAt = NIODeadline.distantPast
+    private var vouchedAt = NIODeadline.distantPast
+
+    /// Records that a renewal has shown all that a check would: a quorum, and an unchanged list of members.
+    mutating func recordVouching(at time: NIODeadline) { vouchedAt = max(vouchedAt, time) }
 
     mutating func recordCheck(from start: NIODeadline, to end: NIODeadline) {
         checkedAt = end
         lateAfter = min(max((end - start) * 4, .milliseconds(500)), .seconds(2))
     }
 
-    /// When the next check is due if there is no doubt.
-    var nextRegularCheck: NIODeadline { checkedAt + .seconds(5) }
+    /// When the next check is due if there is no doubt. Renewals do not put it off for ever: in a store without writes
+    /// they cannot show that the member has stopped applying its log.
+    var nextRegularCheck: NIODeadline { min(max(checkedAt, vouchedAt) + .seconds(5), checkedAt + .seconds(120)) }
 
     /// - Parameter hasDoubt: whether an answer is late or the last check has failed.
     func isCheckDue(_ now: NIODeadline, hasDoubt: Bool) -> Bool {

@@ -14,10 +14,14 @@ final class MemberLink {
     private(set) var header: Etcdserverpb_ResponseHeader
     /// The calls of ``Upstream`` that run on this link. A replaced link stays open for them.
     var openCalls = 0
+    let renewalStreams: RenewalStreams
+    /// Whether the member has added a note to a renewal, which etcd and older members do not.
+    var hasSentNote = false
 
     init(_ endpoint: EtcdEndpoint, _ client: RPCClient, _ member: MemberProbe.Description) {
         self.endpoint = endpoint
         self.client = client
+        renewalStreams = RenewalStreams(client)
         header = member.header
         isGulpd = member.isGulpd
         // Before 3.5.13, etcd could answer a progress request ahead of events. Only later ones hide their version.

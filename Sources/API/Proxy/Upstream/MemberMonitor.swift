@@ -1,3 +1,4 @@
+import EtcdAPI
 import EtcdClient
 import GRPC
 import Logging
@@ -6,9 +7,9 @@ import Retry
 
 /// Chooses the member that a proxy uses, and replaces it when another member does better.
 ///
-/// The member is checked every five seconds, and whenever an answer is late. While a check is late or has failed, the
-/// other endpoints are probed. A member without a quorum is kept until one with a quorum is found, because it still
-/// serves watches and serializable reads.
+/// The member is checked whenever an answer is late, and after five seconds in which no renewal has vouched for it. While
+/// a check is late or has failed, the other endpoints are probed. A member without a quorum is kept until one with a
+/// quorum is found, because it still serves watches and serializable reads.
 final class MemberMonitor: MetricsSource {
     /// The head start of a probe over the next, which bounds the delay that a silent endpoint causes.
     private static let stagger = TimeAmount.milliseconds(250)
@@ -16,6 +17,7 @@ final class MemberMonitor: MetricsSource {
     let loop: any EventLoop
     private(set) var probe: MemberProbe
     private(set) var pace = CheckPace()
+    private(set) var herd = HerdPace()
     private(set) var link: MemberLink?
     var onLinkChanged: () -> Void = {}
     /// Called whenever a quorum has confirmed the list of members.
@@ -34,6 +36,8 @@ final class MemberMonitor: MetricsSource {
     private var revisionOfLastLink: Int64 = 0
     private var isStopped = false
     private var isListHidden = false
+    /// The digest of the confirmed list of members; nil while that is hidden.
+    private var membersDigest: Int64?
 
     /// Since when no quorum is known to be in reach; nil while all is well.
     private var troubleSince: NIODeadline? = .now()
@@ -42,6 +46,10 @@ final class MemberMonitor: MetricsSource {
     private var untried: [EtcdEndpoint] = []
     private var probed: Set<EtcdEndpoint> = []
     private var nextProbe: Scheduled<Void>?
+    /// Whether `nextProbe` is the first of a search, and waits only to spread the herd.
+    private var isHoldingBack = false
+    private var hurriedAt = NIODeadline.distantPast
+    private var lastLost: EtcdEndpoint?
     private var pauses = BackOff(first: .milliseconds(100), longest: .seconds(4))
     /// A voter without a quorum is accepted only after all endpoints had their turn.
     private var hasTriedAll = false
@@ -68,7 +76,7 @@ final class MemberMonitor: MetricsSource {
         for url in urls {
             do { book.add([try EtcdEndpoint(url)]) } catch { logger.warning("\(error.message)") }
         }
-        if link == nil { beginSearch() }
+        if link == nil { beginSearch(at: .now()) }
     }
 
     /// Whether the trouble has outlasted an ordinary election, so that calls that require a leader are to end.
@@ -88,7 +96,7 @@ final class MemberMonitor: MetricsSource {
         isStopped = true
         onLinkChanged = {}
         resumeTicks = nil
-        nextProbe.take()?.cancel()
+        cancelProbe()
         link.take()?.close()
         for link in retired { link.close() }
     }
@@ -101,6 +109,8 @@ final class MemberMonitor: MetricsSource {
             "gulpd_proxy_member", .gauge, "1 for the endpoint that the proxy uses.",
             link.map { [([("endpoint", $0.endpoint.description)], 1)] } ?? [])
         page.add("gulpd_proxy_member_changes_total", .counter, "How often a member was chosen.", linkCount)
+        page.add(
+            "gulpd_proxy_member_clients", .gauge, "The watch streams that the member has reported.", Int(herd.crowd))
     }
 
     // MARK: The current member
@@ -112,7 +122,7 @@ final class MemberMonitor: MetricsSource {
         isChecking = true
         expectTicks()
         let alarm = loop.assumeIsolated().scheduleTask(in: pace.lateAfter) { [self] in
-            if asked === link { beginSearch() }
+            if asked === link { beginSearch(at: start + herd.patience()) }
         }
         readMembers(by: asked) { [self] members in
             alarm.cancel()
@@ -120,13 +130,33 @@ final class MemberMonitor: MetricsSource {
             isChecking = false
             pace.recordCheck(from: start, to: .now())
             if let members { return confirm(members, from: asked.endpoint, askedAt: start) }
-            beginSearch()
+            beginSearch(at: start + herd.patience())
             // A member that was just removed has no quorum, but it knows its successors.
             readMembers(by: asked, isLinearizable: false) { [self] members in
                 book.addHints(members ?? [], from: asked.endpoint)
                 if troubleSince != nil { seen.unconfirmedMembers = members }
             }
         }
+    }
+
+    /// Reads the note in the answer to a background renewal. The leader has answered that only after a round of its
+    /// quorum, so it takes the place of a check unless the members have changed.
+    func readNote(in answer: ByteBuffer, from source: MemberLink, askedAt: NIODeadline) {
+        let crowd = answer.integerField(RenewalNote.crowdField)
+        guard crowd > 0, source === link else { return }
+        source.hasSentNote = true
+        herd.record(crowd: crowd)
+        let digest = answer.integerField(RenewalNote.membersField)
+        guard digest != 0, let membersDigest else { return }
+        if digest == membersDigest { pace.recordVouching(at: askedAt) } else { check() }
+    }
+
+    /// Reports that a call waits for a better member, so that the search is not held back.
+    func hurry() {
+        hurriedAt = .now()
+        guard isHoldingBack else { return }
+        troubleSince = troubleSince.map { min($0, hurriedAt) }
+        probeNext()
     }
 
     /// Makes a call of the proxy's own to the current member, with the proxy's rights.
@@ -141,9 +171,10 @@ final class MemberMonitor: MetricsSource {
     func lose(_ lost: MemberLink) {
         guard lost === link else { return }
         logger.warning("the proxy has lost its member", metadata: ["endpoint": "\(lost.endpoint)"])
+        lastLost = lost.endpoint
+        cancelProbe()
         replaceLink(by: nil)
-        nextProbe.take()?.cancel()
-        beginSearch()
+        beginSearch(at: .now() + herd.jitter())
     }
 
     private func readMembers(
@@ -158,7 +189,7 @@ final class MemberMonitor: MetricsSource {
 
     private func confirm(_ members: [ClusterMember], from endpoint: EtcdEndpoint, askedAt: NIODeadline) {
         troubleSince = nil
-        nextProbe.take()?.cancel()
+        cancelProbe()
         loggedReasons = [:]
         if members.isEmpty, !isListHidden {
             logger.warning(
@@ -168,6 +199,7 @@ final class MemberMonitor: MetricsSource {
                 """)
         }
         isListHidden = members.isEmpty
+        membersDigest = isListHidden ? nil : RenewalNote.digest(of: members.map(\.message))
         if !isListHidden {
             book.follow(members, from: endpoint)
             seen.cluster.confirm(members.map(\.id), isNewest: askedAt >= confirmedAt)
@@ -207,26 +239,39 @@ final class MemberMonitor: MetricsSource {
 
     // MARK: The search for another
 
-    private func beginSearch() {
-        troubleSince = troubleSince ?? .now()
+    /// - Parameter planned: the time of the first probe, unless a call is waiting.
+    private func beginSearch(at planned: NIODeadline) {
+        let now = NIODeadline.now()
+        let start = now < hurriedAt + .seconds(1) ? now : max(planned, now)
+        // The proxy's own delay is no sign that the cluster has lost its leader.
+        troubleSince = troubleSince ?? start
         expectTicks()
         guard nextProbe == nil else { return }
         pauses.reset()
         hasTriedAll = false
-        untried = book.candidates()
-        probeNext()
+        let candidates = book.candidates()
+        untried = candidates.filter { $0 != lastLost } + candidates.filter { $0 == lastLost }
+        lastLost = nil
+        guard start > now, !isStopped else { return probeNext() }
+        isHoldingBack = true
+        nextProbe = loop.assumeIsolated().scheduleTask(deadline: start) { self.probeNext() }
+    }
+
+    private func cancelProbe() {
+        nextProbe.take()?.cancel()
+        isHoldingBack = false
     }
 
     private func probeNext() {
         guard !isStopped else { return }
-        nextProbe?.cancel()
+        cancelProbe()
         untried.removeAll { $0 == link?.endpoint || probed.contains($0) }
         guard !untried.isEmpty else {
             // With a member at hand there is less hurry, because its own checks notice a new leader.
             let wait = link == nil ? min(pauses.next(), .seconds(1)) : pauses.next()
             let pause = TimeAmount.milliseconds(
                 Int64(wait / .milliseconds(1) * Double.random(in: 0.75...1.25)))
-            nextProbe = loop.assumeIsolated().scheduleTask(in: pause) { [self] in
+            nextProbe = loop.assumeIsolated().scheduleTask(in: pause + herd.jitter()) { [self] in
                 hasTriedAll = true
                 untried = book.candidates()
                 probeNext()
@@ -236,11 +281,11 @@ final class MemberMonitor: MetricsSource {
         let endpoint = untried.removeFirst()
         let start = NIODeadline.now()
         probed.insert(endpoint)
-        nextProbe = loop.assumeIsolated().scheduleTask(in: Self.stagger) { self.probeNext() }
+        nextProbe = loop.assumeIsolated().scheduleTask(in: Self.stagger + herd.jitter()) { self.probeNext() }
         loop.makeFutureWithTask { [probe] in await probe.examine(endpoint) }.assumeIsolated().whenSuccess {
             self.probed.remove(endpoint)
             self.weigh($0, of: endpoint, askedAt: start)
-            if self.troubleSince != nil, !self.untried.isEmpty { self.probeNext() }
+            if self.troubleSince != nil, !self.isHoldingBack, !self.untried.isEmpty { self.probeNext() }
         }
     }
 
@@ -258,11 +303,18 @@ final class MemberMonitor: MetricsSource {
                 return found.close()
             }
             let isBehind = ordersReads && status.header.revision < revisionOfLastLink
-            let isBetter = members != nil ? troubleSince != nil : link == nil && hasTriedAll && !isBehind
+            // During an election no voter has a quorum. A large fleet must not pay for each handshake twice then.
+            let isInHerd = herd.spread > .zero
+            let isBetter = members != nil ? troubleSince != nil : link == nil && (hasTriedAll || isInHerd) && !isBehind
             // The cluster id may have been settled while this probe was under way.
             guard isBetter, !isStopped, !probe.isForeign(status.header.clusterID) else { return found.close() }
             if let members { confirm(members, from: endpoint, askedAt: askedAt) }
             adopt(found)
+            if members == nil, isInHerd {
+                cancelProbe()
+                hurriedAt = .distantPast
+                beginSearch(at: askedAt + herd.patience())
+            }
         }
     }
 
@@ -289,5 +341,17 @@ final class MemberMonitor: MetricsSource {
         logger.log(
             level: isNews ? .warning : .debug, "the proxy cannot use an endpoint",
             metadata: ["endpoint": "\(endpoint)", "reason": "\(reason)"])
+    }
+}
+
+extension ClusterMember {
+    fileprivate var message: Etcdserverpb_Member {
+        .with {
+            $0.id = id
+            $0.name = name
+            $0.peerUrls = peerURLs
+            $0.clientUrls = clientURLs
+            $0.isLearner = isLearner
+        }
     }
 }

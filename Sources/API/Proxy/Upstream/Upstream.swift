@@ -23,6 +23,8 @@ final class UpstreamCall {
     fileprivate var number = 0
     /// Nil while the call waits for a member.
     fileprivate var attempt: (link: MemberLink, stream: RPCRelayStream)?
+    /// The attempt's stream, if it may serve the next renewal too.
+    fileprivate var renewalStream: RenewalStreams.Stream?
     fileprivate var answer: ByteBuffer?
 
     init(
@@ -34,6 +36,8 @@ final class UpstreamCall {
         self.completion = completion
         isRepeatable = method.isRepeatable
     }
+
+    fileprivate var isRenewal: Bool { method.role == .keepAlive }
 
     /// The request's bytes and an allowance for the call, which keeps the number of calls below a member's limit.
     fileprivate var weight: Int { request.readableBytes + 2048 }
@@ -76,7 +80,7 @@ final class Upstream {
                 call.request = try namespace.request(call.request, to: call.method.rpc.path)
             }
             // Renewals have room of their own, so that a flood of writes does not cost anybody a lease.
-            let limit = Self.maxHeldBytes + (call.method.role == .keepAlive ? Self.maxHeldBytes / 4 : 0)
+            let limit = Self.maxHeldBytes + (call.isRenewal ? Self.maxHeldBytes / 4 : 0)
             guard heldBytes + call.weight <= limit else { throw .tooManyRequests }
         } catch {
             return call.completion(.failure(error))
@@ -104,7 +108,8 @@ final class Upstream {
     func linkChanged() {
         let movable = calls.values.filter { $0.attempt == nil || $0.isRepeatable }.sorted { $0.number < $1.number }
         for call in movable { endAttempt(of: call) }
-        for call in movable { send(call) }
+        // Renewals go first, because their leases are running out.
+        for call in movable.filter(\.isRenewal) + movable.filter({ !$0.isRenewal }) { send(call) }
     }
 
     /// Whether a tick has nothing to do.
@@ -117,7 +122,9 @@ final class Upstream {
                 // etcd holds a call for ever if its token names a log index of the future.
                 complete(call, .failure(.connectionLost))
             } else if let attempt = call.attempt {
-                if !call.method.isLong, age > monitor.pace.lateAfter, attempt.link === monitor.link { monitor.check() }
+                if !call.method.isLong, age > monitor.pace.lateAfter, attempt.link === monitor.link {
+                    doubtMember(for: call)
+                }
             } else if call.metadata.requiresLeader, monitor.isLeaderless(now) {
                 complete(call, .failure(.noLeader))
             } else if age > patience {
@@ -127,19 +134,35 @@ final class Upstream {
     }
 
     private func send(_ call: UpstreamCall) {
-        guard let link = monitor.link else { return }
-        let stream = link.client.relay(path: call.method.rpc.path, metadata: call.metadata.fields) { [self] event in
+        guard let link = monitor.link else { return monitor.hurry() }
+        let receiver: (RPCRelayStream.Event) -> Void = { [self] event in
             switch event {
             case .message(let message): receive(message, of: call)
             case .end(let error): attemptEnded(call, on: link, error)
             }
         }
+        let stream: RPCRelayStream?
+        if call.isRenewal, call.metadata.isInBackground {
+            let key = RenewalStreams.Key(request: call.request, metadata: call.metadata)
+            call.renewalStream = link.renewalStreams.stream(for: key, receiver: receiver)
+            stream = call.renewalStream?.relay
+        } else {
+            stream = link.client.relay(path: call.method.rpc.path, metadata: call.metadata.fields, receiver: receiver)
+        }
         // Nothing has left without a stream, so even a write may wait for the next member.
-        guard let stream else { return monitor.lose(link) }
+        guard let stream else {
+            call.renewalStream = nil
+            return monitor.lose(link)
+        }
         call.attempt = (link, stream)
         link.openCalls += 1
         stream.send(call.request)
-        stream.finish()
+        if call.renewalStream == nil { stream.finish() }
+    }
+
+    private func doubtMember(for call: UpstreamCall) {
+        if !call.metadata.isInBackground { monitor.hurry() }
+        monitor.check()
     }
 
     private func receive(_ message: ByteBuffer, of call: UpstreamCall) {
@@ -149,6 +172,13 @@ final class Upstream {
             if let onMessage = call.onMessage { return onMessage(message, attempt.stream) }
             attempt.link.recordRevision(message.headerRevision)
             call.answer = message
+            if let stream = call.renewalStream.take() {
+                call.attempt = nil
+                attempt.link.openCalls -= 1
+                attempt.link.renewalStreams.release(stream, answer: message)
+                monitor.readNote(in: message, from: attempt.link, askedAt: call.startedAt)
+                complete(call, .success(message))
+            }
         } catch {
             complete(call, .failure(error))
         }
@@ -162,7 +192,7 @@ final class Upstream {
         // A status cannot carry the origin, so a reset is passed on as etcd's error for an unknown outcome.
         let status = error.origin == .reset ? .connectionLost : GRPCStatus(error.code, error.message)
         guard error.isLossOfMember else {
-            if error.code == .unavailable { monitor.check() }
+            if error.code == .unavailable { doubtMember(for: call) }
             return complete(call, .failure(status))
         }
         monitor.lose(link)
@@ -174,6 +204,7 @@ final class Upstream {
     private func endAttempt(of call: UpstreamCall) {
         guard let attempt = call.attempt.take() else { return }
         attempt.stream.cancel()
+        call.renewalStream = nil
         attempt.link.openCalls -= 1
         call.answer = nil
     }

@@ -129,7 +129,7 @@ final class ClusterService: APIService {
 }
 
 extension MemberAttributes {
-    fileprivate var message: Etcdserverpb_Member {
+    var message: Etcdserverpb_Member {
         var out = Etcdserverpb_Member()
         out.id = id.rawValue
         out.name = name

@@ -11,6 +11,8 @@ struct KeepAliveStream {
     var isAsking = false
     /// The client will send no more; the stream ends after the last answer.
     var requestsEnded = false
+    /// Set at the first answer if the client has sent ``RenewalNote/header``. Its later renewals may wait for the sweep.
+    var isInBackground = false
 }
 
 /// `etcdserverpb.Lease`.
@@ -49,6 +51,10 @@ final class LeaseService: APIService {
 
     private let calls: PendingCalls
     private var keepAliveStreams: [RPCCall: KeepAliveStream] = [:]
+    /// The background renewals that wait for the next sweep, so that they share one round of the quorum.
+    private var gathered: [(call: RPCCall, lease: Int64)] = []
+    private var lag = LagGauge()
+    private var lastDigest: (members: [MemberAttributes], digest: Int64)?
 
     init(_ calls: PendingCalls) { self.calls = calls }
 
@@ -149,6 +155,9 @@ final class LeaseService: APIService {
             return
         }
         keepAliveStreams[call]?.isAsking = true
+        if keepAliveStreams[call]?.isInBackground == true, keepAliveStreams[call]?.queue.isEmpty == true {
+            return gathered.append((call, lease))
+        }
         calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
     }
 
@@ -160,10 +169,29 @@ final class LeaseService: APIService {
         // A lease that is gone is no error: its TTL is 0.
         response.ttl = ttl ?? 0
         guard let bytes: [UInt8] = try? response.serializedBytes() else { return }
-        call.send { $0.writeBytes(bytes) }
+        if call.withHeader(RenewalNote.header, { _ in true }) == nil {
+            call.send { $0.writeBytes(bytes) }
+        } else {
+            keepAliveStreams[call]?.isInBackground = true
+            let digest = membersDigest(leaderRevision: header.revision)
+            let crowd = calls.member.metrics.watchStreams.load(ordering: .relaxed)
+            call.send { answer in
+                answer.writeBytes(bytes)
+                RenewalNote.write(membersDigest: digest, crowd: crowd, into: &answer)
+            }
+        }
         keepAliveStreams[call]?.isAsking = false
         askNextKeepAlive(call)
         calls.submit()
+    }
+
+    /// Returns nil while this member lags behind the leader.
+    private func membersDigest(leaderRevision: Int64) -> Int64? {
+        guard lag.keepsUp(own: calls.member.status.revision, leader: leaderRevision, now: monotonicNanoseconds())
+        else { return nil }
+        let members = calls.member.overview.members
+        if lastDigest?.members != members { lastDigest = (members, RenewalNote.digest(of: members.map(\.message))) }
+        return lastDigest?.digest
     }
 
     func end(_ call: RPCCall, _ status: GRPCStatus?) {
@@ -176,7 +204,10 @@ final class LeaseService: APIService {
     func endAll(_ status: GRPCStatus) { for call in keepAliveStreams.keys { end(call, status) } }
 
     func sweep(now: Int64, isLeaderless: Bool) {
-        guard isLeaderless else { return }
-        for call in keepAliveStreams.keys where call.requiresLeader { end(call, .noLeader) }
+        if isLeaderless { for call in keepAliveStreams.keys where call.requiresLeader { end(call, .noLeader) } }
+        for (call, lease) in gathered where hasStream(call) {
+            calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
+        }
+        gathered.removeAll()
     }
 }

@@ -31,6 +31,7 @@ final class OwnClients: Sendable {
             endpoint.isOwnMember || endpoint.socketPath.map { Glibc.access($0, F_OK) == 0 } ?? true
         }
         var options = EtcdClientOptions()
+        options.isInBackground = true
         access.apply(to: &options, endpoints: endpoints)
         let client = try EtcdClient(endpoints: endpoints, options: options)
         defer { Task { await client.close() } }

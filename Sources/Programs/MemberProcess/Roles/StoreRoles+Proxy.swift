@@ -61,6 +61,9 @@ extension StoreRoles {
         await keepDoing("find a voter with a quorum", every: .seconds(1)) {
             let view = try await proxy.view()
             guard view.isLeaderless else { return try await proxy.waitForChange(from: view) }
+            // This search makes several connections, and every node of the fleet is here at the same time.
+            try await Task.sleep(for: proxy.jitter() * 5)
+            guard try await proxy.view().isLeaderless else { return }
             for found in [try await sightByJoin(), await sightByDiscovery()] {
                 proxy.suggest(found?.voterEndpoints ?? [])
             }

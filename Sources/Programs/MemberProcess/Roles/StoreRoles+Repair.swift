@@ -36,9 +36,12 @@ extension StoreRoles {
 
     /// Returns the URLs at which a proxy's own clients ask the store.
     ///
-    /// The proxy follows the members and spares them a connection. But it passes on no certificate's name, so a machine
-    /// with a certificate asks the voters.
+    /// The proxy follows the members and spares them a connection. It passes on a machine's identity in a secure
+    /// cluster, but no other certificate's name. So a machine with such a certificate asks the voters.
     func endpoints(beside proxy: ProxyServer, _ note: ClusterNote) async throws -> [String] {
+        if startStage == .secure, !configuration.localEndpoints.isEmpty {
+            return configuration.localEndpoints.map(\.url)
+        }
         let own = configuration.localEndpoints.filter { !$0.usesTLS }
         if !own.isEmpty, clients.access.tls?.certificateFile == nil { return own.map(\.url) }
         let voters = try await proxy.view().members.filter { !$0.isLearner }.flatMap(\.clientURLs)

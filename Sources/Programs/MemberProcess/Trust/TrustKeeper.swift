@@ -66,7 +66,7 @@ final class TrustKeeper: Sendable {
                 let isRefused = error.isRefusalOfAccess || error is TrustRefusal || !isCertificateValid
                 if isRefused || !wasRenewedLately { await renewElsewhere() }
             }
-            try? await Task.sleep(for: backOff.next())
+            try? await Task.sleep(for: backOff.next() * Double.random(in: 0.75...1.25))
         }
     }
 
