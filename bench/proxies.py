@@ -8,6 +8,7 @@ leader is killed under the real nodes. The run is void (exit 1) if a node ends o
     BENCH_PROXIES    the sizes of the fleet               (10,100,300,1000)
     BENCH_REAL       how many nodes are real processes    (100)
     BENCH_SECONDS    seconds that each row is measured    (20)
+    BENCH_SKEW       seconds by which the clocks of the further nodes differ (0.005)
 """
 
 import os

@@ -1,6 +1,7 @@
 """Connections that ask of a voter what a resting proxy with an agent asks, for fleets too large for this machine."""
 
 import asyncio
+import os
 import random
 import threading
 import time
@@ -13,13 +14,13 @@ OWN_CONNECTION = [("grpc.use_local_subchannel_pool", 1), ("grpc.http2.bdp_probe"
 # etcd3's messages are too old to have these fields.
 LINEARIZABLE, PROGRESS = b"\x08\x01", b"\x1a\x00"
 BACKGROUND = (("hasleader", "true"), ("gulp-background", "1"))
-PROGRESS_SECONDS, MEMBERS_SECONDS = 30, 120
+PROGRESS_SECONDS, MEMBERS_SECONDS = 30, 600
+SKEW_SECONDS = float(os.environ.get("BENCH_SKEW", 0.005))
 
 
 async def repeat(seconds: float, origin: float, action: Callable[[], Awaitable]) -> None:
-    """Acts at `origin` plus the multiples of `seconds`, so that a busy machine does not lower the load."""
-    now = time.monotonic()
-    due = now + (origin - now) % seconds
+    """Acts at the wall clock's `origin` plus the multiples of `seconds`, so that a busy machine does not lower the load."""
+    due = time.monotonic() + (origin - time.time()) % seconds
     while True:
         await asyncio.sleep(due - time.monotonic())
         await action()
@@ -48,7 +49,8 @@ class StandIns:
         self.channels.append(channel)
         prefix = b"/megam/agents/" + name
         keys = [(b"/megam/nodes/" + name, 0), (prefix + b"/alive", 10), (b"/gulp/standbys/" + name, 30)]
-        origin = random.uniform(0, MEMBERS_SECONDS)
+        # A node's moments are thirds of a second, as far as its clock is right.
+        origin = random.randrange(3 * PROGRESS_SECONDS) / 3 + random.uniform(0, SKEW_SECONDS)
         for (key, seconds), value in zip(keys, self.records):
             lease = await self._keep_lease(channel, seconds, origin) if seconds else 0
             await rpc_pb2_grpc.KVStub(channel).Put(rpc_pb2.PutRequest(key=key, value=value, lease=lease))
@@ -60,8 +62,10 @@ class StandIns:
 
         await ask(rpc_pb2.WatchRequest(create_request={"key": prefix + b"/", "range_end": prefix + b"0"}).SerializeToString())
         members = channel.unary_unary("/etcdserverpb.Cluster/MemberList")
-        for seconds, action in (PROGRESS_SECONDS, lambda: ask(PROGRESS)), (MEMBERS_SECONDS, lambda: members(LINEARIZABLE)):
-            self.tasks.append(asyncio.create_task(repeat(seconds, random.uniform(0, seconds), action)))
+        self.tasks += [
+            asyncio.create_task(repeat(PROGRESS_SECONDS, origin, lambda: ask(PROGRESS))),
+            asyncio.create_task(repeat(MEMBERS_SECONDS, random.uniform(0, MEMBERS_SECONDS), lambda: members(LINEARIZABLE))),
+        ]
 
     async def _keep_lease(self, channel: grpc.aio.Channel, seconds: int, origin: float) -> int:
         lease = (await rpc_pb2_grpc.LeaseStub(channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=seconds))).ID

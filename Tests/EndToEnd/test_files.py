@@ -10,15 +10,17 @@ import re
 import shutil
 import subprocess
 import tarfile
+import time
 import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, wait_until
+from harness import ROOT, Processes, Server, free_ports, wait_until
 from hosts import Host
-from launch_harness import Programs, Site, holds_for, running_site
+from launch_harness import Agent, Programs, Site, holds_for, running_site
+from proxy_harness import metric
 from test_hosts import Cluster
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
@@ -197,3 +199,36 @@ def test_files_belong_to_the_user_and_no_foreign_store_has_them_dropped(server: 
         holds_for(lambda: not copy.exists(), 8, "the store is another cluster's")
         store.Put(rpc_pb2.PutRequest(key=b"/megam/cluster", value=json.dumps(identity).encode()))
         wait_until(lambda: not copy.exists(), 60, "the unused files to go")
+
+
+@pytest.mark.long
+def test_holders_in_a_large_fleet_watch_only_each_other(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=5, engines=1, lease=5) as site:
+        write_app(processes.directory / "app", "hello")
+        site.megam("stop", site.launch("kept", site.shell("job", "exec ./hello.sh", files="app")), "--wait")
+        site.engines[0].stop()
+        store, keys, (port,) = site.store.members[0], site.keys(), free_ports(1)
+        model = site.agents[0].name
+        record = json.dumps(keys[f"/megam/nodes/{model}"].value)
+        # These nodes are registered, but nothing listens on their port.
+        record = re.sub(r"127\.0\.0\.1:\d+", f"127.0.0.1:{port}", record)
+        for name in (f"mute{number}" for number in range(150)):
+            store.kv.Put(rpc_pb2.PutRequest(key=f"/megam/nodes/{name}".encode(), value=record.replace(f'"{model}"', f'"{name}"').encode()))
+            store.kv.Put(rpc_pb2.PutRequest(key=f"/megam/agents/{name}/alive".encode(), value=b"{}"))
+
+        def calls(method: str) -> float:
+            return metric(store, f'grpc_server_started_total{{grpc_method="{method}"')
+
+        def is_quiet() -> bool:
+            ranges, transactions = calls("Range"), calls("Txn")
+            wait_until(lambda: time.sleep(0.3) or calls("Txn") >= transactions + 8, 60, "two rounds of each holder")
+            return calls("Range") == ranges
+
+        def holders() -> list[Agent]:
+            return [agent for agent in site.agents if agent.is_running and any(agent.data.rglob("files/*/*"))]
+
+        wait_until(is_quiet, 60, "the holders to stop reading all nodes")
+        for agent in holders()[2:]:
+            agent.kill()
+        # The next regular read of all nodes is 105 s away.
+        wait_until(lambda: len(holders()) == 3, 60, "three copies again")

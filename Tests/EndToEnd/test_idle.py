@@ -84,7 +84,7 @@ def test_an_idle_node_only_renews_and_still_hears_of_its_promotion(make_cluster:
     node = Seeker.make(server, processes, "node", f"--join={voter.endpoint}", *AGENT).start().wait_ready(WAIT)
     # Five renewals take longer than the five seconds after which a proxy would poll.
     wait_until_only_renewals(lambda: voter.http("/metrics", timeout=30)[1], renewals=5)
-    # The wait for this is shorter than the two minutes after which the proxy reads the list anyway.
+    # The wait for this is shorter than the ten minutes after which the proxy reads the list anyway.
     control(voter, "member", "add", "node", "--learner", f"--peer-urls={node.peer_url}")
     node.wait_log("this proxy joins the members")
 

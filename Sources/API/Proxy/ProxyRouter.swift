@@ -142,7 +142,10 @@ final class ProxyRouter: JSONGateway {
         if metadata.requiresLeader, monitor.isLeaderless(.now()) { throw .noLeader }
         switch method.role {
         case .watch: return try watches.handle(message, of: call, metadata)
-        case .keepAlive: return try keepAlives.handle(message, of: call, metadata)
+        case .keepAlive:
+            try keepAlives.handle(message, of: call, metadata)
+            if metadata.isInBackground { watches.joinRenewal() }
+            return
         case .range: if try reads.accepts(message, of: call, metadata) { return }
         case .status: try monitor.probe.refuseLoop(call)
         case .memberList:

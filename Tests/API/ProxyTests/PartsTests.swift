@@ -41,8 +41,8 @@ import struct MemberIdentity.MemberURL
         pace.recordVouching(at: start + .seconds(3))
         #expect(pace.nextRegularCheck == start + .seconds(8))
         #expect(pace.isCheckDue(start + .seconds(3), hasDoubt: true))
-        pace.recordVouching(at: start + .seconds(119))
-        #expect(pace.nextRegularCheck == start + .seconds(120))
+        pace.recordVouching(at: start + .seconds(599))
+        #expect(pace.nextRegularCheck == start + .seconds(600))
     }
 
     @Test func onlyALargeHerdIsSpreadAndNeverPastTheLease() {

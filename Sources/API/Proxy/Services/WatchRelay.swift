@@ -10,7 +10,7 @@ final class WatchRelay: MetricsSource {
     private static let largestBacklog = 4 << 20
     private static let largestBacklogOfAll = 64 << 20
     private static let progressInterval = TimeAmount.seconds(5)
-    /// The node's own watches read their keys again if they end as compacted, so they ask only at every sixth interval.
+    /// The node's own watches read their keys again if they end as compacted, so they ask only after so many intervals.
     private static let intervalsInBackground = 6
     /// After so many dropped progress requests, a new stream costs less than the round trips to make up for them.
     private static let mostUnansweredProgress = 16
@@ -109,11 +109,19 @@ final class WatchRelay: MetricsSource {
         }
     }
 
+    /// Sends the progress requests that would soon be due, because a renewal is waking the member anyway.
+    func joinRenewal() {
+        for login in logins.values where login.intervalsWithoutProgress >= Self.intervalsInBackground {
+            login.intervalsWithoutProgress = 0
+            login.coalescer.refreshProgress()
+        }
+    }
+
     private func refreshProgress(of login: Login) {
         login.intervalsWithoutProgress += 1
         // etcd may drop a request, which must then be repeated soon.
         let canWait =
-            upstream.monitor.link?.hasSentNote == true && login.intervalsWithoutProgress < Self.intervalsInBackground
+            upstream.monitor.link?.hasSentNote == true && login.intervalsWithoutProgress <= Self.intervalsInBackground
             && login.coalescer.clients.allSatisfy { $0.withHeader(RenewalNote.header) { _ in true } != nil }
         if canWait { return }
         login.intervalsWithoutProgress = 0

@@ -19,7 +19,7 @@ struct CheckPace {
 
     /// When the next check is due if there is no doubt. Renewals do not put it off for ever: in a store without writes
     /// they cannot show that the member has stopped applying its log.
-    var nextRegularCheck: NIODeadline { min(max(checkedAt, vouchedAt) + .seconds(5), checkedAt + .seconds(120)) }
+    var nextRegularCheck: NIODeadline { min(max(checkedAt, vouchedAt) + .seconds(5), checkedAt + .seconds(600)) }
 
     /// - Parameter hasDoubt: whether an answer is late or the last check has failed.
     func isCheckDue(_ now: NIODeadline, hasDoubt: Bool) -> Bool {

@@ -4,6 +4,8 @@ import GRPC
 import NIOCore
 import Replica
 
+import struct EtcdClient.RenewalGrid
+
 /// A `LeaseKeepAlive` stream: requests are answered one after the other, in order, as etcd does.
 struct KeepAliveStream {
     /// The leases that wait behind the renewal in progress.
@@ -11,7 +13,7 @@ struct KeepAliveStream {
     var isAsking = false
     /// The client will send no more; the stream ends after the last answer.
     var requestsEnded = false
-    /// Set at the first answer if the client has sent ``RenewalNote/header``. Its later renewals may wait for the sweep.
+    /// Set at the first answer if the client has sent ``RenewalNote/header``. Its later renewals are gathered.
     var isInBackground = false
 }
 
@@ -51,7 +53,7 @@ final class LeaseService: APIService {
 
     private let calls: PendingCalls
     private var keepAliveStreams: [RPCCall: KeepAliveStream] = [:]
-    /// The background renewals that wait for the next sweep, so that they share one round of the quorum.
+    /// The background renewals that wait for others, so that they share one round of the quorum.
     private var gathered: [(call: RPCCall, lease: Int64)] = []
     private var lag = LagGauge()
     private var lastDigest: (members: [MemberAttributes], digest: Int64)?
@@ -132,6 +134,10 @@ final class LeaseService: APIService {
 
     /// The limit for one stream. It is high because a client may renew a hundred thousand leases at once.
     private static let mostWaitingKeepAlives = 1 << 20
+    /// Allows for the differences between the nodes' clocks.
+    private static let gatheringTime = Duration.milliseconds(60)
+    /// A proxy doubts its member after twice this time.
+    private static let longestGathering = Duration.milliseconds(250)
 
     private func leaseKeepAlive(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let request = try decode(Etcdserverpb_LeaseKeepAliveRequest.self, message)
@@ -156,9 +162,23 @@ final class LeaseService: APIService {
         }
         keepAliveStreams[call]?.isAsking = true
         if keepAliveStreams[call]?.isInBackground == true, keepAliveStreams[call]?.queue.isEmpty == true {
-            return gathered.append((call, lease))
+            return gather(lease, for: call)
         }
         calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
+    }
+
+    /// Holds a renewal until shortly after the next beat of the nodes' grid. All loops and members then ask together.
+    private func gather(_ lease: Int64, for call: RPCCall) {
+        gathered.append((call, lease))
+        guard gathered.count == 1 else { return }
+        let wait = min(RenewalGrid.time(untilAfterBeat: Self.gatheringTime), Self.longestGathering)
+        call.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(Int64(wait / .microseconds(1)))) { [self] in
+            calls.access.refresh()
+            for (call, lease) in exchange(&gathered, with: []) where hasStream(call) {
+                calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
+            }
+            calls.submit()
+        }
     }
 
     private func answerKeepAlive(_ call: RPCCall, _ id: Int64, _ ttl: Int64?, _ header: ResponseHeader) {
@@ -204,10 +224,7 @@ final class LeaseService: APIService {
     func endAll(_ status: GRPCStatus) { for call in keepAliveStreams.keys { end(call, status) } }
 
     func sweep(now: Int64, isLeaderless: Bool) {
-        if isLeaderless { for call in keepAliveStreams.keys where call.requiresLeader { end(call, .noLeader) } }
-        for (call, lease) in gathered where hasStream(call) {
-            calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
-        }
-        gathered.removeAll()
+        guard isLeaderless else { return }
+        for call in keepAliveStreams.keys where call.requiresLeader { end(call, .noLeader) }
     }
 }
