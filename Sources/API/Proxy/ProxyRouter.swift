@@ -54,8 +54,9 @@ final class ProxyRouter: JSONGateway {
     func start(endpoints: [String]) {
         monitor.onLinkChanged = { [self] in
             reads.linkChanged()
-            watches.linkChanged()
+            // The renewals must not wait behind watches that catch up.
             upstream.linkChanged()
+            watches.linkChanged()
         }
         monitor.suggest(endpoints)
         tick()
@@ -76,7 +77,7 @@ final class ProxyRouter: JSONGateway {
         viewWaiters.removeAll { $0.known != view }
         guard monitor.isQuiet, upstream.isQuiet, watches.isQuiet else { return setTimer(now + Self.tickInterval) }
         // Most proxies are idle most of the time.
-        setTimer(max(monitor.pace.nextRegularCheck, now + Self.tickInterval))
+        setTimer(max(min(monitor.pace.nextRegularCheck, watches.nextProgress), now + Self.tickInterval))
         monitor.resumeTicks = { [self] in setTimer(.now() + Self.tickInterval) }
     }
 
@@ -141,7 +142,10 @@ final class ProxyRouter: JSONGateway {
         if metadata.requiresLeader, monitor.isLeaderless(.now()) { throw .noLeader }
         switch method.role {
         case .watch: return try watches.handle(message, of: call, metadata)
-        case .keepAlive: return try keepAlives.handle(message, of: call, metadata)
+        case .keepAlive:
+            try keepAlives.handle(message, of: call, metadata)
+            if metadata.isInBackground { watches.joinRenewal() }
+            return
         case .range: if try reads.accepts(message, of: call, metadata) { return }
         case .status: try monitor.probe.refuseLoop(call)
         case .memberList:

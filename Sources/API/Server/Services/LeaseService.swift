@@ -4,6 +4,8 @@ import GRPC
 import NIOCore
 import Replica
 
+import struct EtcdClient.RenewalGrid
+
 /// A `LeaseKeepAlive` stream: requests are answered one after the other, in order, as etcd does.
 private final class KeepAliveStream {
     /// The leases that wait behind the renewal in progress.
@@ -11,6 +13,8 @@ private final class KeepAliveStream {
     var isAsking = false
     /// The client will send no more; the stream ends after the last answer.
     var requestsEnded = false
+    /// Set at the first answer if the client has sent ``RenewalNote/header``. Its later renewals are gathered.
+    var isInBackground = false
 }
 
 /// `etcdserverpb.Lease`.
@@ -49,6 +53,10 @@ final class LeaseService: APIService {
 
     private let calls: PendingCalls
     private var keepAliveStreams: [RPCCall: KeepAliveStream] = [:]
+    /// The background renewals that wait for others, so that they share one round of the quorum.
+    private var gathered: [(call: RPCCall, lease: Int64)] = []
+    private var lag = LagGauge()
+    private var lastDigest: (members: [MemberAttributes], digest: Int64)?
 
     init(_ calls: PendingCalls) { self.calls = calls }
 
@@ -126,6 +134,10 @@ final class LeaseService: APIService {
 
     /// The limit for one stream. It is high because a client may renew a hundred thousand leases at once.
     private static let mostWaitingKeepAlives = 1 << 20
+    /// Allows for the differences between the nodes' clocks.
+    private static let gatheringTime = Duration.milliseconds(60)
+    /// A proxy doubts its member after twice this time.
+    private static let longestGathering = Duration.milliseconds(250)
 
     private func leaseKeepAlive(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         let lease = try decodeRenewal(message)
@@ -157,19 +169,48 @@ final class LeaseService: APIService {
             return
         }
         stream.isAsking = true
+        if stream.isInBackground, stream.queue.isEmpty { return gather(lease, for: call) }
         calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
+    }
+
+    /// Holds a renewal until shortly after the next beat of the nodes' grid. All loops and members then ask together.
+    private func gather(_ lease: Int64, for call: RPCCall) {
+        gathered.append((call, lease))
+        guard gathered.count == 1 else { return }
+        let wait = min(RenewalGrid.time(untilAfterBeat: Self.gatheringTime), Self.longestGathering)
+        call.eventLoop.assumeIsolated().scheduleTask(in: .microseconds(Int64(wait / .microseconds(1)))) { [self] in
+            calls.access.refresh()
+            for (call, lease) in exchange(&gathered, with: []) where hasStream(call) {
+                calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
+            }
+            calls.submit()
+        }
     }
 
     private func answerKeepAlive(_ call: RPCCall, _ id: Int64, _ ttl: Int64?, _ header: ResponseHeader) {
         guard let stream = keepAliveStreams[call] else { return }
+        stream.isInBackground = call.withHeader(RenewalNote.header) { _ in true } ?? false
+        let digest = stream.isInBackground ? membersDigest(leaderRevision: header.revision) : nil
         call.send { response in
             header.write(into: &response)
             response.writeVarintField(2, UInt64(bitPattern: id))
             // A lease that is gone is no error: its TTL is 0.
             response.writeVarintField(3, UInt64(bitPattern: ttl ?? 0))
+            guard stream.isInBackground else { return }
+            let crowd = calls.member.metrics.watchStreams.load(ordering: .relaxed)
+            RenewalNote.write(membersDigest: digest, crowd: crowd, into: &response)
         }
         stream.isAsking = false
         askNext(of: stream, call)
+    }
+
+    /// Returns nil while this member lags behind the leader.
+    private func membersDigest(leaderRevision: Int64) -> Int64? {
+        guard lag.keepsUp(own: calls.member.status.revision, leader: leaderRevision, now: monotonicNanoseconds())
+        else { return nil }
+        let members = calls.member.overview.members
+        if lastDigest?.members != members { lastDigest = (members, RenewalNote.digest(of: members.map(\.message))) }
+        return lastDigest?.digest
     }
 
     func end(_ call: RPCCall, _ status: GRPCStatus?) {
