@@ -247,8 +247,12 @@ addWing(
                 "Sealing",
                 "MemberRuntime", "Replica", "Storage", "GRPC", "Transport", "MemberIdentity", "DiscoveryService",
                 "DiscoveryProtocol", "EtcdAPI", "TLS", "Certificates", "EtcdClient", "Trust", "TrustService",
-                "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", logging,
+                "Backups", "Logins", "MemberMetrics", "MonotonicWait", "Prometheus", "V2API", logging,
             ] + nio, swiftSettings: hot),
+        .target(
+            name: "V2API",
+            dependencies: ["Certificates", "Digests", "EtcdAPI", "EtcdClient", "GRPC", "Retry", "TLS", logging] + nio),
+        .testTarget(name: "V2APITests", dependencies: ["EtcdAPI", "EtcdClient", "V2API"]),
         .target(
             name: "DiscoveryService",
             dependencies: ["GulpdFlags", "DiscoveryProtocol", "EtcdAPI", "EtcdClient", "GRPC"] + nio),
@@ -262,7 +266,7 @@ addWing(
             dependencies: [
                 "Certificates", "Trust", "Server", "DiscoveryService", "EtcdClient", "EtcdAPI", "GRPC", "Prometheus",
                 "Retry", "StatusPages",
-                "TLS", "WebClient", logging,
+                "TLS", "V2API", "WebClient", logging,
             ] + nio),
         .testTarget(
             name: "ProxyTests", dependencies: ["Certificates", "GRPC", "Proxy", "SeededRandom", "Trust"] + nio),
@@ -818,7 +822,7 @@ package.targets += [
         name: "FuzzTargets",
         dependencies: [
             "GzipCoding", "Logins", "SeededRandom", "GRPC", "Transport", "Server", "Storage", "Replica", "EtcdAPI",
-            "COpenSSL", "TLS", "Certificates", "Sealing", "Trust",
+            "COpenSSL", "TLS", "Certificates", "Sealing", "Trust", "V2API",
         ]
             + nio
             + embeddedNIO,

@@ -5,7 +5,7 @@
 #   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
-#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack and VictoriaMetrics for `make test-long`
+#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
 #   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: systemd-nspawn and a bare Debian in .build-packages
@@ -223,6 +223,7 @@ if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
 fi
 if [ "$level" = long ]; then
     install_venv .build-clouds/moto Tests/EndToEnd/moto-requirements.txt
+    install_venv .venv/patroni Tests/EndToEnd/patroni-requirements.txt
     unpack_openstack
     # The tests compare megam's reading of compose files with this one. Debian 12 has only the old Python program.
     if [ ! -x .build-compose/bin/docker-compose ] && command -v micromamba >/dev/null; then

@@ -23,6 +23,7 @@ from harness import Processes, Server, built, clean_environment, current_etcd_pr
 from identities import Client, Issuer, message, run_token, uri_of
 from logins import BAD_TOKEN, DENIED, NO_USER, QUICK_HASHES, b64
 from secure_cluster import Credentials, Machine, SecureCluster
+from v2_client import V2
 from web_socket import WebSocket
 
 pytestmark = pytest.mark.gulpd_only("etcd has no identities")
@@ -136,8 +137,8 @@ class World:
 
     def __init__(self, cluster: SecureCluster) -> None:
         self.cluster, self.voter, self.issuer = cluster, cluster.voters[0], Issuer(cluster)
-        self.standby = cluster.add_voter("standby")
-        self.worker, self.other, gone = (cluster.add_worker(name) for name in ("w1", "w2", "gone"))
+        self.standby = cluster.add_voter("standby", "--enable-v2")
+        self.worker, self.other, gone = (cluster.add_worker(name, "--enable-v2") for name in ("w1", "w2", "gone"))
         self.clients = self._known() | self._former(gone) | self._strangers()
         assert set(self.clients) == ANYBODY | CUT_OFF
         self.admin = self.clients["admin"]
@@ -210,7 +211,7 @@ class World:
 
 @pytest.fixture(scope="module")
 def world(server: Server, module_processes: Processes) -> Iterator[World]:
-    cluster = SecureCluster(server, module_processes, flags=[*QUICK_HASHES, "--auth-token-ttl=3600"]).start()
+    cluster = SecureCluster(server, module_processes, flags=[*QUICK_HASHES, "--auth-token-ttl=3600", "--enable-v2"]).start()
     world = World(cluster)
     yield world
     world.issuer.close()
@@ -293,6 +294,32 @@ def test_json_and_the_pages_follow_the_same_rights(world: World, kind: str) -> N
         # A proxy checks no password, and shows its figures to no other worker.
         readers -= {"viewer's password", "another worker"} | ({"worker"} if kind == "standby" else set())
     assert served("/metrics") == served("/version") == readers
+
+
+@pytest.mark.parametrize("kind", ["voter", "standby", "worker"])
+def test_the_v2_api_follows_the_same_rights(world: World, kind: str) -> None:
+    callers = {name: V2(world.ports[kind], client.token, client.context) for name, client in world.clients.items() if name not in CUT_OFF}
+    callers["viewer's password"] = callers["none"].basic("vera", "vera")
+
+    def served(method: str, target: str) -> set[str]:
+        def status(v2: V2) -> int | None:
+            with v2.open(method, f"/v2/{target}") as answer:
+                # A busy machine lets calls time out.
+                return None if answer.status == 500 else answer.status
+
+        return {name for name, v2 in callers.items() if wait_until(partial(status, v2), 120, f"an answer to {target}") != 401}
+
+    assert served("PUT", "keys/key?assembly=shop&ttl=600") == served_at(kind, SHOP_WRITERS)
+    assert served("GET", "keys/?assembly=shop") == served("GET", "keys/key?assembly=shop&wait=true") == served_at(kind, SHOP_READERS)
+    # Without the parameter a component has its assembly's tree, and only root has the cluster's.
+    assert served("PUT", f"keys/{kind}") == served_at(kind, ROOT | COMPONENT | OTHER_COMPONENT)
+    assert served("GET", "members") == served("GET", "stats/self") == served_at(kind, KNOWN)
+    assert served("GET", "stats/store") == served_at(kind, KNOWN - COMPONENT - OTHER_COMPONENT)
+    assert served("DELETE", "members/1") == served_at(kind, ROOT | {"engine", "gateway"})
+    index = callers["component's token"].put("/own", value=kind, ttl=0).index
+    assert callers["component"].ask("GET", "/own", wait=True, waitIndex=index + 1).json["prevNode"]["value"] == kind
+    assert f"/app/shop/_v2/{kind}/" in world.cluster.control("get", "--prefix", "--keys-only", "/app/shop/_v2/").split()
+    assert callers["component"].send("PUT", "/v2/keys/page", Origin="https://pages.example").status == 403
 
 
 @pytest.mark.parametrize("kind", ["voter", "worker"])

@@ -1,6 +1,7 @@
 import DiscoveryService
 import GRPC
 import NIOCore
+import V2API
 
 /// Routes the calls of a proxy's clients to its services, and passes the other calls on as they are.
 final class ProxyRouter: JSONGateway {
@@ -12,6 +13,7 @@ final class ProxyRouter: JSONGateway {
     /// Where the discovery routes reach this proxy, as a client without a login.
     private let ownEndpoint: String
     private let callers: CallerRule
+    private let v2: V2Service?
     private let upstream: Upstream
     private let reads: CachedReads
     private let watches: WatchRelay
@@ -42,6 +44,7 @@ final class ProxyRouter: JSONGateway {
         maxReceiveBytes = configuration.maxReceiveBytes
         directory = options.directory
         callers = options.callers
+        v2 = V2Service(configuration)
         upstream = Upstream(
             monitor, namespace: options.namespace,
             patience: .milliseconds(Int64(configuration.requestTimeoutMilliseconds)))
@@ -115,6 +118,7 @@ final class ProxyRouter: JSONGateway {
         if isGateway(path) { return handleGateway(exchange, path: path) }
         // The member's routes know no namespace.
         let relay = upstream.namespace == nil ? monitor.discoveryRelay : nil
+        if let v2, V2API.owns(path) { return v2.handle(exchange, by: self, as: .proxy(voter: relay)) }
         let role = DiscoveryHost.Role.proxy(ownEndpoint, forward: relay)
         if callers.servesDiscovery, handleDiscovery(exchange, path: path, configuration, as: role) { return }
         pages.handleHTTP(exchange)

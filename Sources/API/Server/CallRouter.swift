@@ -1,19 +1,22 @@
 import GRPC
 import NIOCore
 import Replica
+import V2API
 
 /// Routes the calls of one event loop to their services, and the member's answers back to those services.
 final class CallRouter: RPCLoopService {
     let calls: PendingCalls
     let healthPages: HealthPages
+    let v2: V2Service?
     private let services: [any APIService]
     /// Indexed by `RPCCall.method`.
     private let routes: [Route]
     private var loopCalls: RPCLoopCalls?
     private var held: HeldMessages
 
-    init(_ calls: PendingCalls) {
+    init(_ calls: PendingCalls, v2: V2Service?) {
         self.calls = calls
+        self.v2 = v2
         healthPages = HealthPages(calls)
         held = HeldMessages(calls)
         services = APITable.services.map { $0.init(calls) }

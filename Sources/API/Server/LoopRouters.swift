@@ -4,6 +4,7 @@ import NIOCore
 import Replica
 import Synchronization
 import TrustService
+import V2API
 
 /// The routers of all event loops, in the order in which the server made them: the way back for answers.
 final class LoopRouters: LoopOutlet {
@@ -20,7 +21,7 @@ final class LoopRouters: LoopOutlet {
     private let slots = NIOLockedValueBox<[Slot]>([])
     let loopCount: Int
 
-    /// - Parameter count: how many loops there are; each gets its router by ``add(on:member:authority:)``
+    /// - Parameter count: how many loops there are; each gets its router by ``add(on:member:authority:v2:)``
     ///   before the first batch is delivered.
     init(count: Int) {
         precondition(count < CallID.publisherLoop, "a call's id has room for \(CallID.publisherLoop) loops")
@@ -28,9 +29,10 @@ final class LoopRouters: LoopOutlet {
     }
 
     /// Makes the router of one loop. Called on that loop.
-    func add(on eventLoop: any EventLoop, member: MemberPort, authority: TrustAuthority?) -> CallRouter {
+    func add(on eventLoop: any EventLoop, member: MemberPort, authority: TrustAuthority?, v2: V2Service?) -> CallRouter
+    {
         slots.withLockedValue { slots in
-            let router = CallRouter(PendingCalls(loop: slots.count, member: member, authority: authority))
+            let router = CallRouter(PendingCalls(loop: slots.count, member: member, authority: authority), v2: v2)
             slots.append(Slot(router: NIOLoopBound(router, eventLoop: eventLoop)))
             return router
         }

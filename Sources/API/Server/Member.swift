@@ -10,6 +10,7 @@ import Storage
 import TLS
 import Transport
 import TrustService
+import V2API
 
 /// A running member: from ``start(_:logger:)`` until ``stop()``, or until it is removed or fails
 /// (``whenEnded()``).
@@ -31,6 +32,7 @@ public final class Member: Sendable {
     private let port: MemberPort
     private let backups: Backups?
     private let loginKeeper: LoginKeeper?
+    private let v2Expirer: Expirer?
 
     /// Opens the data, joins the peers and listens. The member is ready once the cluster knows it: ``whenReady()``.
     /// - Throws: ``MemberError``, `StorageError` and others; each describes itself in one line for the operator.
@@ -70,10 +72,11 @@ public final class Member: Sendable {
         self.group = group
         // The routers must exist before the first answer can come.
         routers = LoopRouters(count: group.makeIterator().reduce(0) { count, _ in count + 1 })
+        let v2 = V2Service(configuration)
         server = try await RPCServer(
             group: group, methods: APITable.methods.map(\.rpc),
             options: Member.serverOptions(configuration, logger: logger)
-        ) { [routers] eventLoop in routers.add(on: eventLoop, member: port, authority: authority) }
+        ) { [routers] eventLoop in routers.add(on: eventLoop, member: port, authority: authority, v2: v2) }
         port.metrics.setSource(calls: server.counters)
         port.metrics.setSource(tls: tls)
         // All peers share one loop, so that passing a message on wakes no second loop.
@@ -92,6 +95,9 @@ public final class Member: Sendable {
         server.serveOwnProcess(at: configuration.ownSocketName)
         loginKeeper = configuration.trust.flatMap { trust in
             ownClient.map { LoginKeeper(trust, board: port.access, client: $0, logger: logger) }
+        }
+        v2Expirer = v2.map {
+            Expirer(of: $0, endpoint: configuration.ownEndpoint, logger: logger) { port.overview.isLeader }
         }
     }
 
@@ -128,6 +134,7 @@ public final class Member: Sendable {
     /// Hands leadership over, ends streams and calls, lets what is on its way be written, and closes everything.
     public func stop() async {
         loginKeeper?.stop()
+        await v2Expirer?.stop()
         await local.stepDown()
         await routers.finishAll(.serverStopped)
         await ownClient?.close()

@@ -160,7 +160,7 @@ public struct TransactionResult: Sendable {
         return response
     }
 
-    init(_ message: Etcdserverpb_TxnResponse) {
+    package init(_ message: Etcdserverpb_TxnResponse) {
         header = ResponseHeader(message.header)
         succeeded = message.succeeded
         answers = message.responses.compactMap { response in

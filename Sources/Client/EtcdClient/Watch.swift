@@ -14,7 +14,7 @@ public struct WatchEvent: Sendable, Hashable {
     /// The key's previous record, if it was asked for, existed, and has not been compacted.
     public var previous: KeyValue?
 
-    init(_ message: Mvccpb_Event) {
+    package init(_ message: Mvccpb_Event) {
         kind = message.type == .delete ? .delete : .put
         kv = KeyValue(message.kv)
         previous = message.hasPrevKv ? KeyValue(message.prevKv) : nil

@@ -82,6 +82,9 @@ extension Flag {
             "Where HTTP is served: JSON, health and metrics. --listen-client-urls then serves only gRPC."),
         Flag("listen-metrics-urls", .optionalURLs, "", "Further URLs that serve only /metrics and the health pages."),
         Flag("enable-grpc-gateway", .boolean, "true", "Serve the API as JSON under /v3/."),
+        Flag("enable-v2", .boolean, "false", "Serve etcd's v2 API under /v2/. Give it to all voters, or to none."),
+        Flag("enable-v2v3", .text, "", "The prefix under which --enable-v2 stores its keys; empty means /_v2.")
+            .onceExperimental,
         Flag(
             "socket-reuse-port", .boolean, "false", "Listen with SO_REUSEPORT, so that others may bind the ports too."),
         Flag(
@@ -130,11 +133,9 @@ extension Flag {
         Flag("distributed-tracing-service-name", .text, "etcd", idle: noTraces).onceExperimental,
         Flag("distributed-tracing-instance-id", .text, "", idle: noTraces).onceExperimental,
         Flag("distributed-tracing-sampling-rate", .integer, "0", idle: noTraces).onceExperimental,
-        Flag("enable-v2", .boolean, "false", idle: noV2),
-        Flag("enable-v2v3", .text, "", idle: noV2).onceExperimental,
         Flag(
             "v2-deprecation", .choice(["not-yet", "write-only", "write-only-drop-data", "gone"]), "not-yet",
-            equivalents: ["write-only", "write-only-drop-data", "gone"], idle: noV2),
+            equivalents: ["write-only", "write-only-drop-data", "gone"], idle: "there is no separate v2 store"),
         Flag("proxy-failure-wait", .unsigned, "5000", idle: noV2),
         Flag("proxy-refresh-interval", .unsigned, "30000", idle: noV2),
         Flag("proxy-dial-timeout", .unsigned, "1000", idle: noV2),
@@ -149,7 +150,7 @@ extension Flag {
     private static let ownCheckpoints = "the remaining time of long leases is always stored"
     private static let slowCalls = "slow calls show in /metrics and are not logged"
     private static let noTraces = "gulpd sends no traces"
-    private static let noV2 = "the v2 API is not served"
+    private static let noV2 = "etcd's v2 proxy is not served"
 
     /// Flags that would be unsafe to ignore. They are accepted at their default.
     static let refused: [Flag] = [

@@ -35,6 +35,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var reusesPorts = false
     /// Whether the API is served as JSON too.
     public var servesJSON = true
+    /// The prefix that holds the keys of the v2 API, without a slash at its end; nil if that API is not served.
+    public var v2Prefix: String?
     /// The web pages that may call.
     public var browsers = BrowserPolicy()
 

@@ -161,6 +161,7 @@ extension MemberConfiguration {
         listenClientHTTPURLs = try settings.listenURLs("listen-client-http-urls")
         listenMetricsURLs = try settings.listenURLs("listen-metrics-urls")
         servesJSON = settings.isOn("enable-grpc-gateway")
+        v2Prefix = try settings.v2Prefix()
         reusesPorts = settings.isOn("socket-reuse-port")
         browsers = try BrowserPolicy(settings)
         maxConcurrentStreams = min(

@@ -161,6 +161,9 @@ static const page_file files[] = {
     {"docs/updates.md", (const unsigned char[]){
 #embed "../../../docs/updates.md"
     , 0}},
+    {"docs/v2.md", (const unsigned char[]){
+#embed "../../../docs/v2.md"
+    , 0}},
     {"docs/volumes.md", (const unsigned char[]){
 #embed "../../../docs/volumes.md"
     , 0}},

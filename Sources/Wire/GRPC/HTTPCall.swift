@@ -13,6 +13,20 @@ public protocol HTTPCallForm: Sendable {
     func failure(_ status: GRPCStatus) -> (httpStatus: Int, body: ByteBuffer)
 }
 
+/// The code in this process that takes a call's answers in the client's place. Its closures run on the event loop.
+package struct HTTPCallReceiver {
+    /// Stands for the request's token, if any. The call keeps the rest of the request's identity, such as its certificate.
+    let token: String?
+    let receive: (ByteBuffer) -> Void
+    let end: (GRPCStatus) -> Void
+
+    package init(token: String?, receive: @escaping (ByteBuffer) -> Void, end: @escaping (GRPCStatus) -> Void) {
+        self.token = token
+        self.receive = receive
+        self.end = end
+    }
+}
+
 /// An HTTP/1.1 request that is served as a call of one of the service's methods: made into an ``RPCCall``, it takes
 /// the same way as those of HTTP/2, and the service need not tell them apart.
 ///
@@ -24,7 +38,12 @@ public protocol HTTPCallForm: Sendable {
 public final class HTTPCall: @unchecked Sendable {
     let exchange: HTTPExchange
     let method: Int
-    private let form: any HTTPCallForm
+
+    private enum Destination {
+        case client(any HTTPCallForm)
+        case receiver(HTTPCallReceiver)
+    }
+    private let destination: Destination
 
     private enum Step {
         case message(ByteBuffer)
@@ -44,11 +63,22 @@ public final class HTTPCall: @unchecked Sendable {
     private static let largestInlineMessage = 64 << 10
 
     /// - Parameter method: its place in the list that the server was made with.
-    public init(_ exchange: HTTPExchange, method: Int, form: any HTTPCallForm) {
+    public convenience init(_ exchange: HTTPExchange, method: Int, form: any HTTPCallForm) {
+        self.init(exchange, method: method, .client(form))
+    }
+
+    /// Makes a call on behalf of the request's client, and leaves the request unanswered. A request may make many.
+    ///
+    /// Its maker reports each message with ``release(_:)``, and calls ``cancel()`` if the client goes away.
+    package convenience init(_ exchange: HTTPExchange, method: Int, receiver: HTTPCallReceiver) {
+        self.init(exchange, method: method, .receiver(receiver))
+    }
+
+    private init(_ exchange: HTTPExchange, method: Int, _ destination: Destination) {
         exchange.eventLoop.preconditionInEventLoop()
         self.method = method
         self.exchange = exchange
-        self.form = form
+        self.destination = destination
         exchange.counters.noteStart(method, version: clientVersion)
     }
 
@@ -81,6 +111,13 @@ public final class HTTPCall: @unchecked Sendable {
         return .message(RPCCall(self), message)
     }
 
+    /// Says that the receiver is done with a message. Until then it counts as backlog, for which a service pauses a stream.
+    package func release(_ message: ByteBuffer) {
+        exchange.eventLoop.preconditionInEventLoop()
+        formingBytes = max(0, formingBytes - message.readableBytes)
+        if let action = drainAction { whenDrained(action) }
+    }
+
     // MARK: For RPCCall
 
     var isOpen: Bool {
@@ -95,7 +132,10 @@ public final class HTTPCall: @unchecked Sendable {
 
     /// A field of the request's metadata: what the client sent as `Grpc-Metadata-NAME`; its authorization as it is.
     func header(_ name: String) -> String? {
-        exchange.header("grpc-metadata-" + name) ?? (name == "authorization" ? exchange.header(name) : nil)
+        if case .receiver(let receiver) = destination, name == "token" || name == "authorization" {
+            return receiver.token
+        }
+        return exchange.header("grpc-metadata-" + name) ?? (name == "authorization" ? exchange.header(name) : nil)
     }
 
     func send(ending: GRPCStatus?, _ write: (inout ByteBuffer) -> Void) {
@@ -140,7 +180,9 @@ public final class HTTPCall: @unchecked Sendable {
         deadline = nil
     }
 
-    private func cancel() {
+    /// Ends the call because nobody waits for its answers.
+    package func cancel() {
+        exchange.eventLoop.preconditionInEventLoop()
         steps = []
         formingBytes = 0
         guard !isAnswered else { return }
@@ -153,21 +195,33 @@ public final class HTTPCall: @unchecked Sendable {
         if bufferedBytes == 0 { drainAction.take()?() }
     }
 
-    /// Takes the steps in their order, as far as none has to wait.
     private func advance() {
+        switch destination {
+        case .client(let form): advance(in: form)
+        case .receiver(let receiver):
+            while !steps.isEmpty {
+                switch steps.removeFirst() {
+                case .message(let message): receiver.receive(message)
+                case .end(let status): receiver.end(status)
+                }
+            }
+        }
+    }
+
+    /// Takes the steps in their order, as far as none has to wait.
+    private func advance(in form: any HTTPCallForm) {
         while !isForming, !steps.isEmpty {
             switch steps.removeFirst() {
-            case .end(let status): writeEnd(status)
+            case .end(let status): writeEnd(status, in: form)
             case .message(let message) where message.readableBytes <= Self.largestInlineMessage:
-                write(Result { () throws(GRPCStatus) in try form.body(of: message) }, of: message)
+                write(Result { () throws(GRPCStatus) in try form.body(of: message) }, of: message, in: form)
             case .message(let message):
                 isForming = true
-                let form = form
                 NIOSingletons.posixBlockingThreadPool.runIfActive(eventLoop: exchange.eventLoop) {
                     Result { () throws(GRPCStatus) in try form.body(of: message) }
                 }.assumeIsolated().whenComplete { outcome in
                     self.isForming = false
-                    self.write((try? outcome.get()) ?? .failure(GRPCStatus(.unavailable)), of: message)
+                    self.write((try? outcome.get()) ?? .failure(GRPCStatus(.unavailable)), of: message, in: form)
                     self.advance()
                     // The socket may have drained while this message was formed, and it says so only once.
                     if let action = self.drainAction { self.whenDrained(action) }
@@ -176,32 +230,32 @@ public final class HTTPCall: @unchecked Sendable {
         }
     }
 
-    private func write(_ body: Result<ByteBuffer, GRPCStatus>, of message: ByteBuffer) {
+    private func write(_ body: Result<ByteBuffer, GRPCStatus>, of message: ByteBuffer, in form: any HTTPCallForm) {
         formingBytes = max(0, formingBytes - message.readableBytes)
         switch body {
         case .failure(let status):
             steps = []
             settle(status.code)
-            writeEnd(status)
+            writeEnd(status, in: form)
         case .success(let body) where form.isStream:
-            startStream()
+            startStream(in: form)
             exchange.write(body)
         case .success(let body):
             exchange.respond(status: 200, headers: form.headers, body: body)
         }
     }
 
-    private func startStream() {
+    private func startStream(in form: any HTTPCallForm) {
         guard !headIsSent else { return }
         headIsSent = true
         exchange.startStreaming(status: 200, headers: form.headers)
     }
 
-    private func writeEnd(_ status: GRPCStatus) {
+    private func writeEnd(_ status: GRPCStatus, in form: any HTTPCallForm) {
         guard status.code != .ok else {
             // An answer that is no stream is complete with its message.
             if form.isStream {
-                startStream()
+                startStream(in: form)
                 exchange.finish()
             }
             return

@@ -13,7 +13,7 @@ public struct FuzzTarget: Sendable, CustomStringConvertible {
 
     public var description: String { name }
 
-    public static let all = clientPort + peerPort + replicated + stored + tokens + identities + transportSecurity
+    public static let all = clientPort + peerPort + replicated + stored + tokens + identities + transportSecurity + v2
 }
 
 /// A promise that does not hold.

@@ -454,6 +454,15 @@ private func resolve(
         #expect(try resolve(arguments) == MemberConfiguration())
     }
 
+    @Test func theKeysOfV2StayApartFromThePlatforms() throws {
+        #expect(try resolve(["--enable-v2v3=/"]).v2Prefix == nil)
+        #expect(try resolve(["--enable-v2"]).v2Prefix == "/_v2")
+        #expect(try resolve(["--enable-v2", "--enable-v2v3=/apples/"]).v2Prefix == "/apples")
+        for prefix in ["/", "/app", "/megam/v2"] {
+            #expect(throws: ConfigurationError.self) { try resolve(["--enable-v2", "--enable-v2v3=\(prefix)"]) }
+        }
+    }
+
     @Test func theQuotaIsTwoGibibytesUnlessItIsSetOrTurnedOff() throws {
         #expect(try resolve([]).spaceQuotaBytes == 2_147_483_648)
         #expect(try resolve(["--quota-backend-bytes=0"]).spaceQuotaBytes == 2_147_483_648)

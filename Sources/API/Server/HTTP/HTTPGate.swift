@@ -3,6 +3,7 @@ import GRPC
 import Logging
 import Synchronization
 import Trust
+import V2API
 
 /// Every HTTP request to a member or proxy passes here first. The gate answers those that the listener does not serve or
 /// that ``BrowserPolicy`` refuses, and gives the others their CORS headers.
@@ -42,6 +43,8 @@ final class HTTPGate: Sendable {
     private func answer(to exchange: HTTPExchange) -> (status: Int, text: String)? {
         let path = exchange.uri.prefix { $0 != "?" }
         switch exchange.listenerRole {
+        // A proxy knows only the advertised client URLs of its voter.
+        case .grpc where path == V2API.expiryPath: break
         // Discovery URLs name an advertised client URL, so they must work there.
         case .grpc where path != "/new" && !DiscoveryProtocol.isToken(path.dropFirst().prefix { $0 != "/" }):
             return (404, "this port serves only gRPC; HTTP is served at --listen-client-http-urls\n")

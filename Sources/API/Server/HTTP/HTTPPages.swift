@@ -1,13 +1,15 @@
 import DiscoveryService
 import GRPC
 import NIOCore
+import V2API
 
-/// Serves HTTP/1.1 on the client port: the health pages, `/version`, `/metrics`, discovery and the JSON API (``GatewayRoute``).
+/// Serves HTTP/1.1 on the client port: the health pages, `/version`, `/metrics`, discovery, the v2 API and the JSON API (``GatewayRoute``).
 extension CallRouter {
     func handleHTTP(_ exchange: HTTPExchange) {
         let parts = exchange.uri.split(separator: "?", maxSplits: 1)
         let path = parts.first ?? "/"
         if GatewayRoute.isGateway(path) { return handleGateway(exchange, path: path) }
+        if let v2, V2API.owns(path) { return v2.handle(exchange, by: self, as: .member) }
         let configuration = calls.member.configuration
         if handleDiscovery(exchange, path: path, configuration, as: .member(configuration.ownEndpoint)) { return }
         let isHealth = ["/health", "/livez", "/readyz"].contains { path == $0 || path.hasPrefix($0 + "/") }
@@ -45,5 +47,13 @@ extension HTTPExchange {
         respond(
             status: status, headers: headers + [("Content-Type", contentType)],
             body: ByteBuffer(string: text))
+    }
+}
+
+extension V2Service {
+    /// Returns nil without `--enable-v2`.
+    package convenience init?(_ configuration: MemberConfiguration) {
+        guard let prefix = configuration.v2Prefix else { return nil }
+        self.init(prefix: prefix, methods: APITable.methods.map(\.path), maxMessageBytes: configuration.maxReceiveBytes)
     }
 }
