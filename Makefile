@@ -25,7 +25,7 @@ MEASURED = .build-optimised/release
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-build-unit test-lint test-layout test-unit test-unit-computing test-unit-waiting test-unit-debug \
 	test-simulate test-planted test-crash-points test-end-to-end test-slow test-secure test-conformance test-counts test-counts-optimised fuzz \
-	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test format \
+	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test deps-bench format \
 	bench-analytics bench-catch-up bench-door bench-fleet bench-gateway bench-policies lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
@@ -162,8 +162,8 @@ fuzz: deps
 			.build-fuzz/corpus/$$target Tests/Fuzz/Corpus/$$target || exit 1; \
 	done
 
-# gulpd and etcd 3.5.1 in turn with the same load: the rows that matter most, in some minutes. See docs/performance.md.
-bench: deps-test optimised-bench
+# gulpd and the newest etcd in turn with the same load: the rows that matter most, in some minutes. See docs/performance.md.
+bench: deps-bench optimised-bench
 	@mkdir -p bench-out
 	$(MEASURED)/bench --short --rounds 1 --seconds 4 --warm-up 1 --keys 200000 --json bench-out/short.json
 
@@ -177,7 +177,7 @@ bench-all: optimised-bench
 	done
 
 # A second opinion, by another load generator: see bench/h2load.py.
-bench-h2load: deps-test
+bench-h2load: deps-bench
 	$(OPTIMISED) --product gulpd
 	$(PYTHON) bench/h2load.py
 
@@ -215,8 +215,8 @@ bench-gateway: deps-test optimised
 bench-proxies: deps-test optimised
 	$(PYTHON) bench/proxies.py
 
-# Compaction, defragmentation, large reads, late watches and many leases, next to etcd 3.5.1: see bench/pains.py.
-bench-pains: deps-test
+# Compaction, defragmentation, large reads, late watches and many leases, next to etcd: see bench/pains.py.
+bench-pains: deps-bench
 	$(OPTIMISED) --product gulpd
 	$(PYTHON) bench/pains.py
 
@@ -247,6 +247,9 @@ deps:
 deps-test:
 	@bash cluster/install-deps.sh test
 
+deps-bench:
+	@bash cluster/install-deps.sh bench
+
 format:
 	$(SWIFT) format --in-place --recursive --parallel Package.swift Sources Tests
 
@@ -257,4 +260,4 @@ lint test-lint: deps-test
 	NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc --config $(PAGE)/Lint/eslint.json $(PAGE)/Files
 
 clean:
-	rm -rf .build .build-optimised .build-packages .build-planted .venv bench-out
+	rm -rf .build .build-etcd .build-optimised .build-packages .build-planted .venv bench-out

@@ -1,4 +1,4 @@
-"""Range and Put through h2load, against one gulpd and one etcd 3.5.1 in turn (`make bench`).
+"""Range and Put through h2load, against one gulpd and one etcd in turn (`make bench-h2load`).
 
 Each row is one server started alone on a fresh directory, warmed up by a run of its own and then measured by
     h2load -D 10 -c 16 -m 8|16 -t 1 -d request http://…/etcdserverpb.KV/Range|Put
@@ -13,7 +13,7 @@ Else the row is void, and so is the run (exit 1).
     BENCH_SECONDS    measured time of a row                 (10)
     BENCH_WARM_UP    seconds of warm-up before it           (2)
     BENCH_ROUNDS     how often each row is measured         (3)
-    BENCH_BASELINE   the binary of etcd compared with       (etcd 3.5.1 of .venv)
+    BENCH_BASELINE   the binary of etcd compared with       (the newest installed)
 """
 
 import json
@@ -33,7 +33,8 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, Processes, Server, clean_environment, free_ports, in_venv
+from harness import Cluster, Processes, Server, clean_environment, free_ports
+from reference import cpus, name_and_version, reference
 
 SECONDS = float(os.environ.get("BENCH_SECONDS", 10))
 WARM_UP = float(os.environ.get("BENCH_WARM_UP", 2))
@@ -163,17 +164,17 @@ def summary(rows):
     return results
 
 
-def show(results):
+def show(results, etcd):
     def spread(values, digits=0):
         return f"{statistics.median(values):,.{digits}f} ({min(values):,.{digits}f}-{max(values):,.{digits}f})"
 
-    print("\n| work | etcd 3.5.1, requests/s | gulpd, requests/s | gulpd : etcd |\n| --- | --- | --- | --- |")
+    print(f"\n| work | {name_and_version(etcd)}, requests/s | gulpd, requests/s | gulpd : etcd |\n| --- | --- | --- | --- |")
     for result in results:
         print(
             f"| {result['work']} | {spread(result['etcd'])} | {spread(result['gulpd'])} | {spread(result['ratios'], 2)} |"
         )
     print(
-        f"\nmedian (lowest-highest) of {ROUNDS} rounds of {SECONDS:g} s, the ratio of each round's pair; {os.cpu_count()} CPUs, h2load beside the server"
+        f"\nmedian (lowest-highest) of {ROUNDS} rounds of {SECONDS:g} s, the ratio of each round's pair; {cpus()}, h2load beside the server"
     )
 
 
@@ -183,8 +184,7 @@ def main():
         sys.exit(f"bench: no {binary}; build it with: make optimised")
     if "/debug/" in binary:
         sys.exit(f"bench: {binary} is a debug build; only release builds are measured")
-    baseline = os.environ.get("BENCH_BASELINE", in_venv("etcd"))
-    etcd, gulpd = Server(baseline, "etcd"), Server(binary, "gulpd")
+    etcd, gulpd = reference(), Server(binary, "gulpd")
     # On the same ports both have the same ids, so that answers can be compared whole.
     ports, rows, answers = free_ports(2), [], {}
     for round in range(1, ROUNDS + 1):
@@ -198,14 +198,15 @@ def main():
                     flush=True,
                 )
     results = summary(rows)
-    show(results)
+    show(results, etcd)
     output = ROOT / "bench-out" / f"h2load-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}.json"
     output.parent.mkdir(exist_ok=True)
     settings = {
         "seconds": SECONDS,
         "warm_up": WARM_UP,
         "rounds": ROUNDS,
-        "cpus": os.cpu_count(),
+        "etcd": name_and_version(etcd),
+        "cpus": cpus(),
         "load": os.getloadavg(),
     }
     output.write_text(

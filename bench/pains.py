@@ -1,4 +1,4 @@
-"""Measures the operations that hurt users of etcd, next to etcd 3.5.1, in one run (`make bench-pains`).
+"""Measures the operations that hurt users of etcd, next to etcd, in one run (`make bench-pains`).
 
 Each server is started alone on a fresh directory, gets the same data and then the same work. Meanwhile a process of its own writes a
 key a hundred times a second and watches it: the longest wait for one of its puts, and for one of its events, is what the work costs
@@ -16,6 +16,7 @@ A step counts only if its answer was whole (all keys, all events, all leases); e
     BENCH_KEYS           how many keys, of 100 bytes each                  (500000)
     BENCH_ROUNDS         how often each of them is written                 (3)
     BENCH_LEASES         how many leases                                   (200000)
+    BENCH_BASELINE       the binary of etcd compared with                  (the newest installed)
 """
 
 import json
@@ -37,7 +38,8 @@ sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 import grpc
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import Cluster, Processes, Server, clean_environment, etcd_reference
+from harness import Cluster, Processes, Server, clean_environment
+from reference import cpus, name_and_version, reference
 
 KEYS = int(os.environ.get("BENCH_KEYS", 500_000))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", 3))
@@ -293,10 +295,10 @@ def grant(member, directory):
     assert f"{LEASES} succeeded" in done.stdout, f"h2load granted less: {done.stdout[-600:]}"
 
 
-def table(rows):
+def table(rows, etcd_title):
     """The rows as Markdown, both servers beside each other."""
     lines = [
-        "| step | | etcd 3.5.1 | gulpd |", "| --- | --- | ---: | ---: |",
+        f"| step | | {etcd_title} | gulpd |", "| --- | --- | ---: | ---: |",
     ]  # fmt: skip
     columns = [
         ("seconds", "took, s", "{:.1f}"), ("longest_put", "longest wait for a put, ms", "{:.0f}"),
@@ -318,13 +320,13 @@ def table(rows):
 def main():
     gulpd = Server(os.path.abspath(os.environ.get("GULPD", ROOT / ".build-optimised/release/gulpd")), "gulpd")
     only = os.environ.get("BENCH_SERVERS", "etcd,gulpd").split(",")
-    servers = [server for server in (etcd_reference(), gulpd) if server.kind in only]
+    servers = [server for server in (reference(), gulpd) if server.kind in only]
     rows = []
     for server in servers:
         rows += one_member(server)
     for server in servers:
         rows.append(leases(server))
-    print("\n" + table(rows))
+    print(f"\n{table(rows, name_and_version(reference()))}\n\n{cpus()}")
     void = [f"{row.server} {row.step}: {row.void}" for row in rows if row.void]
     if void:
         sys.exit("void: " + "; ".join(void))

@@ -1,6 +1,6 @@
 """Draws what `bench` has measured: plot.py FIGURES.json PICTURE.png (called by `bench --png`).
 
-A table of rows becomes bars, gulpd's figure over etcd's, with each row's goal; a curve becomes lines against what grows.
+A table of rows becomes bars, gulpd's figure over etcd's; a curve becomes lines against what grows.
 """
 
 import json
@@ -35,18 +35,13 @@ def draw_rows(report, path):
         turned = row["isLessBetter"]
         height = 1 / ratio if turned else ratio
         axes.barh(place, height, color=COLOURS["gulpd"] if height >= 1 else "#b4501f")
-        aim = row.get("goal") and (1 / row["goal"] if turned else row["goal"])
-        if aim:
-            axes.plot([aim] * 2, [place - 0.4, place + 0.4], color="black", linewidth=1.5)
-        # Past the goal's mark, where the two would meet.
-        beside = max(height, aim or 0) if (aim or 0) < height * 1.6 else height
-        axes.text(beside * 1.05, place, f"{height:.0f}×" if height >= 10 else f"{height:.1f}×", va="center", fontsize=8)
+        axes.text(height * 1.05, place, f"{height:.0f}×" if height >= 10 else f"{height:.1f}×", va="center", fontsize=8)
     axes.set_yticks(range(len(rows)), [row["title"] for row, _ in reversed(rows)], fontsize=8)
     axes.set_xscale("log")
     axes.xaxis.set_major_formatter(lambda value, _: f"{value:g}")
     axes.margins(y=0.01)
     axes.axvline(1, color=COLOURS["etcd"], linewidth=1)
-    axes.set_xlabel("how many times better than etcd 3.5.1 (black: the goal)")
+    axes.set_xlabel(f"how many times better than {report['conditions']['etcd']}")
     axes.spines[["top", "right"]].set_visible(False)
     figure.tight_layout()
     figure.savefig(path, dpi=110)
@@ -57,12 +52,13 @@ def draw_curve(result, path):
     lines = list(dict.fromkeys((point["line"], point["contestant"]) for point in points))
     figure, (rates, latencies) = pyplot.subplots(1, 2, figsize=(11, 4))
     styles = dict(zip(dict.fromkeys(line for line, _ in lines), ("-", "--")))
+    names = {"etcd": result["conditions"]["etcd"], "gulpd": "gulpd"}
     for line, contestant in lines:
         own = [point for point in points if (point["line"], point["contestant"]) == (line, contestant)]
         for axes, what in ((rates, "rate"), (latencies, "p99")):
             axes.plot(
                 [point["x"] for point in own], [point[what] for point in own], styles[line], marker="o", markersize=4,
-                color=COLOURS[contestant], label=f"{line}, {contestant}",
+                color=COLOURS[contestant], label=f"{line}, {names[contestant]}",
             )  # fmt: skip
     for axes, title in ((rates, "answers a second"), (latencies, "99th percentile of the latency, ms")):
         if result["curve"] == "members":

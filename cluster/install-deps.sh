@@ -6,7 +6,8 @@
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
 #   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack and VictoriaMetrics for `make test-long`
-#   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
+#   cluster/install-deps.sh bench      as `test`, and .build-etcd (conda-forge's etcd, if micromamba finds a newer one than Debian 13's)
+#   cluster/install-deps.sh plots      as `bench`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: systemd-nspawn and a bare Debian in .build-packages
 #
@@ -47,12 +48,12 @@ packaging_test_packages=(debootstrap systemd systemd-container)
 packaging_test_packages+=(python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml)
 case $level in
 run) ;;
-test | plots) packages+=("${test_packages[@]}") ;;
+test | bench | plots) packages+=("${test_packages[@]}") ;;
 long) packages+=("${test_packages[@]}" "${long_test_packages[@]}") ;;
 deb) packages+=("${deb_packages[@]}") ;;
 packages) packages+=("${test_packages[@]}" "${deb_packages[@]}" "${packaging_test_packages[@]}") ;;
 *)
-    echo "usage: cluster/install-deps.sh run|test|long|plots|deb|packages" >&2
+    echo "usage: cluster/install-deps.sh run|test|long|bench|plots|deb|packages" >&2
     exit 2
     ;;
 esac
@@ -213,8 +214,16 @@ unpack_debian_packages() {
     done
 }
 
+# The benchmarks compare gulpd with the newest etcd. Mirrors of conda-forge differ in their versions, so finding none is no error.
+install_newest_etcd() {
+    [ ! -x .build-etcd/bin/etcd ] && command -v micromamba >/dev/null || return 0
+    micromamba create --quiet --yes --prefix "$PWD/.build-etcd" --channel conda-forge 'etcd>=3.6' </dev/null >/dev/null 2>&1 && return 0
+    rm -rf .build-etcd
+    echo "micromamba could not install etcd 3.6 or newer; the benchmarks use Debian 13's" >&2
+}
+
 install_packages
-if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
+if [[ $level =~ ^(test|long|bench|plots|packages)$ ]]; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
     # The tests compare gulpd with this etcd.
@@ -232,6 +241,7 @@ if [ "$level" = long ]; then
     # A real receiver for the OTLP export.
     unpack_from_debian_13 .build-victoria victoria-metrics victoria-metrics
 fi
+if [[ $level =~ ^(bench|plots)$ ]]; then install_newest_etcd; fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then
     install_debian

@@ -4,7 +4,7 @@ import json
 import subprocess
 
 import pytest
-from harness import ROOT, built, clean_environment, in_venv
+from harness import ROOT, built, clean_environment, current_etcd_program, in_venv
 
 BRIEF = ["--seconds", "0.3", "--warm-up", "0.1"]
 
@@ -39,6 +39,12 @@ def test_rows_have_figures_of_both(tmp_path):
         assert len(result["etcd"]) == len(result["gulpd"]) == 1
         assert result["etcd"][0]["value"] > 0 and result["gulpd"][0]["value"] > 0
     assert "| Range of one key, 128 in flight |" in done.stdout
+
+
+def test_the_table_names_the_etcd_that_ran():
+    done = bench("--rounds", 1, *BRIEF, "--only", "gulpd", "range", etcd=current_etcd_program("etcd"))
+    assert "| work | etcd 3.5.16 | gulpd | gulpd : etcd |\n" in done.stdout
+    assert " CPUs (" in done.stdout
 
 
 def test_growth_has_a_point_of_both_at_each_step(tmp_path):

@@ -17,8 +17,8 @@ struct Common: ParsableArguments {
     @Option(help: "The gulpd to measure; by default the one beside this program.")
     var gulpd: String?
 
-    @Option(help: "The etcd to compare with.")
-    var etcd = ".venv/bin/etcd"
+    @Option(help: "The etcd to compare with; by default the newest that cluster/install-deps.sh bench has installed.")
+    var etcd: String?
 
     @Option(help: "Measured time of each figure, in seconds.")
     var seconds = 5.0
@@ -35,10 +35,12 @@ struct Common: ParsableArguments {
     func programs() throws -> Programs {
         let own = URL(filePath: CommandLine.arguments[0]).deletingLastPathComponent()
         let gulpd = gulpd ?? own.appending(path: "gulpd").path
+        let newest = ".build-etcd/bin/etcd"
+        let etcd = etcd ?? (FileManager.default.isExecutableFile(atPath: newest) ? newest : ".venv/etcd/usr/bin/etcd")
         for (program, flag) in [(gulpd, "--gulpd"), (etcd, "--etcd")]
         where !FileManager.default.isExecutableFile(atPath: program) {
             throw ValidationError(
-                "there is no program at \(program): name it by \(flag), or run make optimised deps-test")
+                "there is no program at \(program): name it by \(flag), or run make optimised deps-bench")
         }
         guard !gulpd.contains("/debug/") else {
             throw ValidationError("\(gulpd) is a debug build: only release builds are measured")
@@ -125,7 +127,7 @@ struct Rows: ParsableCommand {
         let report = runner.run(Set(chosen))
         print(report.table)
         print(
-            "\nmedian (lowest-highest) of \(rounds) rounds of \(seconds(settings.seconds)); \(report.processors) CPUs, "
+            "\nmedian (lowest-highest) of \(rounds) rounds of \(seconds(settings.seconds)); \(report.conditions), "
                 + "with the load beside the servers; \(keys) keys in the large data set")
         try common.write(report)
         for reason in report.void { print("void: \(reason)") }

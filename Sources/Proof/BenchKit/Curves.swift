@@ -19,6 +19,7 @@ public enum Curve: String, CaseIterable, Codable, Sendable {
 
     public struct Result: Codable, Sendable {
         public var curve: Curve
+        public var conditions: Conditions
         public var points: [Point] = []
         public var void: [String] = []
     }
@@ -41,7 +42,8 @@ public enum Curve: String, CaseIterable, Codable, Sendable {
     public func run(
         _ programs: Programs, _ settings: BenchSettings, steps chosen: [Int]? = nil, say: (String) -> Void
     ) -> Result {
-        var result = Result(curve: self)
+        var result = Result(curve: self, conditions: Conditions(programs))
+        say("\(result.conditions)")
         let bench = Bench(programs: programs, settings: settings)
         for step in chosen ?? steps {
             for contestant in Contestant.allCases where contestant == .gulpd || step <= lastForEtcd {

@@ -13,8 +13,6 @@ public struct Row: Codable, Sendable {
     public var name: String
     public var title: String
     public var unit: String
-    /// gulpd's figure over etcd's is to be at least this, or at most, if less is better.
-    public var goal: Double?
     public var isLessBetter = false
 }
 
@@ -133,11 +131,8 @@ extension Figures {
 extension Stage {
     private static let small = BenchKeys(count: 1_000, valueBytes: 256)
 
-    private static func row(
-        _ name: String, _ title: String, _ unit: String = "/s", atLeast goal: Double? = nil, atMost: Double? = nil
-    ) -> Row {
-        let isLessBetter = atMost != nil || unit != "/s"
-        return Row(name: name, title: title, unit: unit, goal: goal ?? atMost, isLessBetter: isLessBetter)
+    private static func row(_ name: String, _ title: String, _ unit: String = "/s") -> Row {
+        Row(name: name, title: title, unit: unit, isLessBetter: unit != "/s")
     }
 
     /// One row on fresh servers that hold a thousand keys.
@@ -157,15 +152,15 @@ extension Stage {
 
     private static let oneMember: [Stage] =
         [
-            single(row("range", "Range of one key, 128 in flight", atLeast: 4), isShort: true) { bench, cluster in
+            single(row("range", "Range of one key, 128 in flight"), isShort: true) { bench, cluster in
                 Figures(try cluster.measure(Reads(small), bench.load(perConnection: 8)))
             },
-            single(row("put", "Put of 256 B, 1,000 keys, 256 in flight", atLeast: 4), isShort: true) { bench, cluster in
+            single(row("put", "Put of 256 B, 1,000 keys, 256 in flight"), isShort: true) { bench, cluster in
                 let figures = Figures(try cluster.measure(Puts(small), bench.load(), changes: true))
                 if cluster.contestant == .etcd { bench.saturation = figures.value }
                 return figures
             },
-            single(row("put-open", "Put at the rate that saturates etcd: p99", "ms", atMost: 0.3)) { bench, cluster in
+            single(row("put-open", "Put at the rate that saturates etcd: p99", "ms")) { bench, cluster in
                 if cluster.contestant == .etcd {
                     // It is at that rate with as much in flight as it can serve; asked for it at fixed times it refuses many.
                     let result = try cluster.measure(Puts(small), bench.load(), changes: true)
@@ -180,7 +175,7 @@ extension Stage {
                 return Figures(
                     try cluster.measure(Puts(small), bench.load(rate: bench.saturation), changes: true), percentile: 99)
             },
-            single(row("put-alone", "Put, one at a time: median", "ms", atMost: 1), isShort: true) { bench, cluster in
+            single(row("put-alone", "Put, one at a time: median", "ms"), isShort: true) { bench, cluster in
                 Figures(
                     try cluster.measure(Puts(small), bench.load(connections: 1, perConnection: 1), changes: true),
                     percentile: 50)
@@ -212,13 +207,13 @@ extension Stage {
     private static let largeData = Stage(
         rows: [
             row("fill", "filling the data set, in order"),
-            row("memory", "resident memory with it", "MiB", atMost: 0.5),
+            row("memory", "resident memory with it", "MiB"),
             row("disk", "what it takes on the disk", "MiB"),
             row("data-range", "Range of one of its keys, 128 in flight"),
-            row("page", "a page of 500 keys (`limit`), 16 in flight", atLeast: 20),
-            row("exact", "a range of exactly 100 keys, 64 in flight", atLeast: 2),
-            row("data-put", "Put of 256 B to a random key of it, 256 in flight", atLeast: 4),
-            row("restart", "restart with it, until a Range is answered", "s", atMost: 0.5),
+            row("page", "a page of 500 keys (`limit`), 16 in flight"),
+            row("exact", "a range of exactly 100 keys, 64 in flight"),
+            row("data-put", "Put of 256 B to a random key of it, 256 in flight"),
+            row("restart", "restart with it, until a Range is answered", "s"),
         ], isShort: true
     ) { bench, contestant in
         let keys = BenchKeys(count: bench.settings.keys, valueBytes: 256)
@@ -250,13 +245,13 @@ extension Stage {
     }
 
     private static let threeMembers: [Stage] = [
-        single(row("three-put", "three members: Put of 256 B, 256 in flight", atLeast: 4), members: 3, isShort: true) {
+        single(row("three-put", "three members: Put of 256 B, 256 in flight"), members: 3, isShort: true) {
             bench, cluster in
             let leader = try cluster.leader().endpoint
             return Figures(try cluster.measure(Puts(small), bench.load(), endpoints: [leader], changes: true))
         },
         single(
-            row("three-put-alone", "three members: Put, one at a time: median", "ms", atMost: 0.6), members: 3,
+            row("three-put-alone", "three members: Put, one at a time: median", "ms"), members: 3,
             isShort: true
         ) { bench, cluster in
             let leader = try cluster.leader().endpoint
@@ -280,36 +275,37 @@ extension Stage {
                     Reads(small), bench.load(perConnection: 8), endpoints: [try cluster.follower().endpoint]))
         },
         single(
-            row("failover", "time without service after kill -9 of the leader", "s", atMost: 1), members: 3,
+            row("failover", "time without service after kill -9 of the leader", "s"), members: 3,
             isShort: true
         ) { _, cluster in try cluster.measureFailover(times: 5) },
-        single(row("catch-up", "a member that missed 150,000 puts, until it has them", "s"), members: 3) { _, cluster in
+        single(row("catch-up", "a member that missed 150,000 puts, until it has them", "s"), members: 3, isShort: true)
+        { _, cluster in
             try cluster.measureCatchUp(puts: 150_000)
         },
     ]
 
     private static let secure: [Stage] = [
         single(
-            row("secure-range", "mutual TLS and logins: Range of one key, 128 in flight", atLeast: 5), isSecure: true,
+            row("secure-range", "mutual TLS and logins: Range of one key, 128 in flight"), isSecure: true,
             isShort: true
         ) { bench, cluster in
             Figures(try cluster.measure(Reads(small), bench.load(perConnection: 8)))
         },
         single(
-            row("secure-put", "mutual TLS and logins: Put of 256 B, 256 in flight", atLeast: 3.5), isSecure: true,
+            row("secure-put", "mutual TLS and logins: Put of 256 B, 256 in flight"), isSecure: true,
             isShort: true
         ) { bench, cluster in
             Figures(try cluster.measure(Puts(small), bench.load(), changes: true))
         },
         single(
-            row("secure-three-put", "mutual TLS and logins, three members: Put of 256 B, 256 in flight", atLeast: 3.5),
+            row("secure-three-put", "mutual TLS and logins, three members: Put of 256 B, 256 in flight"),
             members: 3, isSecure: true
         ) { bench, cluster in
             let leader = try cluster.leader().endpoint
             return Figures(try cluster.measure(Puts(small), bench.load(), endpoints: [leader], changes: true))
         },
         single(
-            row("login-burst", "three members: 200 puts a second beside 1,000 logins at once: p99", "ms", atMost: 1),
+            row("login-burst", "three members: 200 puts a second beside 1,000 logins at once: p99", "ms"),
             members: 3, isSecure: true
         ) { bench, cluster in
             var load = bench.load(connections: 4, rate: 200)
@@ -322,7 +318,7 @@ extension Stage {
     private static let crowd = BenchKeys(count: 40, valueBytes: 250_000)
 
     private static let streams: [Stage] = [
-        single(row("watch-prefix", "events to 1,000 watchers of one prefix", atLeast: 5), isShort: true) {
+        single(row("watch-prefix", "events to 1,000 watchers of one prefix"), isShort: true) {
             bench, cluster in
             let result = try WatchLoad(keys: small, watchers: 1_000, target: .prefix).run(
                 endpoints: cluster.endpoints, bench.load())
@@ -336,7 +332,7 @@ extension Stage {
             return Figures(result)
         },
         single(
-            row("crowded", "Put beside ten readers of 10 MB on its connection: median", "ms", atMost: 1),
+            row("crowded", "Put beside ten readers of 10 MB on its connection: median", "ms"),
             keys: crowd, isShort: true
         ) { bench, cluster in
             let result = try CrowdedLoad(keys: crowd, readers: 10).run(endpoints: cluster.endpoints, bench.load())

@@ -8,20 +8,13 @@ public struct RowResult: Codable, Sendable {
 
     /// gulpd's figure over etcd's, round by round.
     public var ratios: [Double] { zip(gulpd, etcd).map { $1.value > 0 ? $0.value / $1.value : .infinity } }
-    public var ratio: Double? { ratios.isEmpty ? nil : median(ratios) }
-
-    /// nil without a goal, or without both figures.
-    public var meetsGoal: Bool? {
-        guard let goal = row.goal, let ratio else { return nil }
-        return row.isLessBetter ? ratio <= goal : ratio >= goal
-    }
 }
 
 /// A run's results and its settings.
 public struct BenchReport: Codable, Sendable {
     public var date: String
     public var settings: BenchSettings
-    public var processors: Int
+    public var conditions: Conditions
     public var rows: [RowResult] = []
     /// Measurements that do not count, and why.
     public var void: [String] = []
@@ -73,8 +66,7 @@ public struct Runner {
 
     private var emptyReport: BenchReport {
         BenchReport(
-            date: Date().formatted(.iso8601), settings: bench.settings,
-            processors: ProcessInfo.processInfo.activeProcessorCount)
+            date: Date().formatted(.iso8601), settings: bench.settings, conditions: Conditions(bench.programs))
     }
 
     private mutating func measure(
@@ -118,14 +110,12 @@ extension Figures {
 extension BenchReport {
     /// The table in Markdown: medians, with the lowest and the highest where there are several rounds.
     public var table: String {
-        var lines = ["| work | etcd 3.5.1 | gulpd | gulpd : etcd | goal |", "| --- | ---: | ---: | ---: | ---: |"]
+        var lines = ["| work | \(conditions.etcd) | gulpd | gulpd : etcd |", "| --- | ---: | ---: | ---: |"]
         for result in rows where !result.etcd.isEmpty || !result.gulpd.isEmpty {
             let row = result.row
-            let goal = row.goal.map { "\(row.isLessBetter ? "≤" : "≥") \(short($0))" } ?? ""
-            let mark = result.meetsGoal.map { $0 ? " ✓" : "" } ?? ""
             lines.append(
                 "| \(row.title) | \(spread(result.etcd.map(\.value), row.unit)) | "
-                    + "\(spread(result.gulpd.map(\.value), row.unit)) | \(spread(result.ratios, "×"))\(mark) | \(goal) |"
+                    + "\(spread(result.gulpd.map(\.value), row.unit)) | \(spread(result.ratios, "×")) |"
             )
         }
         return lines.joined(separator: "\n")
