@@ -224,6 +224,12 @@ extension RaftNode {
         if membership.progress.rows[position].state == .replicate { membership.progress.rows[position].becomeProbe() }
     }
 
+    /// Messages reach `member` again. A leader resumes sending when a heartbeat is answered, so it sends one now.
+    public mutating func reportReachable(_ member: MemberID) {
+        guard role == .leader, let row = membership.progress[member], row.state != .replicate else { return }
+        broadcastHeartbeat()
+    }
+
     /// The snapshot sent to `member` was delivered, or was not. Without this report the member would
     /// get no entries until it acknowledges the snapshot.
     public mutating func reportSnapshot(_ member: MemberID, succeeded: Bool) {

@@ -115,6 +115,7 @@ extension ConsensusMachine {
 
     /// Reports a new connection to a member. If that member leads, the proposals under way are repeated.
     public mutating func reportReachable(_ member: MemberID) {
+        node.reportReachable(member)
         if member == known.leader { proposeAgain() }
     }
 

@@ -40,7 +40,7 @@ public final class Database: @unchecked Sendable {
 
     public let path: String
     let handle: OpaquePointer
-    private let options: OpaquePointer
+    let options: OpaquePointer
     private let readOptions: OpaquePointer
     private let persistedReadOptions: OpaquePointer
     private let writeOptions: [OpaquePointer]

@@ -3,6 +3,7 @@
 ///     Database ──┬── WriteBatch      changes that take effect together, reusable
 ///                ├── Cursor          an ordered walk; keeps the database open, reports its error at the end
 ///                ├── Snapshot        a point in time; keeps the database open
+///                ├── TableWriter     ordered records, written straight into a table file
 ///                └── get, flush, checkpoint, properties
 ///
 /// Guarantees: no handle outlives the database it belongs to (each keeps it alive, and the last one released closes

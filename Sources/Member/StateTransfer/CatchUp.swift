@@ -42,8 +42,11 @@ final class CatchUp {
         let start = Instant.now
         do {
             askStatus()
+            // The first turns come quickly, because the snapshot waits for a probe and its answer.
+            var pause = Duration.microseconds(500)
             repeat {
-                try inbox.sleep(until: .now + .milliseconds(plan.isInstalled ? 5 : 20))
+                try inbox.sleep(until: .now + pause)
+                pause = min(pause * 2, .milliseconds(plan.isInstalled ? 5 : 20))
             } while try turn()
             logger.info("a follower has caught up", metadata: ["seconds": "\((.now - start).components.seconds)"])
         } catch {
@@ -73,6 +76,7 @@ final class CatchUp {
         if lines.isDue(now: .now) { logProgress() }
         guard let status = news.status else { return true }
         askStatus()
+        context.observeClients(status)
         while true {
             switch try plan.nextStep(status, spooled: spool.lastIndex, now: .now) {
             case .wait: return true

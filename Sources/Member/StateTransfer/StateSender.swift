@@ -11,16 +11,28 @@ package struct StateSender {
         let transport: PeerTransport
         let consensus: Consensus
         let logger: Logger
+        private let readCount: @Sendable () -> UInt64
         private let pacer: Mutex<Pacer>
 
-        init(transport: PeerTransport, consensus: Consensus, bytesPerSecond: Int?, logger: Logger) {
+        init(
+            transport: PeerTransport, consensus: Consensus, rate: TransferRate,
+            readCount: @escaping @Sendable () -> UInt64, logger: Logger
+        ) {
+            self.readCount = readCount
             self.transport = transport
             self.consensus = consensus
             self.logger = logger
-            pacer = Mutex(Pacer(bytesPerSecond: bytesPerSecond))
+            pacer = Mutex(Pacer(rate))
         }
 
         func book(_ bytes: Int) -> Instant { pacer.withLock { $0.book(bytes, now: .now) } }
+
+        /// Reports to the pacer how busy the clients are.
+        func observeClients(_ status: RaftStatus) {
+            let sample = ClientLoad.Sample(
+                calls: status.lastIndex.rawValue &+ readCount(), hasUncommittedWrites: status.lastIndex > status.commit)
+            pacer.withLock { $0.clients.observe(sample, now: .now) }
+        }
     }
 
     /// The way to the consensus stage, from any thread.
@@ -41,15 +53,18 @@ package struct StateSender {
     private let context: Context
     private var transfers: [(follower: MemberID, inbox: CatchUpInbox, thread: WorkerThread)] = []
 
-    /// - Parameter bytesPerSecond: the limit for all transfers together; nil for none.
-    package init(transport: PeerTransport, consensus: Consensus, bytesPerSecond: Int?, logger: Logger) {
-        context = Context(transport: transport, consensus: consensus, bytesPerSecond: bytesPerSecond, logger: logger)
+    /// - Parameter readCount: returns how many calls the member has answered without a log entry.
+    package init(
+        transport: PeerTransport, consensus: Consensus, rate: TransferRate, readCount: @escaping @Sendable () -> UInt64,
+        logger: Logger
+    ) {
+        context = Context(transport: transport, consensus: consensus, rate: rate, readCount: readCount, logger: logger)
     }
 
     /// Answers Raft's request for a snapshot, unless a transfer to that follower is under way.
     /// - Precondition: `cancelAll` is called before any entry that was committed after the request's term.
     package mutating func begin(_ request: Message, state: StateDatabase, estimatedBytes: Int) {
-        if transfers.contains(where: { $0.follower == request.to && $0.inbox.isOpen }) { return }
+        if isSending(to: request.to) { return }
         // A follower ignores a snapshot that stands for no entry.
         guard state.applied.index > .zero else { return context.consensus.reportEnd(request.to) }
         let inbox = CatchUpInbox()
@@ -59,6 +74,11 @@ package struct StateSender {
             inbox.markThreadDone()
         }
         transfers.append((request.to, inbox, thread))
+    }
+
+    /// Whether a transfer to the member is under way.
+    package func isSending(to member: MemberID) -> Bool {
+        transfers.contains { $0.follower == member && $0.inbox.isOpen }
     }
 
     /// Passes applied entries on to the transfers. Call it with every entry, in order.

@@ -9,5 +9,5 @@
 // The leader cuts its log as usual during a transfer, so its memory does not depend on how long that takes. Raft sees
 // the follower as waiting for a snapshot until it acknowledges an entry that the log in memory can continue.
 //
-// `CatchUpPlan` and `Pacer` decide, without I/O. The form of a snapshot is the matter of `Storage`, its connection that
-// of `Transport`, and its installation that of the member's stages.
+// `CatchUpPlan`, `Pacer` and `ClientLoad` decide, without I/O. The form of a snapshot is the matter of `Storage`, its
+// connection that of `Transport`, and its installation that of the member's stages.

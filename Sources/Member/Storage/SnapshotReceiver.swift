@@ -67,7 +67,7 @@ public final class SnapshotReceiver: Sendable {
     private struct Progress {
         enum Phase { case receiving, complete, closed }
 
-        /// A checkpoint after this many bytes keeps the database to one write buffer.
+        /// A checkpoint after this many bytes bounds what a crash loses. Each checkpoint ends a table file.
         private static let checkpointBytes: UInt64 = 24 << 20
 
         let path: String
@@ -76,6 +76,8 @@ public final class SnapshotReceiver: Sendable {
         private(set) var phase = Phase.receiving
         private let isResumable: Bool
         private var files: StateFiles?
+        /// Holds the records since the last checkpoint; nil while there are none.
+        private var table: TableWriter?
         private var durableBytes: UInt64 = 0
 
         init(path: String, id: SnapshotID?) {
@@ -97,8 +99,8 @@ public final class SnapshotReceiver: Sendable {
         }
 
         mutating func checkpoint() throws {
-            guard phase == .receiving, position.bytes > durableBytes, let files, let mark else { return }
-            try files.database.flush()
+            guard phase == .receiving, position.bytes > durableBytes, let mark else { return }
+            try table.take()?.ingest()
             if isResumable { try PositionNote(mark: mark, position: position).write(in: path) }
             durableBytes = position.bytes
         }
@@ -112,6 +114,7 @@ public final class SnapshotReceiver: Sendable {
 
         /// The note goes first, so that half a removal leaves nothing to resume.
         mutating func discard() {
+            table = nil
             (files, phase) = (nil, .closed)
             try? Files.remove(PositionNote.path(in: path))
             try? Files.remove(path)
@@ -145,18 +148,26 @@ public final class SnapshotReceiver: Sendable {
 
         private mutating func store(_ content: UnsafeRawBufferPointer) throws {
             guard let files else { throw damaged("it does not begin with its mark") }
-            let batch = WriteBatch()
             var reader = ByteReader(content)
             while reader.remaining > 0 {
                 guard let keySize: UInt32 = reader.littleEndian(), let valueSize: UInt32 = reader.littleEndian(),
                     let key = reader.slice(Int(keySize)), let value = reader.slice(Int(valueSize)),
                     isOurs(key), value.first == StateFormat.version, position.lastKey.lexicographicallyPrecedes(key)
                 else { throw damaged("a record of it is malformed") }
-                batch.put(key, value)
-                position.lastKey = [UInt8](key)
+                try openTable(of: files).append(key, value)
+                position.lastKey.removeAll(keepingCapacity: true)
+                position.lastKey.append(contentsOf: key)
                 position.pairs += 1
             }
-            try files.database.write(batch, .unlogged)
+        }
+
+        private mutating func openTable(of files: StateFiles) throws -> TableWriter {
+            if let table { return table }
+            // After a crash this name may still lead to a table of the database, which must not be overwritten.
+            try Files.remove(path + "/receiving")
+            let table = try TableWriter(for: files.database, at: path + "/receiving")
+            self.table = table
+            return table
         }
 
         private func isOurs(_ key: UnsafeRawBufferPointer) -> Bool {
@@ -171,14 +182,17 @@ public final class SnapshotReceiver: Sendable {
             var reader = ByteReader(content)
             guard let files, let mark, let pairs: UInt64 = reader.littleEndian(),
                 let total: UInt32 = reader.littleEndian(),
-                reader.remaining == 0, pairs == position.pairs, total == chain, try files.applied() == mark
+                reader.remaining == 0, pairs == position.pairs, total == chain
             else { throw damaged("its end does not match what came before") }
             try Files.remove(PositionNote.path(in: path))
             try Files.remove(PositionNote.path(in: path) + ".new")
-            let batch = WriteBatch()
-            batch.put(StateFormat.installedKey, mark.encoded(configuration: mark.configuration.encoded))
-            try files.database.write(batch, .unlogged)
-            try files.database.flush()
+            // This key sorts after all that a snapshot may hold.
+            let last = try openTable(of: files)
+            try StateFormat.installedKey.withUnsafeBytes { key in
+                try mark.encoded(configuration: mark.configuration.encoded).withUnsafeBytes { try last.append(key, $0) }
+            }
+            try table.take()?.ingest()
+            guard try files.applied() == mark else { throw damaged("its end does not match what came before") }
             phase = .complete
         }
 

@@ -95,6 +95,7 @@ public final class StateSnapshot: Sendable {
         }
 
         private mutating func readPairs(maxBytes: Int) throws -> [UInt8] {
+            Database.disableTimersOnThisThread()
             var cursor = takeCursor()
             var content: [UInt8] = []
             content.reserveCapacity(maxBytes)

@@ -117,6 +117,19 @@ import Testing
         #expect(isDone(cluster[2].answer(to: 11)) && cluster[2].proposedAgain == 2)
     }
 
+    @Test func aFollowerThatIsReachableAgainCatchesUpBeforeTheNextTick() throws {
+        var cluster = try cluster()
+        cluster.isolated = [3]
+        cluster[1].consensus.reportUnreachable(MemberID(3))
+        try cluster.put(10, on: 1, "k")
+        cluster.isolated = []
+        try cluster.exchange()
+        #expect(cluster[3].apply.store.revision == 1)
+        cluster[1].consensus.reportReachable(MemberID(3))
+        try cluster.exchange()
+        #expect(cluster[3].apply.store.revision == 2)
+    }
+
     @Test func whatIsKeptIsBounded() throws {
         var cluster = try cluster { $0.raft.maxUncommittedBytes = 1_000 }
         cluster.isolated = [1]

@@ -9,6 +9,14 @@ import Testing
         return try CatchUpSettings(settings).bytesPerSecond
     }
 
+    @Test func onlyAGivenRateIsFixed() throws {
+        var settings = Settings()
+        #expect(try CatchUpSettings(settings) == CatchUpSettings())
+        #expect(!CatchUpSettings().isFixed)
+        _ = try settings.readArguments(["--catch-up-bytes-per-second", "33554432"])
+        #expect(try CatchUpSettings(settings).isFixed)
+    }
+
     @Test func theRateIsUnlimitedOrAtLeastAMebibyte() throws {
         #expect(try rate("0") == nil)
         #expect(try rate("1048576") == 1 << 20)

@@ -62,6 +62,27 @@ extension SnapshotTests {
         #expect(try complete(snapshot, at: resumed) == listing(source))
     }
 
+    @Test func aCrashBetweenATableAndItsPositionRepeatsThoseRecords() throws {
+        let source = try filledState()
+        let snapshot = source.makeSnapshot()
+        let states = try StateDirectory(path: directory.file("state"))
+        let part = states.path + "/incoming-1"
+        let receiver = try states.makeReceiver(resuming: snapshot.id)
+        try pass(5, of: snapshot, to: receiver)
+        try receiver.checkpoint()
+        let earlier = try #require(PositionNote.read(in: part))
+        try pass(3, of: snapshot, to: receiver)
+        receiver.suspend()
+        try earlier.write(in: part)
+        // The table got its name in the database, and has not lost its first one yet.
+        let table = try #require(try Files.list(part).filter { $0.hasSuffix(".sst") }.max())
+        try Files.link(part + "/" + table, to: part + "/receiving")
+
+        let resumed = try states.makeReceiver(resuming: snapshot.id)
+        #expect(resumed.position == earlier.position)
+        #expect(try complete(snapshot, at: resumed) == listing(source))
+    }
+
     @Test func twoStatesOfOneIndexAreNotMixed() throws {
         let source = try filledState()
         let first = source.makeSnapshot()

@@ -1,6 +1,7 @@
 import Logging
 import MemberIdentity
 import Replica
+import StateTransfer
 import Storage
 import Transport
 
@@ -18,6 +19,8 @@ struct HashWork {
     /// The latest question that is not begun yet.
     var waiting: (question: HashQuestion, asker: MemberID)?
     var isHashingState = false
+    /// The members that have published themselves, and whose start has not yet made a comparison due.
+    var started: Set<MemberID> = []
     var compactions = CompactionHashes()
 }
 
@@ -56,7 +59,7 @@ extension ApplyDriver {
 
     /// Reacts to a batch of entries that is applied and committed.
     func updateHashes(after batch: AppliedBatch) {
-        if !batch.published.isEmpty { hashes.check?.memberStarted() }
+        if !batch.published.isEmpty { hashes.started.formUnion(batch.published) }
         if batch.counts.commands[.compact, succeeded: true] > 0 { hashCompactions() }
         hashStateIfAsked()
     }
@@ -94,6 +97,10 @@ extension ApplyDriver {
 
     /// Begins and ends comparisons, and clears spent alarms. The stage calls it twice a second.
     func tendCorruptionChecks(now: Int64) {
+        // A member that still receives the state has nothing to compare, and the hashing would slow its transfer.
+        let receiving = hashes.started.filter(stateSender.isSending)
+        if receiving != hashes.started { hashes.check?.memberStarted() }
+        hashes.started = receiving
         guard isLeader else {
             hashes.check?.leadershipEnded()
             return metrics.corruption.isSplit.store(false, ordering: .relaxed)

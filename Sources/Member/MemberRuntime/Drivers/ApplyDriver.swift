@@ -58,7 +58,7 @@ final class ApplyDriver: TurnWorker {
 
     var machine: ApplyMachine<StateDatabase>
     var outbound: [LoopBatch]
-    private var stateSender: StateSender
+    private(set) var stateSender: StateSender
     let readers = ReaderThreads()
     private var nextLeaseTurn: Int64 = 0
     private var nextProgress: Int64 = 0
@@ -126,7 +126,7 @@ final class ApplyDriver: TurnWorker {
         transport: PeerTransport,
         outlet: any LoopOutlet, flushThread: FlushThread, board: StatusBoard, metrics: Metrics, logger: Logger,
         quota: SpaceQuota = SpaceQuota(limit: nil), autoCompaction: AutoCompaction = .off,
-        boundsPlatformHistory: Bool = false, catchUpBytesPerSecond: Int? = nil,
+        boundsPlatformHistory: Bool = false, catchUpRate: TransferRate = .unlimited,
         fail: @escaping @Sendable (any Error) -> Void
     ) {
         self.machine = machine
@@ -159,7 +159,9 @@ final class ApplyDriver: TurnWorker {
             consensus: StateSender.Consensus(
                 askStatus: { pipeline.consensus.enqueue(.status($0)) },
                 reportEnd: { pipeline.consensus.enqueue(.snapshotReported($0, succeeded: false)) }),
-            bytesPerSecond: catchUpBytesPerSecond, logger: logger)
+            rate: catchUpRate,
+            readCount: { metrics.reads.load(ordering: .relaxed) &+ metrics.leasesRenewed.load(ordering: .relaxed) },
+            logger: logger)
         outbound = Array(repeating: LoopBatch(), count: outlet.loopCount)
         self.machine.leaseCheckpointInterval = ApplyDriver.leaseCheckpointInterval
         traffic = (0..<outlet.loopCount).map { _ in LoopTraffic(pipeline.apply) }

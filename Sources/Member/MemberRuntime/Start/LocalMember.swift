@@ -2,6 +2,7 @@ import Logging
 import MemberIdentity
 import NIOCore
 import Replica
+import StateTransfer
 import Storage
 import Synchronization
 import Transport
@@ -74,7 +75,7 @@ package final class LocalMember: Sendable {
             flushThread: flushThread, board: port.board, metrics: port.metrics, logger: logger, quota: port.quota,
             autoCompaction: configuration.autoCompaction,
             boundsPlatformHistory: configuration.boundsPlatformHistory,
-            catchUpBytesPerSecond: configuration.catchUp.bytesPerSecond, fail: failure.fail)
+            catchUpRate: Self.catchUpRate(configuration), fail: failure.fail)
         apply.slowApplies.limitNanoseconds = configuration.slowApplyNanoseconds
         apply.peerPortWarning = configuration.trust == nil ? configuration.peerPortWarning : nil
         apply.progressInterval = Int64(configuration.watchProgressIntervalMilliseconds) * 1_000_000
@@ -123,6 +124,11 @@ package final class LocalMember: Sendable {
         await parts.surveying.value
         await parts.transport.shutdown()
         await parts.threads.stop()
+    }
+
+    private static func catchUpRate(_ configuration: MemberConfiguration) -> TransferRate {
+        guard let rate = configuration.catchUp.bytesPerSecond else { return .unlimited }
+        return configuration.catchUp.isFixed ? .fixed(bytesPerSecond: rate) : .yielding(leastBytesPerSecond: rate)
     }
 
     private static func consensusConfiguration(
