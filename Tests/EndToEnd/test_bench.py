@@ -47,6 +47,17 @@ def test_the_table_names_the_etcd_that_ran():
     assert " CPUs (" in done.stdout
 
 
+@pytest.mark.long
+def test_a_greedy_client_is_served_beside_modest_ones(tmp_path):
+    file = tmp_path / "figures.json"
+    done = measure("--rounds", 1, "--only", "gulpd", "--json", file, "greedy-puts")
+    assert done.returncode == 0, done.stdout + done.stderr
+    rows = json.loads(file.read_text())["rows"]
+    assert len(rows) == 4
+    for result in rows:
+        assert result["gulpd"][0]["details"].keys() >= {"greedy/s", "put p99", "read p99", "renewal p99 alone"}
+
+
 def test_growth_has_a_point_of_both_at_each_step(tmp_path):
     file = tmp_path / "figures.json"
     done = measure("growth", "clients", "--at", 1, 32, "--json", file)

@@ -148,7 +148,7 @@ extension Stage {
         }
     }
 
-    static let all: [Stage] = oneMember + [largeData] + threeMembers + streams + secure
+    static let all: [Stage] = oneMember + [largeData] + threeMembers + streams + [greedy] + secure
 
     private static let oneMember: [Stage] =
         [
@@ -313,6 +313,18 @@ extension Stage {
             return try cluster.measureLoginBurst(logins: 1_000, keys: small, load)
         },
     ]
+
+    private static let greedy = Stage(
+        rows: Greed.allCases.map {
+            row("greedy-\($0.rawValue)", "others' p99 beside one client with \($0.title), over that alone", "×")
+        }
+    ) { bench, contestant in
+        // The large values of a few seconds may pass the default quota.
+        let cluster = try bench.cluster(contestant, quotaBytes: 8 << 30)
+        defer { cluster.stop() }
+        try cluster.fill(Greed.keys)
+        return try cluster.measureGreed(bench.load())
+    }
 
     /// 10 MB.
     private static let crowd = BenchKeys(count: 40, valueBytes: 250_000)

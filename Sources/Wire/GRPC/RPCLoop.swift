@@ -32,6 +32,9 @@ final class RPCLoop {
     let service: any RPCLoopService
     let counters: CallCounters
     let output = OutputBuffer()
+    let modestActivity: ModestActivity
+    /// For each method, the place of its window in a connection's ``FairShare``; nil if it has none.
+    let laneOfMethod: [Int?]
 
     @exclusivity(unchecked) private var events: [RPCEvent] = []
     private var spareEvents: [RPCEvent] = []
@@ -49,8 +52,12 @@ final class RPCLoop {
     private var emptied: EventLoopPromise<Void>?
 
     init(
-        eventLoop: EventLoop, options: RPCServerOptions, methods: MethodTable, service: any RPCLoopService
+        eventLoop: EventLoop, options: RPCServerOptions, methods: MethodTable, service: any RPCLoopService,
+        modestActivity: ModestActivity = ModestActivity()
     ) {
+        self.modestActivity = modestActivity
+        let shared = options.fairShare.methods.sorted()
+        laneOfMethod = methods.methods.map { $0.clientStreaming ? nil : shared.firstIndex(of: $0.path) }
         counters = CallCounters(methodCount: methods.methods.count, versionField: options.clientVersionField)
         self.eventLoop = eventLoop
         self.options = options

@@ -60,6 +60,8 @@ public struct RPCServerOptions: Sendable {
     /// Called for each accepted connection, on its loop, before anything else is in its pipeline.
     /// A thrown error closes the connection.
     public var prepareTransport: (@Sendable (any Channel) throws -> Void)?
+    /// Keeps a greedy connection from delaying the others.
+    public var fairShare = FairShareOptions()
     /// Whether TCP listeners set SO_REUSEPORT.
     public var reusesPorts = false
     /// Called with each HTTP request before the service gets it. It returns false if it has answered the request itself.
@@ -105,12 +107,14 @@ public final class RPCServer: Sendable {
         self.group = group
         self.options = options
         let table = MethodTable(methods)
+        let activity = ModestActivity()
         var loops: [ObjectIdentifier: NIOLoopBound<RPCLoop>] = [:]
         var counters: [CallCounters] = []
         for eventLoop in group.makeIterator() {
             let (loop, counter) = try await eventLoop.submit {
                 let service = makeService(eventLoop)
-                let loop = RPCLoop(eventLoop: eventLoop, options: options, methods: table, service: service)
+                let loop = RPCLoop(
+                    eventLoop: eventLoop, options: options, methods: table, service: service, modestActivity: activity)
                 return (NIOLoopBound(loop, eventLoop: eventLoop), loop.counters)
             }.get()
             loops[ObjectIdentifier(eventLoop)] = loop

@@ -10,6 +10,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     let peer: Peer
     private let loop: RPCLoop
     private let head: RequestHead
+    private let share: FairShare
     /// The stream whose request header block is being received.
     private var heading: ServerStream?
     /// Objects of closed streams, for the next ones.
@@ -45,6 +46,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     init(loop: RPCLoop, peer: Peer) {
         self.peer = peer
         self.loop = loop
+        share = FairShare(loop: loop)
         resets = EventRate(perSecond: loop.options.maxResetsPerSecond)
         settingsChanges = EventRate(perSecond: loop.options.maxSettingsPerSecond)
         pings = EventRate(perSecond: loop.options.maxPingsPerSecond)
@@ -162,6 +164,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     }
 
     override func readEnded() {
+        share.readEnded()
         guard let session else { return }
         if receiving != 0, let stream = stream(receiving) { keepMessage(of: stream) }
         // Each stream waits to send a few frames at most; more are answers to what came without one.
@@ -170,9 +173,8 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     }
 
     private func noteHeldBytes() {
-        loop.updateHeldBytes(
-            HeldBytes(requests: streams.count * Self.streamBytes + requestBytes + serviceBytes, answers: unsentBytes),
-            of: self)
+        let requests = streams.count * Self.streamBytes + requestBytes + serviceBytes + share.waitingBytes
+        loop.updateHeldBytes(HeldBytes(requests: requests, answers: unsentBytes), of: self)
     }
 
     override func bodyEnded(_ id: Int32) {
@@ -193,15 +195,20 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         switch step {
         case .needsMore: break
         case .message(let message):
-            stream.isAnnounced = true
             loop.counters.noteReceived(stream.method, bytes: message.readableBytes)
-            loop.enqueue(.message(RPCCall(stream, method: stream.method), message))
+            if share.admit(message, of: stream) { announce(message, of: stream) }
         case .end:
             stream.isAnnounced = true
             loop.enqueue(.requestEnd(RPCCall(stream, method: stream.method)))
         case .failure(let status):
             fail(stream, status)
         }
+    }
+
+    /// Passes a message to the service.
+    func announce(_ message: ByteBuffer, of stream: ServerStream) {
+        stream.isAnnounced = true
+        loop.enqueue(.message(RPCCall(stream, method: stream.method), message))
     }
 
     // MARK: Answers
@@ -325,6 +332,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     private func settle(_ stream: ServerStream, _ code: GRPCStatus.Code) {
         if stream.method >= 0 { loop.counters.noteEnd(stream.method, code) }
         weigh(stream, 0)
+        share.callEnded(stream)
         stream.isAnswered = true
         stream.drainAction = nil
         stream.body.discard()
@@ -434,6 +442,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         heading = nil
         spares = []
         draining = []
+        share.close()
         for case let stream as ServerStream in open { close(stream) }
         loop.remove(self)
     }

@@ -29,6 +29,8 @@ final class ServerStream: HTTP2Stream, @unchecked Sendable {
     var isGzip = false
     /// It has so much to send that others go first.
     var isBulk = false
+    /// Set while the call counts in its window.
+    var ticket: CallWindow.Ticket?
     var deadline: NIODeadline?
     var deadlineIndex = -1
     var drainAction: (() -> Void)?

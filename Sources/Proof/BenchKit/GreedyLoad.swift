@@ -1,0 +1,127 @@
+import Foundation
+import Synchronization
+
+/// A client that asks for as much as it can get over one connection.
+enum Greed: String, CaseIterable, Sendable {
+    case puts, reads, values, ranges
+
+    /// The keys that the servers must hold.
+    static let keys = BenchKeys(count: 2_000, valueBytes: 256)
+
+    var title: String {
+        switch self {
+        case .puts: "4,000 puts in flight"
+        case .reads: "4,000 reads in flight"
+        case .values: "16 puts of 256 KiB in flight"
+        case .ranges: "64 ranges of 2,000 keys in flight"
+        }
+    }
+
+    fileprivate func run(port: Int, _ load: Load) throws -> Measurement {
+        func run(_ work: some RequestSource, inFlight: Int) throws -> Measurement {
+            var load = load
+            load.perConnection = inFlight
+            return try LoadGenerator(work, endpoints: [Endpoint(port: port)], connections: 1).run(load)
+        }
+        return switch self {
+        case .puts: try run(Puts(Self.keys), inFlight: 4_000)
+        case .reads: try run(Reads(Self.keys), inFlight: 4_000)
+        case .values: try run(LargePuts(), inFlight: 16)
+        case .ranges: try run(Reads(Self.keys, count: Self.keys.count), inFlight: 64)
+        }
+    }
+}
+
+/// Puts of 256 KiB to a key that nobody reads.
+private struct LargePuts: RequestSource {
+    func next(into message: inout [UInt8]) -> (method: Method, tag: Int) {
+        Puts.write(Greed.keys.count, BenchKeys(count: 1, valueBytes: 256 << 10), into: &message)
+        return (.put, 0)
+    }
+
+    func check(_ tag: Int, _ answer: UnsafeRawBufferPointer) -> Bool { FieldSequence.part(1, in: answer) != nil }
+}
+
+/// Renewals of one lease, each on a stream of its own.
+private struct Renewals: RequestSource {
+    static let lease: UInt64 = 1
+    static let seconds: UInt64 = 3_600
+
+    func next(into message: inout [UInt8]) -> (method: Method, tag: Int) {
+        var request = ProtoMessage()
+        request.field(1, Self.lease)
+        message += request.bytes
+        return (.leaseKeepAlive, 0)
+    }
+
+    func check(_ tag: Int, _ answer: UnsafeRawBufferPointer) -> Bool { FieldSequence.number(3, in: answer) > 0 }
+}
+
+/// A load that runs on a thread of its own.
+private final class BackgroundLoad: Sendable {
+    private let result = Mutex<Result<Measurement, any Error>>(.failure(BenchError("the load has not ended")))
+    private let done = DispatchSemaphore(value: 0)
+
+    /// - Parameter niceness: on Linux it belongs to the thread.
+    init(niceness: Int32 = 0, _ load: @escaping @Sendable () throws -> Measurement) {
+        Thread.detachNewThread { [self] in
+            if niceness != 0 { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, niceness) }
+            let measured = Result { try load() }
+            result.withLock { $0 = measured }
+            done.signal()
+        }
+    }
+
+    func wait() throws -> Measurement {
+        done.wait()
+        return try result.withLock { $0 }.get()
+    }
+}
+
+extension TestCluster {
+    /// Measures three modest clients alone, and then beside each kind of greedy client.
+    ///
+    /// - Returns: for each `Greed`, the largest factor by which a modest client's p99 has grown.
+    func measureGreed(_ load: Load) throws -> [Figures] {
+        var grant = ProtoMessage()
+        grant.field(1, Renewals.seconds)
+        grant.field(2, Renewals.lease)
+        let port = try leader().endpoint.port
+        _ = try LoadConnection(to: Endpoint(port: port)).call(.leaseGrant, grant)
+        let alone = try measureModestClients(port: port, load)
+        return try Greed.allCases.map { greed in
+            // A real client has a machine of its own, so this one must not take the CPU from the others.
+            let greedy = BackgroundLoad(niceness: 19) { try greed.run(port: port, load) }
+            let beside = Result { try measureModestClients(port: port, load) }
+            let taken = try greedy.wait()
+            try vouch(for: taken)
+            var figures = Figures(value: 0, details: ["greedy/s": taken.rate])
+            for (name, p99) in try beside.get() {
+                guard let before = alone[name] else { continue }
+                figures.value = max(figures.value, p99 / before)
+                figures.details["\(name) p99"] = p99
+                figures.details["\(name) p99 alone"] = before
+            }
+            return figures
+        }
+    }
+
+    /// Returns the p99 in milliseconds of a client that puts, one that reads and one that renews, at fixed rates.
+    private func measureModestClients(port: Int, _ load: Load) throws -> [String: Double] {
+        func start(_ work: some RequestSource & Sendable, rate: Double) -> BackgroundLoad {
+            let load = Load(rate: rate, warmUp: load.warmUp, seconds: load.seconds)
+            return BackgroundLoad {
+                try LoadGenerator(work, endpoints: [Endpoint(port: port)], connections: 1).run(load)
+            }
+        }
+        // The rates differ, so that the clients do not keep in step.
+        let clients = [
+            "put": start(Puts(Greed.keys), rate: 199), "read": start(Reads(Greed.keys), rate: 211),
+            "renewal": start(Renewals(), rate: 223),
+        ]
+        return try clients.mapValues { client in Result { try client.wait() } }.mapValues { result in
+            try vouch(for: result.get())
+            return try result.get().milliseconds(99)
+        }
+    }
+}
