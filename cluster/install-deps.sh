@@ -6,7 +6,8 @@
 #   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
 #                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
 #   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
-#   cluster/install-deps.sh plots      as `test`, and .venv/plots (matplotlib)
+#   cluster/install-deps.sh bench      as `test`, and .build-etcd (the etcd of Debian's testing suite)
+#   cluster/install-deps.sh plots      as `bench`, and .venv/plots (matplotlib)
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: systemd-nspawn and a bare Debian in .build-packages
 #
@@ -47,12 +48,12 @@ packaging_test_packages=(debootstrap systemd systemd-container)
 packaging_test_packages+=(python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml)
 case $level in
 run) ;;
-test | plots) packages+=("${test_packages[@]}") ;;
+test | bench | plots) packages+=("${test_packages[@]}") ;;
 long) packages+=("${test_packages[@]}" "${long_test_packages[@]}") ;;
 deb) packages+=("${deb_packages[@]}") ;;
 packages) packages+=("${test_packages[@]}" "${deb_packages[@]}" "${packaging_test_packages[@]}") ;;
 *)
-    echo "usage: cluster/install-deps.sh run|test|long|plots|deb|packages" >&2
+    echo "usage: cluster/install-deps.sh run|test|long|bench|plots|deb|packages" >&2
     exit 2
     ;;
 esac
@@ -129,22 +130,22 @@ install_venv() {
     cp "$requirements" "$stamp"
 }
 
-# unpack_from_debian_13 FOLDER PROGRAM PACKAGE...: the packages are fetched through an apt state of their own and only
+# unpack_from_debian SUITE FOLDER PROGRAM PACKAGE...: the packages are fetched through an apt state of their own and only
 # unpacked, so this machine's sources and services stay as they are.
-unpack_from_debian_13() {
-    local folder=$PWD/$1 program=$2 mirror package
+unpack_from_debian() {
+    local suite=$1 folder=$PWD/$2 program=$3 mirror package
     [ ! -x "$folder/usr/bin/$program" ] || return 0
-    echo "unpacking Debian 13's $program into $1"
+    echo "unpacking $program of Debian's suite $suite into $2"
     # shellcheck disable=SC2016
     mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
-        die "apt has no source for Debian 12's main archive, whose mirror would also have Debian 13's $program; add one and try again"
+        die "apt has no source for Debian 12's main archive, whose mirror would also have the suite $suite; add one and try again"
     rm -rf "$folder" "$folder.part"
     mkdir -p "$folder.part/lists/partial"
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror trixie main" >"$folder.part/sources.list"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg target=Packages] $mirror $suite main" >"$folder.part/sources.list"
     local apt=(apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User="$(id -un)" -o Dir::Etc::SourceList="$folder.part/sources.list"
         -o Dir::Etc::SourceParts=/nonexistent -o Dir::State::Lists="$folder.part/lists" -o Dir::State::Status=/dev/null -o Dir::Cache="$folder.part")
-    (cd "$folder.part" && "${apt[@]}" update && "${apt[@]}" download "${@:3}") ||
-        die "apt-get could not download $program from Debian 13"
+    (cd "$folder.part" && "${apt[@]}" update && "${apt[@]}" download "${@:4}") ||
+        die "apt-get could not download $program from Debian's suite $suite"
     for package in "$folder.part"/*.deb; do dpkg-deb --extract "$package" "$folder.part/content"; done
     mv "$folder.part/content" "$folder"
     rm -r "$folder.part"
@@ -213,12 +214,19 @@ unpack_debian_packages() {
     done
 }
 
+# The benchmarks compare gulpd with the newest etcd. One day that may need a newer C library than this machine's, so failing is no error.
+install_newest_etcd() {
+    (unpack_from_debian testing .build-etcd etcd etcd-server) && .build-etcd/usr/bin/etcd --version >/dev/null && return 0
+    rm -rf .build-etcd .build-etcd.part
+    echo "the etcd of Debian's testing suite does not install here; the benchmarks use Debian 13's" >&2
+}
+
 install_packages
-if [[ $level =~ ^(test|long|plots|packages)$ ]]; then
+if [[ $level =~ ^(test|long|bench|plots|packages)$ ]]; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
     # The tests compare gulpd with this etcd.
-    unpack_from_debian_13 .venv/etcd etcd etcd-server etcd-client
+    unpack_from_debian trixie .venv/etcd etcd etcd-server etcd-client
     unpack_promtool
 fi
 if [ "$level" = long ]; then
@@ -231,8 +239,9 @@ if [ "$level" = long ]; then
             die "micromamba could not install docker-compose"
     fi
     # A real receiver for the OTLP export.
-    unpack_from_debian_13 .build-victoria victoria-metrics victoria-metrics
+    unpack_from_debian trixie .build-victoria victoria-metrics victoria-metrics
 fi
+if [[ $level =~ ^(bench|plots)$ ]]; then install_newest_etcd; fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then
     install_debian
