@@ -26,7 +26,7 @@ MEASURED = .build-optimised/release
 .PHONY: run test test-long test-build test-build-unit test-lint test-layout test-unit test-unit-computing test-unit-waiting test-unit-debug \
 	test-simulate test-planted test-crash-points test-end-to-end test-slow test-secure test-conformance test-counts test-counts-optimised fuzz \
 	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test deps-bench format \
-	bench-analytics bench-catch-up bench-door bench-fleet bench-gateway bench-policies lint clean
+	bench-analytics bench-catch-up bench-door bench-fleet bench-gateway bench-nodes bench-policies lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
 run: release-run
@@ -201,6 +201,11 @@ bench-analytics: deps-test optimised
 # 1,000 assemblies on 100 simulated agents, and 1,000 idle processes: see bench/fleet.py.
 bench-fleet: deps-test optimised
 	$(PYTHON) bench/fleet.py
+
+# NODES=10000 simulated nodes on three voters of a secure cluster, through three failures: see bench/nodes.py.
+bench-nodes: deps-test optimised
+	$(OPTIMISED) --product simulated-nodes
+	$(PYTHON) bench/nodes.py $(NODES:%=--nodes %) $(LEASE:%=--lease %)
 
 # The rate through a door beside a HAProxy configured by hand, and a change among 1,000 routes: see bench/door.py.
 bench-door: optimised

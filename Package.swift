@@ -59,6 +59,7 @@ let package = Package(
         .executable(name: "raft-scenario", targets: ["raft-scenario"]),
         .executable(name: "raft-bench", targets: ["raft-bench"]),
         .executable(name: "bench", targets: ["bench"]),
+        .executable(name: "simulated-nodes", targets: ["simulated-nodes"]),
         .executable(name: "gulpd-unsynced", targets: ["gulpd-unsynced"]),
         .executable(name: "crash-workload", targets: ["crash-workload"]),
         .executable(name: "fuzz", targets: ["fuzz"]),
@@ -799,6 +800,9 @@ addWing(
         .executableTarget(name: "raft-scenario", dependencies: ["RaftScenario"]),
         .executableTarget(name: "raft-bench", dependencies: ["Raft"]),
         .executableTarget(name: "bench", dependencies: ["BenchKit", argumentParser]),
+        .executableTarget(
+            name: "simulated-nodes",
+            dependencies: ["LaunchModel", "Proxy", "Sealing", "StandardLog", "Trust", argumentParser] + nio),
         .testTarget(name: "MemberProcessTests", dependencies: ["MemberProcess"]),
         .testTarget(name: "MegamdTests", dependencies: ["MegamdFlags", argumentParser]),
         .testTarget(name: "GulpctlTests", dependencies: ["GoValues", "GulpctlCommands"]),
@@ -814,7 +818,10 @@ package.targets += [
     .executableTarget(name: "gulpd-unsynced", dependencies: ["MemberProcess", "StandardLog"], path: "Tests/Unsynced"),
     .target(
         name: "TestedPrograms",
-        dependencies: ["ShippedPrograms", "simulate", "judge-history", "bench", "gulpd-unsynced", "crash-workload"]
+        dependencies: [
+            "ShippedPrograms", "simulate", "judge-history", "bench", "gulpd-unsynced", "crash-workload",
+            "simulated-nodes",
+        ]
             + (hasJemalloc ? ["index-memory"] : []),
         path: "Tests/TestedPrograms"),
     // Fuzzing targets look inside the modules, so they need `-enable-testing` when they are built in release.

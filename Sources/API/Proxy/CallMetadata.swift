@@ -20,6 +20,13 @@ struct CallMetadata: Hashable, Sendable {
         values["token"] = token
     }
 
+    /// Returns the metadata that an agent's call has after it has passed its proxy.
+    static func ofAgent(token: String?, requiresLeader: Bool) -> CallMetadata {
+        var metadata = CallMetadata(requiresLeader: requiresLeader, token: token)
+        for name in [Platform.header, background] { metadata.values[name] = "1" }
+        return metadata
+    }
+
     init(_ call: RPCCall, to method: ProxyMethod, by rule: CallerRule) throws(GRPCStatus) {
         for name in Self.names {
             guard let value = call.header(name) else { continue }

@@ -19,6 +19,6 @@
 /// changed (``RenewalStreams``), and how large the herd is that would look for another member with it (``HerdPace``).
 ///
 /// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the way in from other threads.
-/// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them.
+/// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them. ``BareProxy`` serves simulated nodes.
 
 @_exported import Server

@@ -27,7 +27,7 @@ final class ProxyRouter: JSONGateway {
     private var isStopping = false
     private var viewWaiters: [(known: ProxyView, change: AsyncStream<Never>.Continuation)] = []
 
-    private static let tickInterval = TimeAmount.milliseconds(500)
+    static let tickInterval = TimeAmount.milliseconds(500)
     /// Bytes of a stream that may wait for its client before the member is made to wait.
     private static let largestBacklog = 1 << 20
     /// In a secure cluster, strangers must not use up the room that ``Upstream`` has for the node's own calls.

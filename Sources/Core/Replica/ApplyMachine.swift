@@ -217,7 +217,7 @@ public struct ApplyMachine<History: HistoryLog> {
         let change = try store.updateRoster()
         if change.isEmpty { return }
         batch.changedRoster = true
-        if change.contains(.loss), watches.hasServedPrincipals { batch.endedWatches += watches.endForbidden(in: store) }
+        batch.endedWatches += watches.endForbidden(after: change, in: store)
     }
 
     private mutating func apply(_ command: AuthCommand, into batch: inout AppliedBatch) throws -> Answer.Outcome {

@@ -11,27 +11,37 @@ extension EtcdClient {
     /// Reads whether the cluster is secure, and what its machines were admitted as.
     ///
     /// A user of the store may lack the right to these keys. The result then says less, and the engine stays the judge.
-    package func admissions() async throws -> Admissions { try await readAdmissions().admissions }
+    ///
+    /// - Parameter withRoles: false saves reading every machine, for a caller that judges no node's records.
+    package func admissions(withRoles: Bool = true) async throws -> Admissions {
+        try await readAdmissions(withRoles: withRoles).admissions
+    }
 
-    /// Hands over the admissions now and after each change, until the task is cancelled.
+    /// Hands over the admissions, and then each change of them, until the task is cancelled.
     ///
     /// - Throws: ``EtcdError`` if the store refuses the machines of a secure cluster, or does not answer a read.
-    package func followAdmissions(_ receive: (Admissions) async -> Void) async throws {
+    package func followAdmissions(_ receive: @escaping @Sendable (Admissions.Change) async -> Void) async throws {
         while true {
-            let (admissions, revision) = try await readAdmissions()
+            let (admissions, revision) = try await readAdmissions(withRoles: true)
             guard admissions.since == nil || admissions.roles != nil else {
                 throw EtcdError(.permissionDenied, "this user may not read \(TrustKeys.machines)")
             }
-            await receive(admissions)
+            await receive(.all(admissions))
             guard let revision else {
                 // No watch is allowed, but the right may be granted later.
                 try await Task.sleep(for: .seconds(60))
                 continue
             }
-            let ranges: [KeyRange] =
-                [.key(TrustKeys.state)] + (admissions.since == nil ? [] : [.prefix(TrustKeys.machines)])
             try await withThrowingTaskGroup(of: Void.self) { group in
-                for range in ranges { group.addTask { try await self.awaitChange(of: range, after: revision) } }
+                group.addTask { try await self.follow(.key(TrustKeys.state), after: revision) { _ in false } }
+                if admissions.since != nil {
+                    group.addTask {
+                        try await self.follow(.prefix(TrustKeys.machines), after: revision) { events in
+                            for event in events { await receive(.role(of: event.kv.machineName, event.role)) }
+                            return true
+                        }
+                    }
+                }
                 defer { group.cancelAll() }
                 try await group.next()
             }
@@ -39,27 +49,29 @@ extension EtcdClient {
         }
     }
 
-    /// Also returns when the watch is compacted or refused. The next read shows what holds then.
-    private func awaitChange(of range: KeyRange, after revision: Int64) async throws {
+    /// Passes events on while `goesOn` says so. Also returns when the watch is compacted or refused, and the next read
+    /// shows what holds then.
+    private func follow(_ range: KeyRange, after revision: Int64, while goesOn: ([WatchEvent]) async -> Bool)
+        async throws
+    {
         do {
-            for try await case .events in watch(range, from: revision + 1) { return }
+            for try await case .events(let events) in watch(range, from: revision + 1) {
+                guard await goesOn(events) else { return }
+            }
         } catch is EtcdError {
             try await Task.sleep(for: .seconds(1))
         }
     }
 
     /// The revision is that of the first read; nil if that was not permitted.
-    private func readAdmissions() async throws -> (admissions: Admissions, revision: Int64?) {
+    private func readAdmissions(withRoles: Bool) async throws -> (admissions: Admissions, revision: Int64?) {
         guard let read = try await getIfPermitted(.key(TrustKeys.state)) else { return (Admissions(), nil) }
         guard let stored = read.first else { return (Admissions(), read.header.revision) }
         // A state that cannot be read must not open the cluster.
         let stage = (try? stored.trustRecord(TrustState.self))?.stage ?? .secure
         var admissions = Admissions(since: stored.createRevision, isEnforced: stage >= .encrypted)
-        admissions.roles = try await getIfPermitted(.prefix(TrustKeys.machines)).map { machines in
-            let records = machines.kvs.compactMap { try? $0.trustRecord(MachineRecord.self) }
-            return records.reduce(into: [:]) { roles, record in
-                roles[record.machine.name] = record.machine.role == .voter ? .voter : .worker(labels: record.labels)
-            }
+        if withRoles, let machines = try await getIfPermitted(.prefix(TrustKeys.machines)) {
+            admissions.roles = machines.kvs.reduce(into: [:]) { $0[$1.machineName] = $1.role }
         }
         return (admissions, read.header.revision)
     }
@@ -69,4 +81,20 @@ extension EtcdClient {
             return nil
         }
     }
+}
+
+extension KeyValue {
+    fileprivate var machineName: String {
+        String(decoding: key.dropFirst(TrustKeys.machines.utf8.count), as: UTF8.self)
+    }
+
+    /// The role in a machine's record; nil if the record is unreadable or another machine's.
+    fileprivate var role: Admissions.Role? {
+        guard let record = try? trustRecord(MachineRecord.self), record.machine.name == machineName else { return nil }
+        return record.machine.role == .voter ? .voter : .worker(labels: record.labels)
+    }
+}
+
+extension WatchEvent {
+    fileprivate var role: Admissions.Role? { kind == .put ? kv.role : nil }
 }

@@ -107,8 +107,8 @@ actor LeaderLoop {
         }
     }
 
-    private func adopt(_ admissions: Admissions) {
-        view.admissions = admissions
+    private func adopt(_ change: Admissions.Change) {
+        view.apply(change)
         hasAdmissions = true
         wake.yield()
     }

@@ -6,6 +6,9 @@ public struct LaunchStore: Sendable {
     public let client: EtcdClient
     /// Binds the calls to one launch of an assembly, and perhaps to one revision.
     public var expectation: Expectation?
+    /// Returns current records of all nodes, agents and engines, for a program that follows them anyway. Without it,
+    /// the checks of a launch read every node's record.
+    package var followedRecords: (@Sendable () async throws -> Inventory)?
     package let caller: String?
     /// nil rather than false, so that records leave the field out.
     let verified: Bool?

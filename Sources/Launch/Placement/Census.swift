@@ -11,8 +11,8 @@ struct Census: Sendable {
         let policies: [String: String]
         /// Only `together` has more than one group.
         let groups: Groups?
-        /// The number of places that can take an instance.
-        let placeCount: Int
+        /// The places that can take an instance, with their numbers of nodes.
+        let places: [String: Int]
         /// By group and place.
         private(set) var weights: [Int: [String: Int]] = [:]
         /// By component and place; only for `apart`.
@@ -23,9 +23,9 @@ struct Census: Sendable {
         /// An instance with a volume cannot move, so for `together` it outweighs all that can.
         private static let weightOfVolume = 1 << 20
 
-        init(_ place: PlaceRule, policies: [String: String], groups: Groups? = nil, nodes: [Placement.Node]) {
+        init(_ place: PlaceRule, policies: [String: String], groups: Groups? = nil, places: [String: [String: Int]]) {
             (self.place, self.policies, self.groups) = (place, policies, groups)
-            placeCount = Set(nodes.filter(\.isOpen).compactMap { $0.record.flatMap(place.location) }).count
+            self.places = places[place.by] ?? [:]
         }
 
         /// Returns nil if the rule is not about the instance.
@@ -47,7 +47,14 @@ struct Census: Sendable {
     let components: [String: ComponentSpecification]
 
     /// Returns nil if the assembly has no such rule.
-    init?(_ specification: AssemblySpecification, nodes: [Placement.Node]) {
+    ///
+    /// - Parameters:
+    ///   - places: those of the open nodes, by what a rule can go by.
+    ///   - nodes: the nodes that have an instance of the assembly.
+    init?(
+        _ specification: AssemblySpecification, places: [String: [String: Int]],
+        occupying nodes: some Sequence<Placement.Node>
+    ) {
         let policies = specification.policies?.filter { $0.place != nil } ?? []
         guard !policies.isEmpty else { return nil }
         self.specification = specification
@@ -57,10 +64,10 @@ struct Census: Sendable {
             guard let place = policy.place else { continue }
             if place.kind != .together {
                 let members = policy.components.filter { components[$0] != nil }.map { ($0, policy.name) }
-                tallies.append(Tally(place, policies: Dictionary(members) { first, _ in first }, nodes: nodes))
+                tallies.append(Tally(place, policies: Dictionary(members) { first, _ in first }, places: places))
             } else if tiedBy.insert(place.by).inserted {
                 let groups = Groups(by: place.by, in: specification)
-                tallies.append(Tally(place, policies: groups.policies, groups: groups, nodes: nodes))
+                tallies.append(Tally(place, policies: groups.policies, groups: groups, places: places))
             }
         }
         for (index, tally) in tallies.enumerated() {
@@ -94,7 +101,7 @@ struct Census: Sendable {
 }
 
 extension Placement.Node {
-    fileprivate var isOpen: Bool { isAlive && !isDraining }
+    var isOpen: Bool { isAlive && !isDraining }
 }
 
 extension PlaceRule {

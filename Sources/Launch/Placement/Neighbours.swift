@@ -42,7 +42,7 @@ struct Neighbours {
             } else if tally.place.kind == .apart {
                 if tally.policies.count > 1 { rule.ignored = tally.ofComponent[instance.component] ?? [:] }
                 let places = rule.ignored.count - own.count { rule.ignored[$0] == $1 }
-                rule.hasFairShare = (places + 1) * tally.policies.count > tally.placeCount
+                rule.hasFairShare = (places + 1) * tally.policies.count > tally.places.count
             }
             rules.append(rule)
         }
@@ -70,6 +70,15 @@ struct Neighbours {
             }
         }
         return nil
+    }
+
+    /// No open node has a lower ``crowding(at:only:)`` by any rule.
+    var leastCrowding: [Int] {
+        rules.map { rule in
+            // Some place is empty if there are more places than the assembly has instances in.
+            guard rule.place.kind == .spread, rule.tally.places.count <= rule.weights.count else { return 0 }
+            return rule.tally.places.keys.lazy.map(rule.weight).min() ?? 0
+        }
     }
 
     /// Returns a figure for each rule that says how little it likes the node. A node without a place comes last.

@@ -37,22 +37,39 @@ public struct Placement: Sendable {
     }
 
     /// The nodes, sorted by name.
-    public private(set) var nodes: [Node]
-    private var indexes: [String: Int] = [:]
+    public private(set) var nodes = NodeTable()
+    /// The slots of the nodes that each assembly occupies.
+    private var occupied: [String: Set<Int>] = [:]
     /// The holders of each fixed port, by address, because nodes on one machine share their ports.
     private var holders: [String: [Int: [InstanceID: Int]]] = [:]
     private var census: Census?
 
     public init(nodes: [Node]) {
-        self.nodes = nodes.sorted { $0.name < $1.name }
-        for (index, node) in self.nodes.enumerated() { indexes[node.name] = index }
+        for node in nodes.sorted(by: { $0.name < $1.name }) { add(node) }
     }
 
     /// Adds an empty node whose name sorts after all others, as a forecast of machines does.
     package mutating func add(_ node: Node) {
-        indexes[node.name] = nodes.count
-        nodes.append(node)
+        nodes.insert(node, at: nodes.count)
+        if let slot = nodes.slots[node.name] {
+            for assembly in node.held.keys { occupied[assembly, default: []].insert(slot) }
+        }
         census = nil
+    }
+
+    /// Adds, replaces or removes an empty node. Release its assignments first.
+    package mutating func set(_ name: String, to node: Node?) {
+        precondition(nodes[named: name]?.held.isEmpty != false, "the node \(name) is still occupied")
+        nodes.remove(name)
+        if let node { nodes.insert(node, at: nodes.position(of: name)) }
+        census = nil
+    }
+
+    /// Whether there is a node of that name.
+    package func knows(_ name: String) -> Bool { nodes.slots[name] != nil }
+
+    private func nodes(occupiedBy assembly: String) -> some Sequence<Node> {
+        (occupied[assembly] ?? []).lazy.map { nodes[slot: $0] }
     }
 
     /// Keeps the counts that an assembly's policies need up to date. It changes no answer, but without it each question
@@ -60,7 +77,9 @@ public struct Placement: Sendable {
     public mutating func follow(_ specification: AssemblySpecification) { census = census(of: specification) }
 
     private func census(of specification: AssemblySpecification?) -> Census? {
-        specification.flatMap { census?.isOf($0) == true ? census : Census($0, nodes: nodes) }
+        guard let specification else { return nil }
+        if census?.isOf(specification) == true { return census }
+        return Census(specification, places: nodes.places, occupying: nodes(occupiedBy: specification.name))
     }
 
     /// Adds an assignment, with its fixed ports, to a node's load. An unknown node is ignored.
@@ -76,18 +95,18 @@ public struct Placement: Sendable {
     private mutating func change(
         _ node: String, _ instance: InstanceID, _ resources: Resources, _ ports: [Int], by sign: Int
     ) {
-        guard let index = indexes[node] else { return }
-        nodes[index].used.add(resources, sign)
-        nodes[index].components[instance.assembly, default: [:]].count(instance.component, sign)
-        let wasHeld = nodes[index].holds(instance)
-        nodes[index].held[instance.assembly, default: [:]].count(instance, sign)
-        if nodes[index].holds(instance) != wasHeld { census?.count(instance, on: nodes[index], by: sign) }
-        if nodes[index].held[instance.assembly]?.isEmpty == true {
-            nodes[index].held[instance.assembly] = nil
-            nodes[index].components[instance.assembly] = nil
+        guard let slot = nodes.slots[node] else { return }
+        let wasHeld = nodes[slot: slot].holds(instance)
+        nodes.change(slot: slot) { $0.count(instance, resources, by: sign) }
+        let changed = nodes[slot: slot]
+        if changed.holds(instance) != wasHeld { census?.count(instance, on: changed, by: sign) }
+        if changed.held[instance.assembly] != nil {
+            occupied[instance.assembly, default: []].insert(slot)
+        } else {
+            occupied[instance.assembly]?.remove(slot)
+            if occupied[instance.assembly]?.isEmpty == true { occupied[instance.assembly] = nil }
         }
-        nodes[index].instances += sign
-        guard let address = nodes[index].record?.address else { return }
+        guard let address = changed.record?.address else { return }
         for port in ports { holders[address, default: [:]][port, default: [:]].count(instance, sign) }
     }
 
@@ -107,38 +126,61 @@ public struct Placement: Sendable {
             ? neighbours.followers : sharers(of: instance, component, specification)
         let needs = Needs([component] + (only == nil ? partners : []))
         let reservation = Reservation(of: instance, component)
-        let candidates = only.map { [indexes[$0].map { nodes[$0] } ?? Node(name: $0, record: nil, isAlive: false)] }
-        var best: (rank: [Double], name: String)?
-        var obstacles: [(node: String, obstacle: Obstacle)] = []
-        for node in candidates ?? nodes {
-            guard node.isAlive, let record = node.record else {
-                obstacles.append((node.name, node.isAlive ? .isUnreadable : .isLost))
-                continue
+        func obstacle(at node: Node) -> Obstacle? {
+            guard node.isAlive, let record = node.record else { return node.isAlive ? .isUnreadable : .isLost }
+            return if node.isDraining && only == nil {
+                .isDraining
+            } else if !node.isAdmitted {
+                .isNotAdmitted
+            } else if node.needsPermissions && !record.has(Capability.permissions) {
+                .hasOldAgent
+            } else if excluding.contains(node.name) {
+                .isExcluded
+            } else if record.reservation != reservation {
+                reservation == nil ? .isReserved : .isNotOwnMachine
+            } else {
+                neighbours.obstacle(at: record) ?? needs.obstacle(at: record, used: node.used)
+                    ?? takenPort(of: needs.ports, at: record.address, for: instance)
             }
-            let obstacle: Obstacle? =
-                if node.isDraining && only == nil {
-                    .isDraining
-                } else if !node.isAdmitted {
-                    .isNotAdmitted
-                } else if node.needsPermissions && !record.has(Capability.permissions) {
-                    .hasOldAgent
-                } else if excluding.contains(node.name) {
-                    .isExcluded
-                } else if record.reservation != reservation {
-                    reservation == nil ? .isReserved : .isNotOwnMachine
-                } else {
-                    neighbours.obstacle(at: record) ?? needs.obstacle(at: record, used: node.used)
-                        ?? takenPort(of: needs.ports, at: record.address, for: instance)
-                }
-            if let obstacle {
-                obstacles.append((node.name, obstacle))
-                continue
-            }
-            let rank = neighbours.crowding(at: record).map(Double.init) + node.rank(for: instance, needs.resources)
-            if best.map({ rank.lexicographicallyPrecedes($0.rank) }) ?? true { best = (rank, node.name) }
         }
-        if let best { return .success(best.name) }
-        return .failure(Refusal(instance, obstacles, isPinned: only != nil))
+        if let only {
+            let found = obstacle(at: nodes[named: only] ?? Node(name: only, record: nil, isAlive: false))
+            return found.map { .failure(Refusal(instance, [(only, $0)], isPinned: true)) } ?? .success(only)
+        }
+        if let best = bestNode(for: instance, needs.resources, among: neighbours, where: { obstacle(at: $0) == nil }) {
+            return .success(best)
+        }
+        let obstacles = nodes.compactMap { node in obstacle(at: node).map { (node.name, $0) } }
+        return .failure(Refusal(instance, obstacles, isPinned: false))
+    }
+
+    /// Returns the first open node of the lowest rank that fits.
+    ///
+    /// Once a node is found that no other can beat by the policies and the assembly's own instances, only a lower load
+    /// can win. So most nodes of a large cluster are passed over by their load alone.
+    private func bestNode(
+        for instance: InstanceID, _ resources: Resources, among neighbours: Neighbours, where fits: (Node) -> Bool
+    ) -> String? {
+        let leastCrowding = neighbours.leastCrowding + [0, 0]
+        let loads = nodes.loads
+        var best: (crowding: [Int], load: (Double, Int), name: String)?
+        var loadToBeat = (Double.infinity, Int.max)
+        for slot in nodes.order where loads[slot].isOpen {
+            let load = (loads[slot].share(adding: resources), loads[slot].instances)
+            guard load < loadToBeat else { continue }
+            let node = nodes[slot: slot]
+            guard let record = node.record else { continue }
+            let crowding = neighbours.crowding(at: record) + node.crowding(for: instance)
+            if let best {
+                let isBetter =
+                    crowding == best.crowding ? load < best.load : crowding.lexicographicallyPrecedes(best.crowding)
+                guard isBetter else { continue }
+            }
+            guard fits(node) else { continue }
+            best = (crowding, load, node.name)
+            if crowding == leastCrowding { loadToBeat = load }
+        }
+        return best?.name
     }
 
     /// Returns the components that must still follow an instance to its own machine, so that one machine fits them all.
@@ -150,13 +192,13 @@ public struct Placement: Sendable {
                 other.count > instance.index
             else { return false }
             let id = InstanceID(assembly: instance.assembly, component: other.name, index: instance.index)
-            return !nodes.contains { $0.holds(id) }
+            return !nodes(occupiedBy: id.assembly).contains { $0.holds(id) }
         }
     }
 
     /// Whether a `together` or `apart` policy forbids a node for the instance.
     public func rulesOut(_ node: String, for instance: InstanceID, in specification: AssemblySpecification) -> Bool {
-        guard let census = census(of: specification), let record = indexes[node].flatMap({ nodes[$0].record }) else {
+        guard let census = census(of: specification), let record = nodes[named: node]?.record else {
             return false
         }
         return Neighbours(of: instance, in: census).obstacle(at: record) != nil
@@ -168,7 +210,7 @@ public struct Placement: Sendable {
     ) -> Bool {
         let neighbours = Neighbours(of: instance, in: census(of: specification))
         func crowding(_ node: String) -> [Int] {
-            indexes[node].flatMap { nodes[$0].record }.map { neighbours.crowding(at: $0, only: .spread) } ?? []
+            nodes[named: node]?.record.map { neighbours.crowding(at: $0, only: .spread) } ?? []
         }
         return crowding(old).lexicographicallyPrecedes(crowding(new))
     }
@@ -186,19 +228,20 @@ public struct Placement: Sendable {
 extension Placement.Node {
     fileprivate func holds(_ instance: InstanceID) -> Bool { held[instance.assembly]?[instance] != nil }
 
-    /// Returns the figures by which nodes are compared, the most important first. Lower is better.
-    fileprivate func rank(for instance: InstanceID, _ resources: Resources) -> [Double] {
-        func share(_ used: Int64, _ more: Int64, _ all: Int64) -> Double {
-            all > 0 ? (Double(used) + Double(more)) / Double(all) : 0
+    /// Returns how many instances of the same component, and of the same assembly, the node has.
+    fileprivate func crowding(for instance: InstanceID) -> [Int] {
+        [components[instance.assembly]?[instance.component] ?? 0, held[instance.assembly]?.count ?? 0]
+    }
+
+    fileprivate mutating func count(_ instance: InstanceID, _ resources: Resources, by sign: Int) {
+        used.add(resources, sign)
+        components[instance.assembly, default: [:]].count(instance.component, sign)
+        held[instance.assembly, default: [:]].count(instance, sign)
+        if held[instance.assembly]?.isEmpty == true {
+            held[instance.assembly] = nil
+            components[instance.assembly] = nil
         }
-        let capacity = record?.capacity ?? Resources()
-        let load = max(
-            share(used.millicores, resources.millicores, capacity.millicores),
-            share(used.memoryBytes, resources.memoryBytes, capacity.memoryBytes))
-        return [
-            Double(components[instance.assembly]?[instance.component] ?? 0),
-            Double(held[instance.assembly]?.count ?? 0), load, Double(instances),
-        ]
+        instances += sign
     }
 }
 

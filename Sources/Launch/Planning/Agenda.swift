@@ -8,6 +8,11 @@ struct Agenda: Sendable {
     private var firstAlarm: Int64?
     /// The assemblies with an instance that found no node.
     private var cramped: Set<String> = []
+    /// The assemblies that may be waiting for any node.
+    private var restless: Set<String> = []
+    /// The nodes that each assembly's keys name, and the other way round.
+    private var followed: [String: Set<String>] = [:]
+    private var followers: [String: Set<String>] = [:]
     private var roomCheckAt: Int64?
     private var lastRoomCheck = Int64.min / 2
 
@@ -34,6 +39,23 @@ struct Agenda: Sendable {
         alarms[name] = moment
         if let moment { firstAlarm = min(firstAlarm ?? moment, moment) }
         if forRoom { cramped.insert(name) } else { cramped.remove(name) }
+    }
+
+    /// Records which nodes concern an assembly: those that it names, and all others too unless it is at rest.
+    mutating func follow(_ nodes: Set<String>, for name: String, isAtRest: Bool) {
+        if isAtRest { restless.remove(name) } else { restless.insert(name) }
+        let former = followed[name] ?? []
+        guard former != nodes else { return }
+        for node in former.symmetricDifference(nodes) { followers.set(node, name, isPresent: nodes.contains(node)) }
+        followed[name] = nodes.isEmpty ? nil : nodes
+    }
+
+    /// Queues the assemblies that a change of these nodes concerns.
+    mutating func add(concernedBy nodes: Set<String>) {
+        guard !nodes.isEmpty else { return }
+        var names = restless
+        for node in nodes { names.formUnion(followers[node] ?? []) }
+        for name in names.subtracting(queued).sorted() { add(name) }
     }
 
     /// Schedules a look at the assemblies that wait for room. The more there are, the rarer the looks.

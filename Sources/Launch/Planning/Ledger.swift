@@ -6,6 +6,8 @@ struct Ledger: Sendable {
     private(set) var placement: Placement
     /// The assemblies that occupy each node.
     private(set) var tenants: [String: Set<String>] = [:]
+    /// The occupied nodes that have neither a record nor an agent.
+    private(set) var unknownNodes: Set<String> = []
     private(set) var claims: [String: Set<Step.Reservation>] = [:]
     /// The sums of the claims, by organisation and assembly.
     private var usage: [String: [String: Usage]] = [:]
@@ -14,15 +16,20 @@ struct Ledger: Sendable {
 
     /// Starts with the view's nodes, all empty.
     init(_ view: ClusterView = ClusterView()) {
-        placement = Placement(
-            nodes: Set(view.nodes.keys).union(view.alive.keys).map { name in
-                var node = Placement.Node(
-                    name: name, record: view.nodes[name]?.value.map { view.admissions.checked($0, of: name) },
-                    isAlive: view.alive[name] != nil, isDraining: view.drains.contains(name))
-                node.isAdmitted = view.admissions.admits(name)
-                node.needsPermissions = view.admissions.isEnforced
-                return node
-            })
+        placement = Placement(nodes: Set(view.nodes.keys).union(view.alive.keys).compactMap(view.emptyNode))
+    }
+
+    /// Takes over what the view now says about one node.
+    mutating func update(_ node: String, from view: ClusterView) {
+        let held = (tenants[node] ?? []).flatMap { claims[$0]?.filter { $0.node == node } ?? [] }
+        for claim in held { placement.release(claim) }
+        placement.set(node, to: view.emptyNode(node))
+        for claim in held { placement.occupy(claim) }
+        checkWhetherKnown(node)
+    }
+
+    private mutating func checkWhetherKnown(_ node: String) {
+        if tenants[node] != nil, !placement.knows(node) { unknownNodes.insert(node) } else { unknownNodes.remove(node) }
     }
 
     /// Returns the usage of each assembly of an organisation.
@@ -55,7 +62,21 @@ struct Ledger: Sendable {
         }
         for claim in taken { placement.occupy(claim) }
         for claim in new { tenants.set(claim.node, name, isPresent: true) }
+        for claim in freed.union(taken) { checkWhetherKnown(claim.node) }
         return (!freed.isEmpty, !taken.isEmpty)
+    }
+}
+
+extension ClusterView {
+    /// Returns nil for a node that has neither a record nor an agent.
+    fileprivate func emptyNode(_ name: String) -> Placement.Node? {
+        guard nodes[name] != nil || alive[name] != nil else { return nil }
+        var node = Placement.Node(
+            name: name, record: nodes[name]?.value.map { admissions.checked($0, of: name) },
+            isAlive: alive[name] != nil, isDraining: drains.contains(name))
+        node.isAdmitted = admissions.admits(name)
+        node.needsPermissions = admissions.isEnforced
+        return node
     }
 }
 

@@ -8,34 +8,38 @@ struct Liveness: Sendable {
 
     private let configuration: Planner.Configuration
     private var absentSince: [String: Int64] = [:]
-    private var seenAlive: Set<String> = []
+    private var alive: Set<String> = []
     private var wentDownAt: [String: Int64] = [:]
     private var lastBrakedAt: Int64?
 
     init(_ configuration: Planner.Configuration) { self.configuration = configuration }
 
+    /// Takes time for the nodes that have changed or are absent, and none for the others.
+    ///
+    /// - Parameter changed: the nodes whose keys have changed since the last call; nil if any may have.
     mutating func judge(
-        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Time, _ plan: inout Planner.Plan
+        _ view: ClusterView, changed: Set<String>?, _ ledger: Ledger, _ now: Planner.Time, _ plan: inout Planner.Plan
     ) -> NodesNow {
-        let alive = Set(view.alive.keys)
-        let known = Set(view.nodes.keys).union(occupied).union(alive)
-        seenAlive.formUnion(alive)
-        for node in alive {
+        for node in changed ?? alive.union(view.nodes.keys).union(view.alive.keys) {
+            if view.alive[node] != nil {
+                alive.insert(node)
+                absentSince[node] = nil
+                wentDownAt[node] = nil
+            } else {
+                if alive.remove(node) != nil { wentDownAt[node] = now.uptime }
+                absentSince[node] = absentSince[node] ?? now.uptime
+            }
+        }
+        for node in ledger.unknownNodes where absentSince[node] == nil { absentSince[node] = now.uptime }
+        for node in absentSince.keys.filter({ view.nodes[$0] == nil && ledger.tenants[$0] == nil }) {
             absentSince[node] = nil
             wentDownAt[node] = nil
         }
-        for node in known.subtracting(alive) where absentSince[node] == nil {
-            absentSince[node] = now.uptime
-            if seenAlive.contains(node) { wentDownAt[node] = now.uptime }
-        }
-        absentSince = absentSince.filter { known.contains($0.key) }
-        wentDownAt = wentDownAt.filter { known.contains($0.key) }
-        seenAlive.formIntersection(known)
 
         // A node without a record does not count for the brake, because somebody removed it on purpose.
         let dead = absentSince.keys.filter { node in
             guard view.nodes[node] != nil else { return false }
-            if occupied.contains(node) { return true }
+            if ledger.tenants[node] != nil { return true }
             guard let wentDown = wentDownAt[node], wentDown + configuration.brakeWindow > now.uptime else {
                 return false
             }
@@ -50,7 +54,7 @@ struct Liveness: Sendable {
         var lost: Set<String> = []
         for (node, since) in absentSince {
             let moment = max(since + configuration.nodeGrace, earliest)
-            if moment <= now.uptime { lost.insert(node) } else if occupied.contains(node) { plan.wake(at: moment) }
+            if moment <= now.uptime { lost.insert(node) } else if ledger.tenants[node] != nil { plan.wake(at: moment) }
         }
         var heldByBrake: Set<String> = []
         for (node, since) in absentSince where isBraked {
@@ -58,18 +62,17 @@ struct Liveness: Sendable {
             if moment <= now.uptime { heldByBrake.insert(node) } else { plan.wake(at: moment) }
         }
         return NodesNow(
-            alive: alive, lost: lost, seeminglyDead: dead.sorted(), isBraked: isBraked, heldByBrake: heldByBrake,
+            alive: alive, lost: lost, seeminglyDead: dead, isBraked: isBraked, heldByBrake: heldByBrake,
             draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty,
             doors: view.doorRevisions)
     }
 
-    func forgetNodes(
-        _ view: ClusterView, _ occupied: Set<String>, _ now: Planner.Time
-    ) -> [Step] {
-        absentSince.inOrder.compactMap { node, since in
-            guard let stored = view.nodes[node], since + configuration.forgetNodesAfter <= now.uptime,
-                !occupied.contains(node), view.drainRequests[node] == nil
-            else { return nil }
+    func forgetNodes(_ view: ClusterView, _ ledger: Ledger, _ now: Planner.Time) -> [Step] {
+        absentSince.filter { $0.value + configuration.forgetNodesAfter <= now.uptime }.keys.sorted().compactMap {
+            node in
+            guard let stored = view.nodes[node], ledger.tenants[node] == nil, view.drainRequests[node] == nil else {
+                return nil
+            }
             var step = Step(.node(node))
             step.compares = [
                 .init(key: Keys.node(node), modRevision: stored.modRevision),
@@ -87,7 +90,7 @@ struct NodesNow: Sendable {
     var alive: Set<String>
     /// The nodes that have been absent long enough to be given up.
     var lost: Set<String>
-    /// The absent nodes that count for the brake.
+    /// The absent nodes that count for the brake, in no order.
     var seeminglyDead: [String]
     /// Whether so many nodes seem dead that nothing is moved.
     var isBraked: Bool

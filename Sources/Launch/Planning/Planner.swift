@@ -70,8 +70,8 @@ public struct Planner: Sendable {
     private var liveness: Liveness
     private var ledger = Ledger()
     private var agenda = Agenda()
-    /// The nodes as the last call saw them.
-    private var lastNodes: NodesNow?
+    /// The verdict of the last call on the absent nodes.
+    private var lastVerdict: (lost: Set<String>, heldByBrake: Set<String>, isBraked: Bool)?
     /// The assemblies whose reservations the ledger includes.
     private var reserving: Set<String> = []
     private var clocks: [String: [Clocks.Condition: Int64]] = [:]
@@ -103,14 +103,15 @@ public struct Planner: Sendable {
         var plan = Plan()
         let changes = view.collectChanges()
         catchUp(with: changes, view, reservations, now)
-        let occupied = Set(ledger.tenants.keys)
-        let nodes = liveness.judge(view, occupied, now, &plan)
-        if nodes.lost != lastNodes?.lost || nodes.isBraked != lastNodes?.isBraked
-            || nodes.heldByBrake != lastNodes?.heldByBrake
-        {
+        let nodes = liveness.judge(view, changed: changes.concernAll ? nil : changes.nodes, ledger, now, &plan)
+        if let last = lastVerdict, last.isBraked == nodes.isBraked {
+            let judgedAnew = nodes.lost.symmetricDifference(last.lost)
+                .union(nodes.heldByBrake.symmetricDifference(last.heldByBrake))
+            agenda.add(concernedBy: changes.nodes.union(judgedAnew))
+        } else {
             for name in view.assemblies.keys.sorted() { agenda.add(name) }
         }
-        lastNodes = nodes
+        lastVerdict = (nodes.lost, nodes.heldByBrake, nodes.isBraked)
         agenda.advance(to: now.uptime)
 
         let chores = [status(view, nodes, now), RequestQueue.prune(view.endedRequests)].compactMap(\.self)
@@ -120,7 +121,7 @@ public struct Planner: Sendable {
         }
         // A step may fail without any change of the view, so its assembly stays due.
         for case .assembly(let name) in plan.steps.map(\.subject) { agenda.add(name) }
-        let ofNodes = answerDrains(view, now, &plan) + liveness.forgetNodes(view, occupied, now)
+        let ofNodes = answerDrains(view, now, &plan) + liveness.forgetNodes(view, ledger, now)
         plan.steps += ofNodes.filter { !busy.contains($0.subject) }.prefix(limit - plan.steps.count)
         plan.wake(at: agenda.wakeAt)
         return plan
@@ -135,6 +136,8 @@ public struct Planner: Sendable {
         if changes.concernAll {
             ledger = Ledger(view)
             changed.formUnion(Array(view.assemblies.keys) + clocks.keys)
+        } else {
+            for node in changes.nodes { ledger.update(node, from: view) }
         }
         let reservedBefore = reserving
         reserving = []
@@ -161,6 +164,7 @@ public struct Planner: Sendable {
     ) {
         guard let view = cluster.checkedAssembly(name) else {
             (clocks[name], blockers[name], reasonWrittenAt[name]) = (nil, nil, nil)
+            agenda.follow([], for: name, isAtRest: true)
             return agenda.wait(name, until: nil, forRoom: false)
         }
         // The assembly may use the room that its own earlier step has reserved.
@@ -186,6 +190,7 @@ public struct Planner: Sendable {
             plan.steps.append(step)
         }
         agenda.wait(name, until: wakeAt, forRoom: round.outcome?.waitsForRoom == true)
+        agenda.follow(view.namedNodes, for: name, isAtRest: round.isAtRest)
         let claims = reserved + (round.step?.reservations ?? [])
         guard !claims.isEmpty else { return }
         ledger.book(name, view, reserved: claims)
@@ -214,7 +219,8 @@ public struct Planner: Sendable {
             let all = nodes.seeminglyDead.count + nodes.alive.count
             let cause = Cause(.brake, count: nodes.seeminglyDead.count, total: all)
             wanted.brake = EngineStatus.Brake(
-                since: view.status?.value?.brake?.since ?? now.wall, reason: cause.sentence, nodes: nodes.seeminglyDead)
+                since: view.status?.value?.brake?.since ?? now.wall, reason: cause.sentence,
+                nodes: nodes.seeminglyDead.sorted())
             wanted.brake?.cause = cause
         }
         guard view.status?.value != wanted else { return nil }

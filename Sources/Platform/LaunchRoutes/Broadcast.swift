@@ -14,12 +14,15 @@ actor Broadcast {
 
     /// Changes within this time become one event.
     private static let pause = Duration.milliseconds(250)
+    /// In a large cluster the pause is this many times the work, so that open pages take a fifth of a core at most.
+    private static let pausePerWork = 4
     /// A listener that lags by more events starts over with a whole overview.
     private static let mostWaitingEvents = 32
 
     private let view: LiveView
     private var parts = PartStates()
-    /// The snapshot that all listeners were told.
+    /// The snapshot that all listeners were told. Nil without listeners, because keeping it makes the view copy its
+    /// records at the next change.
     private var told: ClusterSnapshot?
     private var listeners: [Scope: [Int: Listener]] = [:]
     private var lastNumber = 0
@@ -28,13 +31,16 @@ actor Broadcast {
 
     func followSnapshots() async throws {
         while true {
-            let (isThere, snapshot) = await (view.isStoreThere, view.latest)
-            set(\.store, to: isThere == false ? .away : .ok)
-            if let snapshot {
+            set(\.store, to: await view.isStoreThere == false ? .away : .ok)
+            let snapshot = listeners.isEmpty ? nil : await view.latest
+            let began = ContinuousClock.now
+            if listeners.isEmpty {
+                told = nil
+            } else if let snapshot {
                 for scope in listeners.keys { if let event = try? news(of: scope, in: snapshot) { tell(scope, event) } }
                 told = snapshot
             }
-            try await Task.sleep(for: Self.pause)
+            try await Task.sleep(for: max(Self.pause, (.now - began) * Self.pausePerWork))
         }
     }
 
@@ -57,7 +63,9 @@ actor Broadcast {
         }
     }
 
-    private func addListener(to scope: Scope) throws -> (Int, AsyncStream<ServerEvent>) {
+    private func addListener(to scope: Scope) async throws -> (Int, AsyncStream<ServerEvent>) {
+        let latest = await view.latest
+        if listeners.isEmpty { told = latest }
         let (events, listener) = AsyncStream.makeStream(
             of: ServerEvent.self, bufferingPolicy: .bufferingOldest(Self.mostWaitingEvents))
         listener.yield(try ServerEvent(parts, name: "parts"))

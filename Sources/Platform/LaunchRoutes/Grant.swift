@@ -35,7 +35,11 @@ extension Caller {
 extension Launches {
     func snapshot() async throws -> ClusterSnapshot { try await explaining { try await view.current() } }
 
-    func store(as caller: Caller) -> LaunchStore { LaunchStore(client: client, caller: caller.email, isVerified: true) }
+    func store(as caller: Caller) -> LaunchStore {
+        var store = LaunchStore(client: client, caller: caller.email, isVerified: true)
+        store.followedRecords = { [view] in try await view.current().records }
+        return store
+    }
 
     /// Checks a caller's role on an assembly.
     ///

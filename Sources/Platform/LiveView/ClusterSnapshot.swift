@@ -22,7 +22,11 @@ public struct ClusterSnapshot: Sendable {
 
     public internal(set) var revision: Int64 = 0
     /// The records as they are stored.
-    private var records = Inventory()
+    package private(set) var records = Inventory()
+    /// The instances that are assigned to each node.
+    private var tenants: [String: Set<InstanceID>] = [:]
+    /// The assemblies whose records give a reason, or list former nodes.
+    private var unsettled: Set<String> = []
     private var admissions = Admissions()
     /// The records, without a worker's claims to labels or instances that it was not given.
     public var inventory: Inventory { admissions.isEnforced ? memo.value { records.checked(by: admissions) } : records }
@@ -65,6 +69,18 @@ public struct ClusterSnapshot: Sendable {
         forgetResults(of: Array(entries.keys))
     }
 
+    mutating func apply(_ change: Admissions.Change) {
+        switch change {
+        case .all(let all): adopt(all)
+        case .role(let node, let role):
+            guard admissions.roles?[node] != role else { return }
+            // A voter's records count for any assembly.
+            let concernsAll = role == .voter || admissions.roles?[node] == .voter
+            admissions.roles?[node] = role
+            forgetResults(of: concernsAll ? Array(entries.keys) : assemblies(concernedByNode: node))
+        }
+    }
+
     private mutating func forgetResults(of names: [String]) {
         for name in names { entries[name]?.memo = Memo() }
         memo = Memo(capacity: 1_024)
@@ -91,6 +107,11 @@ public struct ClusterSnapshot: Sendable {
         if let owned, kv != nil, records.organisations[owned] == nil { records.organisations[owned] = "" }
         switch parsed {
         case .specification(let name), .revision(let name, _): entries[name]?.revisionsMemo = Memo()
+        case .assignment(let node, let instance): tenants.set(node, instance, isPresent: kv != nil)
+        case .state(let name):
+            let record = records.states[name]?.value
+            let isSettled = record?.reason == nil && record?.hindrances == nil && record?.formerNodes?.isEmpty != false
+            if isSettled { unsettled.remove(name) } else { unsettled.insert(name) }
         default: break
         }
         forgetResults(of: concerned + assemblies(concernedBy: parsed))
@@ -143,13 +164,14 @@ public struct ClusterSnapshot: Sendable {
     }
 
     private func assemblies(concernedByNode node: String) -> [String] {
-        let present = records.assignments.keys.filter { $0.node == node }.map(\.instance.assembly)
+        let present = tenants[node]?.map(\.assembly) ?? []
         let former = records.kept[node]?.keys.map(\.instance.assembly) ?? []
         // The reasons of an assembly that lacks a place name every node.
-        let others = records.states.mapValues(\.value).filter { _, record in
-            record.reason != nil || record.hindrances != nil || record.formerNodes?.contains(node) == true
+        let others = unsettled.filter { name in
+            let record = records.states[name]?.value
+            return record?.reason != nil || record?.hindrances != nil || record?.formerNodes?.contains(node) == true
         }
-        return present + former + others.keys
+        return present + former + others
     }
 
     private mutating func keepSecrets(of specification: AssemblySpecification?, _ name: String) {

@@ -135,7 +135,7 @@ public actor LiveView {
         }
     }
 
-    private func adopt(_ admissions: Admissions) { snapshot.adopt(admissions) }
+    private func adopt(_ change: Admissions.Change) { snapshot.apply(change) }
 
     private func applyChanges(of watch: Watch) async throws {
         for try await update in watch {

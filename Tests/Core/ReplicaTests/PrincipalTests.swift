@@ -156,6 +156,21 @@ import Testing
         #expect(events.count == 1)
     }
 
+    @Test mutating func theEndOfAnAssignmentJudgesOnlyTheWatchesOfItsNode() throws {
+        for name in (2...40).map({ "w\($0)" }) {
+            try admit(name, key: "key-" + name)
+            let caller = Caller.principal(Principal(.worker, name: AuthName(name), keyID: AuthName("key-" + name)))
+            _ = try machine.createWatch(WatchRequest(key: Array("/megam/agents/\(name)/a".utf8), caller: caller)).get()
+        }
+        let own = try [worker, web].map {
+            try machine.createWatch(WatchRequest(key: Array("/app/shop/a".utf8), caller: $0)).get()
+        }
+        let before = machine.watches.judgements
+        let batch = try apply([(.member, .store(deletion(Self.assignment)))])
+        #expect(batch.endedWatches.map(\.watch) == own)
+        #expect(machine.watches.judgements - before == 2)
+    }
+
     @Test mutating func aRevocationEndsAMachineItsComponentsAndAPerson() throws {
         let person = Caller.principal(Principal(.person, name: "root", keyID: "key9"))
         #expect(permits(.snapshot, person))

@@ -4,13 +4,23 @@
 /// log. The store keeps it up to date while logins are on.
 public struct Roster: Sendable {
     /// The effect of a command on the roster.
-    public struct Change: OptionSet, Sendable {
-        public let rawValue: UInt8
-        public init(rawValue: UInt8) { self.rawValue = rawValue }
+    public struct Change: Sendable {
+        public private(set) var isEmpty = true
+        /// The machines that may have lost a right, themselves or for their components.
+        public private(set) var losers: [AuthName] = []
+        /// A key was revoked, which may be anybody's.
+        public private(set) var revokes = false
 
-        public static let gain = Change(rawValue: 1)
-        /// Somebody may have lost a right.
-        public static let loss = Change(rawValue: 2)
+        static let none = Change()
+        static let gain = Change(isEmpty: false)
+        static let revocation = Change(isEmpty: false, revokes: true)
+        static func loss(of machine: AuthName) -> Change { Change(isEmpty: false, losers: [machine]) }
+
+        mutating func formUnion(_ other: Change) {
+            isEmpty = isEmpty && other.isEmpty
+            losers += other.losers
+            revokes = revokes || other.revokes
+        }
     }
 
     struct Assignment: Sendable {
@@ -33,10 +43,10 @@ public struct Roster: Sendable {
         var workerRights = Rights.none
     }
 
-    private(set) var nodes: [AuthName: Node] = [:]
+    private(set) var nodes = NameTable<Node>()
     private var revoked: Set<AuthName> = []
     /// The revision at which each assembly was launched.
-    private(set) var launches: [AuthName: Int64] = [:]
+    private(set) var launches = NameTable<Int64>()
     /// The store's revision that the roster has reached.
     var revision: Int64 = 0
     /// The nodes whose rights ``settle()`` must compute again.
@@ -56,9 +66,9 @@ public struct Roster: Sendable {
     /// - Parameter value: asked only of a machine's record.
     mutating func put(_ key: RosterKey, createRevision: Int64, value: () throws -> [UInt8]) rethrows -> Change {
         switch key {
-        case .revocation(let keyID): return revoked.insert(keyID).inserted ? .loss : []
+        case .revocation(let keyID): return revoked.insert(keyID).inserted ? .revocation : .none
         case .specification(let assembly):
-            guard launches[assembly] != createRevision else { return [] }
+            guard launches[assembly] != createRevision else { return .none }
             launches[assembly] = createRevision
             return .gain
         case .machine(let node):
@@ -66,21 +76,20 @@ public struct Roster: Sendable {
             let former = nodes[node]?.keyID
             let keyID = Self.keyID(in: record)
             let (wasDoor, isDoor) = (nodes[node]?.isDoor == true, Self.hasDoorLabel(record))
-            nodes[node, default: Node()].record = record
+            self[node].record = record
             nodes[node]?.isDoor = isDoor
             nodes[node]?.keyID = keyID
             if keyID != former || isDoor != wasDoor { unsettled.insert(node) }
-            if wasDoor, !isDoor { return .loss }
-            return former == nil || former == keyID ? .gain : .loss
+            if wasDoor, !isDoor { return .loss(of: node) }
+            return former == nil || former == keyID ? .gain : .loss(of: node)
         case .assignment(let node, let instance, let assembly):
-            guard nodes[node]?.assignments[instance]?.createRevision != createRevision else { return [] }
-            nodes[node, default: Node()].assignments[instance] = Assignment(
-                createRevision: createRevision, assembly: assembly)
+            guard nodes[node]?.assignments[instance]?.createRevision != createRevision else { return .none }
+            self[node].assignments[instance] = Assignment(createRevision: createRevision, assembly: assembly)
             unsettled.insert(node)
             return .gain
         case .preflight(let node, let instance, let assembly):
-            guard nodes[node]?.preflights[instance] == nil else { return [] }
-            nodes[node, default: Node()].preflights[instance] = assembly
+            guard nodes[node]?.preflights[instance] == nil else { return .none }
+            self[node].preflights[instance] = assembly
             unsettled.insert(node)
             return .gain
         }
@@ -98,22 +107,36 @@ public struct Roster: Sendable {
         case .machine(let node):
             nodes[node]?.record = nil
             nodes[node]?.keyID = nil
-            unsettled.insert(node)
+            return unsettle(node)
         case .assignment(let node, let instance, _):
             nodes[node]?.assignments[instance] = nil
-            unsettled.insert(node)
+            return unsettle(node)
         case .preflight(let node, let instance, _):
             nodes[node]?.preflights[instance] = nil
-            unsettled.insert(node)
+            return unsettle(node)
         }
-        return .loss
+    }
+
+    private mutating func unsettle(_ loser: AuthName) -> Change {
+        unsettled.insert(loser)
+        return .loss(of: loser)
+    }
+
+    /// A node, which a change creates if it is missing.
+    private subscript(name: AuthName) -> Node {
+        get { nodes[name] ?? Node() }
+        _modify {
+            var node = nodes[name].take() ?? Node()
+            defer { nodes[name] = node }
+            yield &node
+        }
     }
 
     /// Computes the rights of the changed nodes, once for all changes of a transaction.
     mutating func settle() {
         guard !unsettled.isEmpty else { return }
         for name in exchange(&unsettled, with: []) {
-            guard var node = nodes.removeValue(forKey: name) else { continue }
+            guard var node = nodes[name].take() else { continue }
             if node.record == nil, node.assignments.isEmpty, node.preflights.isEmpty { continue }
             let running = Set(node.assignments.values.map(\.assembly))
             let trying = Set(node.preflights.values).subtracting(running)

@@ -80,7 +80,7 @@ extension Roster {
     mutating func follow(_ events: [StoreEvent]) throws -> Change {
         var first = events.count
         while first > 0, events[first - 1].revision.main > revision { first -= 1 }
-        var change: Change = []
+        var change = Change.none
         for index in first..<events.count {
             revision = events[index].revision.main
             guard let key = RosterKey(events[index].key) else { continue }

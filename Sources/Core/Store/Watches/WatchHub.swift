@@ -148,8 +148,10 @@ public struct WatchHub: Sendable {
     /// Events up to here were published before the last time.
     private var publishedBefore: Int64
 
-    /// Whether a ``Principal`` has ever created a watch. Only such watches depend on the ``Roster``.
-    public private(set) var hasServedPrincipals = false
+    /// The slots of the watches of each ``Principal``, by its name. Only such watches depend on the ``Roster``.
+    private var slotsOfPrincipals: [AuthName: Set<Int>] = [:]
+    /// How often a running watch was judged again.
+    private(set) var judgements = 0
 
     /// - Parameter revision: the store's, all of whose events so far are history.
     public init(revision: Int64) {
@@ -166,7 +168,6 @@ public struct WatchHub: Sendable {
     /// Begins a watch. Events that were published earlier count as history.
     public mutating func create(_ request: WatchRequest) -> Result<WatchID, StoreError> {
         if request.range.isEmpty { return .failure(.emptyWatchRange) }
-        if case .principal = request.caller { hasServedPrincipals = true }
         let id = WatchID(number: nextID)
         nextID += 1
         let next = request.startRevision <= 0 ? revision + 1 : request.startRevision
@@ -175,6 +176,9 @@ public struct WatchHub: Sendable {
         gathering.reserve(watches: watches.count)
         watches[slot] = Watch(id: id, request: request, next: next, isSynced: next > revision)
         slots[id] = slot
+        if case .principal(let principal) = request.caller {
+            slotsOfPrincipals[principal.name, default: []].insert(slot)
+        }
         file(slot)
         return .success(id)
     }
@@ -184,6 +188,10 @@ public struct WatchHub: Sendable {
     public mutating func cancel(_ id: WatchID) -> Bool {
         guard let slot = slots.removeValue(forKey: id) else { return false }
         unfile(slot)
+        if case .principal(let principal) = watches[slot]?.request.caller {
+            slotsOfPrincipals[principal.name]?.remove(slot)
+            if slotsOfPrincipals[principal.name]?.isEmpty == true { slotsOfPrincipals[principal.name] = nil }
+        }
         watches[slot] = nil
         freeSlots.append(slot)
         return true
@@ -192,9 +200,23 @@ public struct WatchHub: Sendable {
     /// Finds the watches whose callers may no longer read their ranges, and withholds all later events from them.
     /// Publish the earlier events, and then cancel these watches.
     public mutating func endForbidden<History>(in store: Store<History>) -> [EndedWatch] {
+        endForbidden(among: watches.indices, in: store)
+    }
+
+    /// Does the same for the watches that a change of the roster concerns, so that the end of an assignment costs
+    /// nothing for the other nodes.
+    public mutating func endForbidden<History>(after change: Roster.Change, in store: Store<History>) -> [EndedWatch] {
+        let names = change.revokes ? Set(slotsOfPrincipals.keys) : Set(change.losers)
+        return endForbidden(among: names.flatMap { slotsOfPrincipals[$0] ?? [] }, in: store)
+    }
+
+    private mutating func endForbidden<History>(among slots: some Sequence<Int>, in store: Store<History>)
+        -> [EndedWatch]
+    {
         guard store.auth.isEnabled else { return [] }
         var ended: [EndedWatch] = []
-        for slot in watches.indices {
+        for slot in slots {
+            judgements += 1
             guard let watch = watches[slot], watch.lastPermitted == .max,
                 let reason = store.refusal(of: .watch(watch.request.range), by: watch.request.caller.ofRunningStream)
             else { continue }

@@ -36,12 +36,17 @@ extension AssemblySpecification {
 }
 
 extension LaunchStore {
+    /// Returns at least the records in these ranges.
+    private func records(in ranges: [KeyRange]) async throws -> Inventory {
+        if let followedRecords { try await followedRecords() } else { try await inventory(ranges) }
+    }
+
     /// Returns why the cluster is too old for something, or nil if it is not.
     func upgradeComplaint(about subject: String) async throws -> String? {
-        let cluster = try await inventory([.prefix(Keys.nodes)] + Inventory.engineRanges)
+        let cluster = try await records(in: [.prefix(Keys.nodes)] + Inventory.engineRanges)
         var old = cluster.nodes.filter { !$0.value.value.has(.revisions) }.keys.sorted()
         if !old.isEmpty {
-            let presences = try await inventory([.prefix(Keys.agents)]).presences
+            let presences = try await records(in: [.prefix(Keys.agents)]).presences
             old.removeAll { presences[$0] == nil }
         }
         guard old.isEmpty else {
@@ -61,7 +66,7 @@ extension LaunchStore {
         }
         if let field = specification.fieldWithZeroCount { needs.append((field, .schedulesInEngine)) }
         guard !needs.isEmpty else { return nil }
-        let cluster = try await inventory([.prefix(Keys.nodes)] + Inventory.engineRanges)
+        let cluster = try await records(in: [.prefix(Keys.nodes)] + Inventory.engineRanges)
         for (field, capability) in needs {
             switch capability.program {
             case .engine:
@@ -70,7 +75,7 @@ extension LaunchStore {
             case .agent:
                 var old = cluster.nodes.filter { $0.value.value.features?.contains(capability.name) != true }.map(\.key)
                 if old.isEmpty { continue }
-                let presences = try await inventory([.prefix(Keys.agents)]).presences
+                let presences = try await records(in: [.prefix(Keys.agents)]).presences
                 old.removeAll { presences[$0] == nil }
                 if old.isEmpty { continue }
                 return "\(field) needs a newer gulpd on \(old.sorted().joined(separator: ", ")); upgrade gulpd there"

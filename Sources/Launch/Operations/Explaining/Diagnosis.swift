@@ -30,12 +30,17 @@ struct Diagnosis {
     private let assembly: Assembly
     private let inventory: Inventory
     private let dryRun: DryRun
+    private let remoteNode: String?
     private(set) var findings: [Finding] = []
     private(set) var ports: [Port] = []
 
     private var name: String { assembly.name }
 
-    init(_ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast) {
+    /// - Parameter remoteNode: the inventory's ``Inventory/firstRemoteNode``, which takes a look at every node.
+    init(
+        _ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast, remoteNode: String?
+    ) {
+        self.remoteNode = remoteNode
         self.assembly = assembly
         self.inventory = inventory
         self.dryRun = dryRun
@@ -209,8 +214,7 @@ struct Diagnosis {
 
     private mutating func examineAddress(_ holding: Holding, _ report: Report) {
         guard let host = inventory.nodes[holding.node]?.value.address else { return }
-        func isLoopback(_ host: String) -> Bool { EtcdEndpoint(host: host, port: 0).isLoopback }
-        if isLoopback(host), let other = inventory.nodes.filter({ !isLoopback($0.value.value.address) }).keys.min() {
+        if isLoopback(host), let other = remoteNode {
             let cause = Cause(
                 .loopbackAddress, instance: holding.instance, node: holding.node, name: host, names: [other])
             return add(.notReachable, cause)
@@ -225,7 +229,12 @@ struct Diagnosis {
     }
 }
 
+private func isLoopback(_ host: String) -> Bool { EtcdEndpoint(host: host, port: 0).isLoopback }
+
 extension Inventory {
+    /// The first node that could not reach another node's loopback address.
+    var firstRemoteNode: String? { nodes.lazy.filter { !isLoopback($0.value.value.address) }.map(\.key).min() }
+
     /// The findings about the engine and its brake, which hold for all assemblies.
     public var engineFindings: [Explanation.Finding] {
         guard engineLeader != nil else { return [.init(.engine, Cause(.noEngine))] }

@@ -63,7 +63,8 @@ extension LaunchStore {
         let ofRoutes: [KeyRange] = [.prefix(Keys.doors), .prefix(HostKeys.names)]
         let (assembly, inventory) = try await read(name, with: ranges + ofRoutes)
         let dryRun = inventory.dryRun
-        let diagnosis = Diagnosis(assembly, inventory, dryRun, MachineForecast(dryRun.view, inventory.cloud, at: .now))
+        let forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
+        let diagnosis = Diagnosis(assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode)
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in
             for port in diagnosis.ports.prefix(256) {
                 group.addTask { await probe(port.host, port.number).map(port.finding) }

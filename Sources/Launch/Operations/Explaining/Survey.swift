@@ -8,12 +8,14 @@ public struct Survey: Sendable {
     private let dryRun: DryRun
     private let forecast: MachineForecast
     private let census: AssemblySummary.Census
+    private let remoteNode: String?
 
     public init(_ inventory: Inventory) {
         self.inventory = inventory
         dryRun = inventory.dryRun
         forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
         census = AssemblySummary.Census(inventory)
+        remoteNode = inventory.firstRemoteNode
     }
 
     /// Returns the assembly's row of `megam list`.
@@ -28,6 +30,6 @@ public struct Survey: Sendable {
 
     /// Returns the findings of `megam why`, without trying any port.
     public func explanation(of assembly: Assembly) -> Explanation {
-        Explanation(assembly, Diagnosis(assembly, inventory, dryRun, forecast).findings)
+        Explanation(assembly, Diagnosis(assembly, inventory, dryRun, forecast, remoteNode: remoteNode).findings)
     }
 }

@@ -63,11 +63,10 @@ extension Inventory {
 extension LaunchStore {
     /// Checks an inventory that has records of nodes or rules. An open cluster costs one small read for it.
     func checked(_ inventory: Inventory, readFrom ranges: [KeyRange]) async throws -> Inventory {
-        let prefixes = [Keys.nodes, Keys.reports, Keys.volumes, Keys.kept, Keys.organisations]
-        guard ranges.contains(where: { range in prefixes.contains { range.key.starts(with: $0.utf8) } }) else {
-            return inventory
-        }
-        let admissions = try await client.admissions()
+        func hasRead(_ prefix: String) -> Bool { ranges.contains { $0.key.starts(with: prefix.utf8) } }
+        let isOfNodes = [Keys.nodes, Keys.reports, Keys.volumes, Keys.kept].contains(where: hasRead)
+        guard isOfNodes || hasRead(Keys.organisations) else { return inventory }
+        let admissions = try await client.admissions(withRoles: isOfNodes)
         guard admissions.isEnforced, !inventory.createRevisions.isEmpty else {
             return inventory.checked(by: admissions)
         }

@@ -93,8 +93,8 @@ extension AssemblyPlanning {
 extension ClusterView {
     /// The live nodes that are doors by an admin's word.
     package var doorNodes: [String] {
-        nodes.compactMap { name, stored in
-            guard let record = stored.value, record.has(.doors), alive[name] != nil else { return nil }
+        possibleDoors.compactMap { name in
+            guard let record = nodes[name]?.value, alive[name] != nil else { return nil }
             return admissions.checked(record, of: name).isDoor ? name : nil
         }.sorted()
     }

@@ -68,6 +68,13 @@ struct Round {
         }
     }
 
+    /// Whether the assembly runs or is stopped as wanted, so that only its own nodes can change anything for it.
+    var isAtRest: Bool {
+        guard let outcome, outcome.state == .running || outcome.state == .stopped else { return false }
+        return outcome.blockers.isEmpty && !outcome.waitsForRoom && outcome.rollout == nil
+            && draft.view.requests.isEmpty
+    }
+
     private var unsoundness: Cause? {
         let (name, specification) = (draft.name, draft.view.specification)
         if let complaint = specification?.complaint { return Cause(.unreadableSpecification, detail: complaint) }

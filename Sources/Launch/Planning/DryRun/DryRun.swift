@@ -29,7 +29,7 @@ package struct DryRun: Sendable {
         self.ledger = ledger
         var liveness = Liveness(Self.configuration)
         var plan = Planner.Plan()
-        nodes = liveness.judge(view, Set(ledger.tenants.keys), Planner.Time(wall: now, uptime: 0), &plan)
+        nodes = liveness.judge(view, changed: nil, ledger, Planner.Time(wall: now, uptime: 0), &plan)
     }
 
     static var configuration: Planner.Configuration {

@@ -10,6 +10,13 @@ package struct Admissions: Sendable, Hashable {
         case worker(labels: [String: String])
     }
 
+    /// News from the authority. A machine that joins costs a follower nothing for the others.
+    package enum Change: Sendable, Hashable {
+        case all(Admissions)
+        /// The role is nil if the machine's record is gone or unreadable.
+        case role(of: String, Role?)
+    }
+
     /// The recorded label that names a worker's zone.
     package static let zoneLabel = "zone"
 

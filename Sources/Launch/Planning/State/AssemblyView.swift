@@ -72,6 +72,22 @@ public struct AssemblyView: Sendable, Hashable {
         return found
     }
 
+    /// The nodes that any of the keys name.
+    var namedNodes: Set<String> {
+        var nodes = Set(keepers.keys).union(record?.value?.formerNodes ?? [])
+        func add<Key, Value>(_ records: [Key: [String: Value]]) {
+            for byNode in records.values { nodes.formUnion(byNode.keys) }
+        }
+        add(assignments)
+        add(reports)
+        add(formerAssignments)
+        add(preflights)
+        add(volumes)
+        add(volumeOrders)
+        nodes.formUnion(wanted?.value?.moves?.values.compactMap(\.node) ?? [])
+        return nodes
+    }
+
     var isEmpty: Bool {
         specification == nil && wanted == nil && record == nil && steering == nil && events.isEmpty
             && assignments.isEmpty && reports.isEmpty && keepers.isEmpty && volumes.isEmpty && volumeOrders.isEmpty

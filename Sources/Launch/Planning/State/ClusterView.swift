@@ -24,7 +24,16 @@ public struct ClusterView: Sendable {
     /// By organisation.
     package private(set) var rules: [String: Stored<OrganisationRules>] = [:]
     /// They come from other keys, by a watch of their own.
-    package var admissions = Admissions() { didSet { if admissions != oldValue { changes.concernAll = true } } }
+    package var admissions: Admissions {
+        get { admitted }
+        set {
+            if newValue != admitted { changes.concernAll = true }
+            admitted = newValue
+        }
+    }
+    private var admitted = Admissions()
+    /// The nodes whose agents can be doors.
+    private(set) var possibleDoors: Set<String> = []
     /// The instances that each node reports as live.
     package private(set) var liveRuns: [String: Set<InstanceID>] = [:]
     /// The requests to drain that have not ended, by node and id.
@@ -36,7 +45,8 @@ public struct ClusterView: Sendable {
     /// The parts of the view that have changed since the planner last asked.
     package struct Changes: Sendable {
         package var assemblies: Set<String> = []
-        /// A node or an organisation's rules have changed, or the view is new, which concerns every assembly.
+        package var nodes: Set<String> = []
+        /// A door's node or an organisation's rules have changed, or the view is new, which concerns every assembly.
         package var concernAll = true
     }
     private var changes = Changes()
@@ -61,6 +71,7 @@ public struct ClusterView: Sendable {
         hasDoorReports = false
         self.revision = revision
         self.nodes = nodes
+        possibleDoors = Set(nodes.filter { $0.value.value?.has(.doors) == true }.keys)
         self.alive = alive
         self.drains = drains
         self.assemblies = assemblies
@@ -125,14 +136,11 @@ public struct ClusterView: Sendable {
         switch parsed {
         case .engineStatus: status = stored()
         case .node(let node):
-            nodes[node] = stored()
-            changes.concernAll = true
+            changeNode(node) { $0.nodes[node] = stored() }
         case .alive(let node):
-            alive[node] = stored()
-            changes.concernAll = true
+            changeNode(node) { $0.alive[node] = stored() }
         case .drain(let node):
-            if exists { drains.insert(node) } else { drains.remove(node) }
-            changes.concernAll = true
+            changeNode(node) { if exists { $0.drains.insert(node) } else { $0.drains.remove(node) } }
         case .assignment(let node, let instance):
             changeAssembly(instance.assembly) { $0.assignments.set(instance, node, to: stored()) }
         case .kept(let node, let directory):
@@ -154,6 +162,14 @@ public struct ClusterView: Sendable {
             changeAssembly(name) { if exists { $0.events.insert(sequence) } else { $0.events.remove(sequence) } }
         case .request(let id): changeRequest(id, to: stored())
         default: break
+        }
+    }
+
+    /// Applies a change of the authority's records.
+    package mutating func apply(_ change: Admissions.Change) {
+        switch change {
+        case .all(let all): admissions = all
+        case .role(let node, let role): changeNode(node) { $0.admitted.roles?[node] = role }
         }
     }
 
@@ -187,6 +203,16 @@ public struct ClusterView: Sendable {
         for span in step.deletes {
             for key in keys(in: span) { apply(key, .delete, at: modRevision) }
         }
+    }
+
+    /// Any assembly may be waiting for a door.
+    private mutating func changeNode(_ node: String, _ change: (inout ClusterView) -> Void) {
+        change(&self)
+        changes.nodes.insert(node)
+        if possibleDoors.remove(node) != nil { changes.concernAll = true }
+        guard nodes[node]?.value?.has(.doors) == true else { return }
+        possibleDoors.insert(node)
+        changes.concernAll = true
     }
 
     private mutating func changeAssembly(_ name: String, _ change: (inout AssemblyView) -> Void) {

@@ -77,9 +77,10 @@ struct SimulatedEngine {
         if book.nextMoment != nil || book.waitsToBeTold { hasNews = true }
         book.release(toldUpTo: view.revision, at: uptime)
         guard hasNews || wakeAt.map({ $0 <= uptime }) ?? false else { return }
-        let plan = planner.plan(
-            &view, busy: book.busy, reservations: book.reservations, limit: 8,
-            at: .init(wall: Timestamp(milliseconds: now + clockOffset), uptime: uptime))
+        let time = Planner.Time(wall: Timestamp(milliseconds: now + clockOffset), uptime: uptime)
+        var unplanned = view
+        let plan = planner.plan(&view, busy: book.busy, reservations: book.reservations, limit: 8, at: time)
+        if plan.steps.isEmpty, !unplanned.collectChanges().nodes.isEmpty { checkThatNothingWasOverlooked(at: time) }
         wakeAt = plan.wakeAt
         rounds += plan.rounds
         for read in plan.reads { view.supply(store.entries[read.key]?.value, for: read) }
@@ -101,6 +102,14 @@ struct SimulatedEngine {
                 }
             }
         }
+    }
+
+    /// After a change of nodes the planner looks only at some assemblies. A look at all must find no more to do.
+    private func checkThatNothingWasOverlooked(at time: Planner.Time) {
+        var (planner, view) = (planner, view)
+        view.markAllChanged()
+        let steps = planner.plan(&view, busy: book.busy, reservations: book.reservations, at: time).steps
+        precondition(steps.isEmpty, "the planner has overlooked \(steps)")
     }
 
     /// Its watch was compacted: it reads as of this moment, and hears nothing until it has done.
