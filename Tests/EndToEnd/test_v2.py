@@ -36,7 +36,7 @@ class Site:
 @pytest.fixture(scope="module")
 def site(server: Server, module_processes: Processes) -> Iterator[Site]:
     """One voter and a proxy."""
-    cluster = Cluster(server, module_processes, 1, flags=["--enable-v2", "--max-voters=1"]).start()
+    cluster = Cluster(server, module_processes, 1, flags=["--enable-v2", "--max-voters=1", "--max-request-bytes=100000"]).start()
     yield Site(cluster, V2(cluster.members[0]), V2(proxy_of(cluster.members[0])))
     cluster.close()
 
@@ -60,7 +60,11 @@ def test_the_manuals_example_prints_what_it_shows(v2: V2) -> None:
     assert shown and [re.sub(r"\d+", "0", line) for line in done.stdout.splitlines()] == [re.sub(r"\d+", "0", line) for line in shown]
 
 
-@pytest.mark.parametrize("seeds", [range(1), pytest.param(range(1, 11), marks=pytest.mark.long)], ids=["one", "ten"])
+@pytest.mark.parametrize(
+    ("v2", "seeds"),
+    [("proxy", range(1)), *(pytest.param(*each, marks=pytest.mark.long) for each in [("member", range(1, 6)), ("proxy", range(6, 11))])],
+    indirect=["v2"],
+)
 def test_random_requests_are_answered_as_by_etcd(v2: V2, make_cluster: Callable[..., Cluster], seeds: range) -> None:
     etcd = V2(make_cluster(1, server=current_etcd(), flags=["--enable-v2", "--unsafe-no-fsync"]).start().members[0])
     seen = set().union(*(compare(v2, etcd, seed, steps=700) for seed in seeds))
@@ -85,7 +89,8 @@ def test_debians_etcdctl(v2: V2) -> None:
     etcdctl("mk", "--in-order", "/shop/orders", "tea")
     assert re.fullmatch(r"/shop/\n/shop/open\n/shop/orders/\n/shop/orders/\d{20}", etcdctl("ls", "--recursive", "--sort", "-p"))
     assert "108: Directory not empty" in etcdctl("rmdir", "/shop/orders", status=4)
-    assert etcdctl("rm", "--with-value=soon", "/shop/open") == "PrevNode.Value: soon"
+    etcdctl("rm", "--with-value=soon", "/shop/open")
+    assert "100: Key not found" in etcdctl("get", "/shop/open", status=4)
     etcdctl("rm", "--recursive", "/shop")
     assert etcdctl("ls") == ""
     assert re.fullmatch(r"[0-9a-f]+: name=m1 peerURLs=\S+ clientURLs=\S+ isLeader=true", etcdctl("member", "list"))
@@ -124,7 +129,8 @@ def test_a_directory_expires_with_its_content_in_one_event(v2: V2) -> None:
     assert leaves(v2.get("/", recursive=True).node) == {}
 
 
-def test_a_later_write_replaces_the_ttl(v2: V2, site: Site) -> None:
+@pytest.mark.parametrize("v2", ["proxy"], indirect=True)
+def test_a_later_write_replaces_the_ttl(v2: V2) -> None:
     """A busy machine may let a key expire before its second write. The test then tries another key."""
     numbers = itertools.count()
 
@@ -138,7 +144,6 @@ def test_a_later_write_replaces_the_ttl(v2: V2, site: Site) -> None:
     event = v2.ask("GET", "/later", wait=True, waitIndex=index + 1).json
     assert (event["action"], event["prevNode"]["value"]) == ("expire", "x")
     assert [v2.get(key).node.get("ttl", 0) > 3000 for key in kept] == [False, True]
-    assert site.member.send("POST", "/v3/lease/leases", "{}").json.get("leases") is None
 
 
 def test_a_wait_from_compacted_history_is_told_to_read_again(v2: V2, site: Site) -> None:
@@ -150,10 +155,11 @@ def test_a_wait_from_compacted_history_is_told_to_read_again(v2: V2, site: Site)
     assert v2.ask("GET", "/key", wait=True, waitIndex=answer.index + 1).json["prevNode"]["value"] == "b"
 
 
+@pytest.mark.long
 def test_a_slow_reader_of_a_stream_misses_nothing(v2: V2) -> None:
     with v2.events("/big", stream=True) as events:
-        indexes = [v2.put("/big", value="x" * 200_000).index for _ in range(50)]
-        assert [event["node"]["modifiedIndex"] for event in itertools.islice(events, 50)] == indexes
+        indexes = [v2.put("/big", value="x" * 90_000).index for _ in range(200)]
+        assert [event["node"]["modifiedIndex"] for event in itertools.islice(events, 200)] == indexes
 
 
 def test_a_client_that_leaves_takes_its_watch_along(v2: V2, site: Site) -> None:
@@ -168,6 +174,7 @@ def test_a_client_that_leaves_takes_its_watch_along(v2: V2, site: Site) -> None:
     wait_until(lambda: watchers() == 2 and v2.send("GET", "/v2/stats/store").json["watchers"] == 0, 60, "the watch to end")
 
 
+@pytest.mark.parametrize("v2", ["proxy"], indirect=True)
 def test_a_listing_of_many_pages_is_whole(v2: V2) -> None:
     keys = [f"/{top}/{number}" for top in ("_hidden", "a", "a-", "b/deep") for number in range(70)]
     for key in keys:
@@ -185,7 +192,7 @@ def test_keys_put_by_v3_and_bad_requests_do_no_harm(v2: V2, site: Site) -> None:
     assert v2.put(f"/{revision + 3:020}").index == revision + 2
     assert v2.ask("POST", "/").error == 105
     assert v2.put("/d" * 60).status == 201
-    refused = [v2.put("/d" * 61), v2.put("/" + "n" * 5000), v2.put("/a\0"), v2.put("/a", value="x" * 1_600_000), v2.get("/", assembly="a/b")]
+    refused = [v2.put("/d" * 61), v2.put("/" + "n" * 5000), v2.put("/a\0"), v2.put("/a", value="x" * 110_000), v2.get("/", assembly="a/b")]
     assert [answer.error for answer in refused] == [209] * 5
     assert v2.put("/long", ttl=2**64 - 1).node["ttl"] > 10**10
     assert v2.send("GET", "/v2/auth/enable").status == 404

@@ -18,7 +18,7 @@ struct Target {
         }
         let clean = names.flatMap { [.slash] + $0 } + (path.last == .slash || names.isEmpty ? [.slash] : [])
         guard clean == path else {
-            let location = clean.map(Self.escape).joined() + bytes[encoded.endIndex...].text
+            let location = clean.map(Self.escape).joined() + (query.isEmpty ? "" : "?" + query.text)
             throw Reply(status: 301, headers: [("Location", location)])
         }
         self.names = Array(names.dropFirst())

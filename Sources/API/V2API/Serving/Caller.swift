@@ -63,9 +63,10 @@ final class Caller {
 
     /// Reads by a transaction, because a proxy would cache a plain range.
     func get(_ range: KeyRange, _ options: GetOptions) async throws -> GetResponse {
-        guard let found = try await commit(Transaction().then(.get(range, options: options))).get(0) else {
-            throw EtcdError(.internal, "the store has not answered a read")
-        }
+        let result = try await commit(Transaction().then(.get(range, options: options)))
+        guard var found = result.get(0) else { throw EtcdError(.internal, "the store has not answered a read") }
+        // Only the outer header names the cluster and the term.
+        found.header = result.header
         return found
     }
 
