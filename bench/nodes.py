@@ -24,7 +24,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
-os.environ.setdefault("GULPD", str(ROOT / ".build-optimised/release/gulpd"))
+os.environ["GULPD"] = os.path.abspath(os.environ.get("GULPD", ROOT / ".build-optimised/release/gulpd"))
 sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 import requests

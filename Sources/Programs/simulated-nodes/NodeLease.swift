@@ -1,8 +1,10 @@
 import EtcdAPI
 import EtcdClient
+import Foundation
 import NIOCore
 
-/// Keeps a node's lease as `LeaseKeeper` does: a renewal in each third of its time, at a phase of the node's own.
+/// Keeps a node's lease as `LeaseKeeper` does: a renewal in each third of its time, at a phase of the node's own. Like
+/// that of `RenewalGrid`, the phase is a whole number of thirds of a second of the wall clock.
 final class NodeLease {
     private let store: NodeStore
     private let seconds: Int64
@@ -14,7 +16,8 @@ final class NodeLease {
     init(_ store: NodeStore, seconds: Int64) {
         self.store = store
         self.seconds = seconds
-        phase = .random(in: 0..<TimeAmount.seconds(seconds).nanoseconds)
+        let wallClockLead = Int64(Date().timeIntervalSince1970 * 1e9) - Int64(NIODeadline.now().uptimeNanoseconds)
+        phase = wallClockLead % (seconds * 1_000_000_000) + .random(in: 0..<seconds) * 1_000_000_000 / 3
     }
 
     func keep(granted: @escaping (LeaseID) -> Void) {

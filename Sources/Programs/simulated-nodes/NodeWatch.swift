@@ -23,7 +23,7 @@ final class NodeWatch {
     var isStanding: Bool { stream != nil && confirmed == watches.count }
 
     func follow(_ ranges: [KeyRange], from revision: Int64, receive: @escaping (Mvccpb_Event) -> Void) {
-        watches = zip(ranges, 1...).map { range, id in
+        watches = zip(ranges, Int64(1)...).map { range, id in
             .with {
                 $0.key = Data(range.key)
                 $0.rangeEnd = Data(range.end)
