@@ -14,27 +14,27 @@ import Testing
     private var random = SplitMix64(seed: 5)
 
     private mutating func data() -> Data {
-        Data(repeating: UInt8(random.below(256)), count: [0, 1, 5, 200][random.below(4)])
+        Data(repeating: UInt8(random.next(below: 256)), count: [0, 1, 5, 200][random.next(below: 4)])
     }
-    private mutating func number() -> Int64 { [0, 1, 300, -1, .max][random.below(5)] }
+    private mutating func number() -> Int64 { [0, 1, 300, -1, .max][random.next(below: 5)] }
 
     private mutating func compare() -> Etcdserverpb_Compare {
         var compare = Etcdserverpb_Compare()
-        compare.result = .init(rawValue: random.below(6) - 1) ?? .equal
-        compare.target = .init(rawValue: random.below(7) - 1) ?? .version
+        compare.result = .init(rawValue: random.next(below: 6) - 1) ?? .equal
+        compare.target = .init(rawValue: random.next(below: 7) - 1) ?? .version
         (compare.key, compare.rangeEnd) = (data(), data())
         let operands: [Etcdserverpb_Compare.OneOf_TargetUnion?] = [
             nil, .version(number()), .createRevision(number()), .modRevision(number()), .value(data()),
             .lease(number()),
         ]
-        compare.targetUnion = operands[random.below(operands.count)]
+        compare.targetUnion = operands[random.next(below: operands.count)]
         return compare
     }
 
     private mutating func operation(depth: Int) -> Etcdserverpb_RequestOp {
         var operation = Etcdserverpb_RequestOp()
         let (key, other, number) = (data(), data(), number())
-        switch random.below(depth < 3 ? 4 : 3) {
+        switch random.next(below: depth < 3 ? 4 : 3) {
         case 0: operation.requestRange = .with { ($0.key, $0.rangeEnd, $0.limit) = (key, other, number) }
         case 1: operation.requestPut = .with { ($0.key, $0.value, $0.lease) = (key, other, number) }
         case 2: operation.requestDeleteRange = .with { ($0.key, $0.rangeEnd, $0.prevKv) = (key, other, number > 0) }
@@ -45,9 +45,9 @@ import Testing
 
     private mutating func request(depth: Int) -> Etcdserverpb_TxnRequest {
         var request = Etcdserverpb_TxnRequest()
-        request.compare = (0..<random.below(4)).map { _ in compare() }
-        request.success = (0..<random.below(4)).map { _ in operation(depth: depth) }
-        request.failure = (0..<random.below(3)).map { _ in operation(depth: depth) }
+        request.compare = (0..<random.next(below: 4)).map { _ in compare() }
+        request.success = (0..<random.next(below: 4)).map { _ in operation(depth: depth) }
+        request.failure = (0..<random.next(below: 3)).map { _ in operation(depth: depth) }
         return request
     }
 
@@ -74,17 +74,17 @@ import Testing
 
     /// A random answer, and the message that stands for it.
     private mutating func answer(depth: Int) throws -> (TransactionResult, Etcdserverpb_TxnResponse) {
-        var result = TransactionResult(revision: number(), succeeded: random.below(2) == 0)
+        var result = TransactionResult(revision: number(), succeeded: random.next(below: 2) == 0)
         var message = Etcdserverpb_TxnResponse()
         message.succeeded = result.succeeded
-        for _ in 0..<random.below(4) {
+        for _ in 0..<random.next(below: 4) {
             let (revision, count) = (number(), number())
-            let records = (0..<random.below(3)).map { _ in
+            let records = (0..<random.next(below: 3)).map { _ in
                 KeyValueRecord(key: [1], version: number(), value: Array(data())).encoded()
             }
             let pairs = try records.map { try Mvccpb_KeyValue(serializedBytes: $0) }
             var response = Etcdserverpb_ResponseOp()
-            switch random.below(depth < 3 ? 4 : 3) {
+            switch random.next(below: depth < 3 ? 4 : 3) {
             case 0:
                 var range = RangeResult(revision: revision)
                 (range.kvs, range.count, range.more) = (records, count, count > 1)
