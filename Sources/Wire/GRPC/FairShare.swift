@@ -9,6 +9,8 @@ final class FairShare {
         /// Made when the first call waits.
         var waiting: CircularBuffer<(stream: ServerStream, message: ByteBuffer)>?
         var timer: Scheduled<Void>?
+        /// Names the latest timer. The loop still runs a cancelled one that was already due.
+        var timerNumber = 0
         /// Whether the timer is the short one that follows an answer.
         var isDueSoon = false
 
@@ -111,7 +113,11 @@ final class FairShare {
 
     private func schedule(_ lane: Int, in delay: TimeAmount) {
         lanes[lane].timer?.cancel()
-        lanes[lane].timer = loop.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.release(lane) }
+        lanes[lane].timerNumber += 1
+        let number = lanes[lane].timerNumber
+        lanes[lane].timer = loop.eventLoop.assumeIsolated().scheduleTask(in: delay) {
+            if self.lanes[lane].timerNumber == number { self.release(lane) }
+        }
     }
 
     /// Gives the service the waiting calls that fit, or all of them if no modest connection is active any more.

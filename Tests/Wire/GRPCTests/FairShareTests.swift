@@ -168,6 +168,19 @@ import Testing
         }
     }
 
+    @Test func answersThatComeJustAsPatienceEndsMakeRoomOnce() throws {
+        try withClients { greedy, modest in
+            try activate(modest)
+            eventLoop.assumeIsolated().scheduleTask(in: Self.fairShare.patience) { [service] in
+                for call in service.open { call.finish(code: .ok) }
+                service.open = []
+            }
+            try greedy.call("/a.B/Put", times: 20)
+            eventLoop.advanceTime(by: Self.fairShare.patience + Self.fairShare.pause)
+            #expect(service.open.count == 4)
+        }
+    }
+
     @Test func theServiceNeverHearsOfAWaitingCallThatIsCancelled() throws {
         try withClients { greedy, modest in
             try activate(modest)
