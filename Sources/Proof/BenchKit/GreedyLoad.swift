@@ -42,19 +42,41 @@ private struct LargePuts: RequestSource {
     func check(_ tag: Int, _ answer: UnsafeRawBufferPointer) -> Bool { FieldSequence.part(1, in: answer) != nil }
 }
 
-/// Renewals of one lease, each on a stream of its own.
-private struct Renewals: RequestSource {
+/// Renewals of one lease at a fixed rate. They share one open stream, because etcd may not answer on a half-closed one.
+private enum Renewals {
     static let lease: UInt64 = 1
     static let seconds: UInt64 = 3_600
 
-    func next(into message: inout [UInt8]) -> (method: Method, tag: Int) {
+    static func run(port: Int, rate: Double, _ load: Load) throws -> Measurement {
+        let set = try ConnectionSet(endpoints: [Endpoint(port: port)], count: 1)
+        let connection = set.connections[0]
+        let place = try connection.open(.leaseKeepAlive, isStreaming: true)
         var request = ProtoMessage()
-        request.field(1, Self.lease)
-        message += request.bytes
-        return (.leaseKeepAlive, 0)
+        request.field(1, lease)
+        let start = now()
+        let total = Int((load.warmUp + load.seconds) * rate)
+        func due(_ number: Int) -> Int64 { start + Int64(Double(number) / rate * 1e9) }
+        var result = Measurement()
+        var answered = 0
+        connection.onAnswer = { _, answer in
+            // LeaseKeepAliveResponse: TTL 3.
+            if (answer.map { FieldSequence.number(3, in: $0) } ?? 0) == 0 { result.wrong += 1 }
+            if Double(answered) >= load.warmUp * rate {
+                result.answers += 1
+                result.latencies.record(UInt64(clamping: now() - due(answered)))
+            }
+            answered += 1
+        }
+        func pause() -> Int64 { result.made < total ? max(0, due(result.made) - now()) : 100_000_000 }
+        try set.serve(deadline: due(total) + 60_000_000_000, pause: pause) {
+            while result.made < total, due(result.made) <= now() {
+                connection.send(request.bytes, at: place, ends: false)
+                result.made += 1
+            }
+            return answered >= total
+        }
+        return result
     }
-
-    func check(_ tag: Int, _ answer: UnsafeRawBufferPointer) -> Bool { FieldSequence.number(3, in: answer) > 0 }
 }
 
 /// A load that runs on a thread of its own.
@@ -117,7 +139,7 @@ extension TestCluster {
         // The rates differ, so that the clients do not keep in step.
         let clients = [
             "put": start(Puts(Greed.keys), rate: 199), "read": start(Reads(Greed.keys), rate: 211),
-            "renewal": start(Renewals(), rate: 223),
+            "renewal": BackgroundLoad { try Renewals.run(port: port, rate: 223, load) },
         ]
         return try clients.mapValues { client in Result { try client.wait() } }.mapValues { result in
             try vouch(for: result.get())
