@@ -6,6 +6,7 @@ import re
 import subprocess
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from dataclasses import dataclass
 
 import pytest
@@ -167,11 +168,12 @@ def test_a_client_that_leaves_takes_its_watch_along(v2: V2, site: Site) -> None:
         page = site.cluster.members[0].http("/metrics", timeout=60)[1]
         return int(float(re.search(r"^etcd_debugging_mvcc_watcher_total (\S+)", page, re.MULTILINE)[1]))
 
-    # The expirer has two watches.
-    wait_until(lambda: watchers() == 2, 60, "the watches of earlier tests to end")
-    with v2.events("/never"):
-        assert watchers() == 3 and v2.send("GET", "/v2/stats/store").json["watchers"] >= 1
-    wait_until(lambda: watchers() == 2 and v2.send("GET", "/v2/stats/store").json["watchers"] == 0, 60, "the watch to end")
+    # The member and the proxy have a few watches of their own.
+    with ExitStack() as waits:
+        for number in range(20):
+            waits.enter_context(v2.events(f"/never/{number}"))
+        assert watchers() >= 20 and v2.send("GET", "/v2/stats/store").json["watchers"] >= 20
+    wait_until(lambda: watchers() < 20 and v2.send("GET", "/v2/stats/store").json["watchers"] == 0, 60, "the watches to end")
 
 
 @pytest.mark.parametrize("v2", ["proxy"], indirect=True)
@@ -186,11 +188,11 @@ def test_a_listing_of_many_pages_is_whole(v2: V2) -> None:
 def test_keys_put_by_v3_and_bad_requests_do_no_harm(v2: V2, site: Site) -> None:
     member = site.cluster.members[0]
     for key in (b"/_v2/plain/", b"/_v2/no-slash", b"/_v2//", b"/_v2/orphan/child/"):
-        revision = member.kv.Put(rpc_pb2.PutRequest(key=key, value=b"v2 file\xff"), timeout=60).header.revision
+        member.kv.Put(rpc_pb2.PutRequest(key=key, value=b"v2 file\xff"), timeout=60)
     assert leaves(v2.get("/", recursive=True).node) == {"/plain": "v2 file\ufffd"}
     assert v2.put("/plain", value="x").json["prevNode"]["value"] == "v2 file\ufffd"
-    assert v2.put(f"/{revision + 3:020}").index == revision + 2
-    assert v2.ask("POST", "/").error == 105
+    # The put takes the name that the POST would get, unless self-repair writes in between.
+    wait_until(lambda: v2.put(f"/{v2.get('/').index + 2:020}") and v2.ask("POST", "/").error == 105, 60, "a POST to find its name taken")
     assert v2.put("/d" * 60).status == 201
     refused = [v2.put("/d" * 61), v2.put("/" + "n" * 5000), v2.put("/a\0"), v2.put("/a", value="x" * 110_000), v2.get("/", assembly="a/b")]
     assert [answer.error for answer in refused] == [209] * 5

@@ -68,7 +68,8 @@ def test_patroni_fails_over_when_its_leaders_key_expires(make_cluster: Callable[
         wait_until(lambda: second.sql("select item from orders") == "tea", 120, "the replica to have the row")
         assert second.sql("select pg_is_in_recovery()") == "t"
         # The primary's machine is lost, and the store's leader with it.
-        leader = cluster.leader(60)
+        name = V2(cluster.members[0], root.token).send("GET", "/v2/members/leader").json["name"]
+        leader = next(member for member in cluster.members if member.name == name)
         v2 = V2(next(member for member in cluster.members if member is not leader)).basic("patroni", password_of("patroni"))
         with v2.events("/service/shop/leader", stream=True) as events:
             first.kill()

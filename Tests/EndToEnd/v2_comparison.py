@@ -1,7 +1,7 @@
 """Sends the same random v2 requests to two servers, and compares the answers.
 
 The servers count their indexes differently. So each index is replaced by the number of the write that it belongs to,
-which compares how they are used: in `createdIndex`, `modifiedIndex`, `prevIndex`, `waitIndex` and the names of POST.
+which compares how they are used: in `createdIndex`, `modifiedIndex`, `prevIndex` and `waitIndex`. The names of POST are numbered too.
 """
 
 import json
@@ -24,6 +24,8 @@ class Side:
 
     v2: V2
     indexes: list[int] = field(default_factory=list)
+    #: The names that POSTs have made.
+    names: list[str] = field(default_factory=list)
 
     def send(self, method: str, key: str, parameters: dict, extra: str = "") -> Answer:
         fields = {name: self.indexes[value] if name.endswith("Index") else value for name, value in parameters.items()}
@@ -34,6 +36,8 @@ class Side:
             answer = self.v2.send(method, f"{path}?{extra}&{form}")
         if method in ("PUT", "POST", "DELETE") and answer.status < 300:
             self.indexes.append(answer.index)
+        if method == "POST" and answer.status == 201:
+            self.names.append(answer.node["key"][-20:])
         return answer
 
     def shown(self, answer: Answer) -> tuple[int, object]:
@@ -45,7 +49,7 @@ class Side:
             return f"write {self.indexes.index(int(index))}"
 
         def text(value: str) -> str:
-            value = re.sub(r"\d{20}", lambda found: number(found[0]), value)
+            value = re.sub(r"\d{20}", lambda found: f"post {self.names.index(found[0])}", value)
             return re.sub(r"\[(\d+) != (\d+)\]$", "[index != index]", value) if value.endswith("]") else value
 
         def pairs(items: list[tuple[str, object]]) -> list:
@@ -67,6 +71,8 @@ def random_request(dice: random.Random, top: str, writes: int) -> tuple[str, str
         "prevIndex": (0.1, max(0, writes - dice.randint(1, 3))), "recursive": (0.3, "true"), "noValueOnSuccess": (0.05, "true"),
     }  # fmt: skip
     parameters = {name: value for name, (chance, value) in options.items() if dice.random() < chance} | {"sorted": "true"}
+    if method == "POST":
+        parameters.pop("noValueOnSuccess", None)
     if key.rstrip("/") == top:
         # A file at the top would refuse nearly every later request.
         parameters["dir"] = "true"

@@ -7,7 +7,9 @@ import Testing
 
 private let tree = Tree(prefix: "/_v2")
 
-private func path(_ text: String) throws -> NodePath { try #require(NodePath(names: text.utf8.split(separator: .slash))) }
+private func path(_ text: String) throws -> NodePath {
+    try #require(NodePath(names: text.utf8.split(separator: .slash)))
+}
 
 private func record(_ key: [UInt8]) -> KeyValue {
     WatchEvent(Mvccpb_Event.with { $0.kv.key = Data(key) }).kv

@@ -6,7 +6,8 @@ extension FuzzTarget {
         FuzzTarget(name: "v2") { bytes in
             let stored = Node(path: .root, stored: bytes)
             _ = stored.json(nowMilliseconds: 0).line
-            try expect(stored.isPlain || Node(path: .root, stored: stored.stored) == stored, "a node is stored as it is")
+            try expect(
+                stored.isPlain || Node(path: .root, stored: stored.stored) == stored, "a node is stored as it is")
 
             let lines = bytes.split(separator: UInt8(ascii: "\n"), maxSplits: 2, omittingEmptySubsequences: false)
             guard lines.count == 3 else { return }
