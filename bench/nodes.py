@@ -54,8 +54,7 @@ class Simulator:
 
     def __init__(self, processes: Processes, prefix: str, count: int, flags: list[str]) -> None:
         self.prefix, self.count = prefix, count
-        # Real nodes do not compete with the voters for their CPUs.
-        argv = ["nice", "-n", "3", built("simulated-nodes"), f"--prefix={prefix}", f"--count={count}", *flags]
+        argv = [built("simulated-nodes"), f"--prefix={prefix}", f"--count={count}", *flags]
         self.process = processes.start(argv, prefix)
         self.log, self.offset = processes.directory / f"{prefix}.log", 0
         self.status = {"watching": 0, "running": 0, "renewedSince": 0}

@@ -37,12 +37,15 @@ final class Fleet {
         self.logger = logger
     }
 
-    func add(_ trust: MachineTrust) throws {
+    /// Starts a node. The future succeeds when it has registered.
+    func add(_ trust: MachineTrust) throws -> EventLoopFuture<Void> {
         let proxy = try BareProxy(trust, patience: .seconds(7), loop: loop, logger: logger)
         let node = SimulatedNode(trust, NodeStore(proxy, loop: loop), leaseSeconds: leaseSeconds)
         nodes.append(node)
-        node.start()
+        let registered = loop.makePromise(of: Void.self)
+        node.start { registered.succeed() }
         proxy.start(endpoints: voters)
+        return registered.futureResult
     }
 
     func dropConnections() { for node in nodes { node.store.proxy.dropConnection() } }

@@ -38,17 +38,17 @@ final class SimulatedNode {
 
     // MARK: Registering
 
-    func start() {
+    func start(registered: @escaping () -> Void) {
         let scope = Scope(.node, name)
         store.ask(ScopeKeysCall(scopes: [scope])) { [self] outcome in
             guard let answer = try? outcome.get(), let id = answer.keyID, let key = answer.keys.key(of: scope, id: id)
             else { return store.fail("it gets no key for its assignments") }
             sealing = (key, id)
-            lease.keep { self.register(under: $0) }
+            lease.keep { self.register(under: $0, registered) }
         }
     }
 
-    private func register(under lease: LeaseID) {
+    private func register(under lease: LeaseID, _ registered: @escaping () -> Void) {
         leaseID = lease
         var record = NodeRecord(
             name: name, address: Self.address, agentAddress: "\(Self.address):0",
@@ -64,6 +64,7 @@ final class SimulatedNode {
                 watch.follow([own, .prefix(TrustKeys.publicPrefix)], from: read.header.revision + 1) {
                     self.apply($0.kv, isDeleted: $0.type == .delete)
                 }
+                registered()
             }
         }
     }

@@ -24,7 +24,7 @@ struct SimulatedNodes: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulated-nodes", abstract: "Simulates workers of a secure cluster, for make bench-nodes.")
 
-    /// A voter takes 64 calls of machines without a certificate at a time, and several of these programs run.
+    /// The next node joins when one has registered, so that the nodes come as fast as the voters take them.
     private static let joinsAtOnce = 2
 
     @Option(help: "The client URLs of the voters, separated by commas.") var endpoints: String
@@ -65,7 +65,7 @@ struct SimulatedNodes: AsyncParsableCommand {
                 if number >= Self.joinsAtOnce { try await joins.next() }
                 joins.addTask {
                     let trust = try await join(as: "\(prefix)\(number)", by: url, at: authority)
-                    try await loop.submit { try fleet.value.add(trust) }.get()
+                    try await loop.submit { try fleet.value.add(trust) }.flatMap { $0 }.get()
                 }
             }
             try await joins.waitForAll()

@@ -36,6 +36,9 @@ struct MemberProbe: Sendable {
     private static let membersOnly = "members-only"
     private static let refusal = GRPCStatus(.failedPrecondition, "gulpd proxy: this is a proxy, not a member")
     private static let timeout = OwnIdentity.timeout
+    /// A busy member lets a TLS handshake wait for up to seven seconds. If a herd of proxies gave up earlier, it would
+    /// compute only handshakes that are about to be abandoned, and never catch up.
+    private static let handshakeTimeout = TimeAmount.seconds(10)
 
     /// 0 until the first member is used.
     var clusterID: UInt64
@@ -82,8 +85,16 @@ struct MemberProbe: Sendable {
         if let path = endpoint.socketPath {
             return try await RPCClient.connect(group: loop, socketPath: path, timeout: Self.timeout, options: options)
         }
+        // An address that does not accept the connection gets only the short time.
+        options.prepareTransport = { channel in
+            channel.eventLoop.scheduleTask(in: Self.timeout) {
+                guard !channel.isActive else { return }
+                channel._channelCore.close0(error: ChannelError.connectTimeout(Self.timeout), mode: .all, promise: nil)
+            }
+        }
+        let timeout = options.tls == nil ? Self.timeout : Self.handshakeTimeout
         return try await RPCClient.connect(
-            group: loop, host: endpoint.host, port: endpoint.port, timeout: Self.timeout, options: options)
+            group: loop, host: endpoint.host, port: endpoint.port, timeout: timeout, options: options)
     }
 
     private func examine(_ client: RPCClient) async -> Finding {
