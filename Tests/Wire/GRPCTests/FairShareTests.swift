@@ -138,11 +138,11 @@ import Testing
             #expect(service.open.count == 1)
             answer(1)
             answer(1)
-            try greedy.call("/a.B/Range", times: 20)
+            try greedy.call("/a.B/Range", times: 30)
             #expect(service.open.count == 4)
             answer(4, bytes: 1_000)
             #expect(service.open.count == 1)
-            for _ in 0..<11 { answer(1) }
+            for _ in 0..<16 { answer(1) }
             #expect(service.open.count == 4, "small answers open the window again")
         }
     }
@@ -198,19 +198,20 @@ import Testing
         options.fairShare.methods = [TestMethod.detour.path]
         options.fairShare.maxWaitingBytes = 100_000
         // Without the pause in reading, the waiting calls would pass this and end the connection.
-        options.maxHeldRequestBytes = 8 << 20
+        options.maxHeldRequestBytes = 3 << 20
         options.fairShare.pause = .milliseconds(2)
         try await withServer(options) { server in
             let (greedy, modest) = (try await server.client(), try await server.client())
             _ = try await modest.unary(path: TestMethod.unary.path, message: [])
-            let streams = (0..<200).map { _ in greedy.stream(path: TestMethod.detour.path) }
+            let streams = (0..<400).map { _ in greedy.stream(path: TestMethod.detour.path) }
             for stream in streams {
-                stream.send(ByteBuffer(repeating: 1, count: 100_000))
+                // Each message is one frame. The client would interleave longer ones, and all would be unfinished at once.
+                stream.send(ByteBuffer(repeating: 1, count: 16_000))
                 stream.finish()
             }
             for stream in streams {
                 var answers = stream.messages.makeAsyncIterator()
-                #expect(try await answers.next()?.readableBytes == 100_000)
+                #expect(try await answers.next()?.readableBytes == 16_000)
             }
             await greedy.close()
             await modest.close()
