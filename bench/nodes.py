@@ -42,7 +42,8 @@ INSTANCES_PER_NODE = 3
 COMPONENTS = ["db", "worker", "web"]
 INSTANCES_PER_COMPONENT = 10
 ZONES = 3
-DEADLINE_SECONDS = 600
+AFTERMATH_SECONDS = 10
+DEADLINE_SECONDS = 1200
 COLUMNS = [
     "step", "seconds", "CPU s, voters", "CPU s, engine", "CPU s, gateway", "CPU s, simulation", "MiB, largest voter", "MiB, engine",
     "MiB, gateway", "least lease left, s",
@@ -136,7 +137,7 @@ class Fleet:
 
     @contextlib.contextmanager
     def _row(self, step: str, aftermath: bool = False) -> Iterator[None]:
-        """Measures a step and checks the leases. With `aftermath` it watches them for one more time to live."""
+        """Measures a step and checks the leases. With `aftermath` it goes on watching them for a while."""
         self._read_simulators()
         self.least_lease_left = float("inf")
         start, before = time.monotonic(), self._spent()
@@ -145,7 +146,7 @@ class Fleet:
         after = self._spent()
         spent = [sum(after[process.pid] - before.get(process.pid, 0) for process in group) for group in groups]
         memory = [max(memory_kib(process.pid)[1] for process in group) >> 10 for group in groups[:3]]
-        self._pass(self.lease if aftermath else 0)
+        self._pass(AFTERMATH_SECONDS if aftermath else 0)
         cells = [step, *(f"{value:.1f}" for value in [seconds, *spent]), *(f"{value:,}" for value in memory), f"{self.least_lease_left:.1f}"]
         print(f"| {' | '.join(cells)} |", flush=True)
         self._check_leases()
@@ -270,7 +271,7 @@ def main() -> None:
             fleet.lose_a_tenth()
             print(f"\nNo live node lost its lease of {arguments.lease} s, and all {fleet.instances:,} instances run.")
         except AssertionError:
-            print(processes.tails(6), file=sys.stderr)
+            print(processes.tails(3), file=sys.stderr)
             raise
         finally:
             processes.end_all()

@@ -83,6 +83,12 @@ extension EtcdClient {
     }
 }
 
+/// The part of a `MachineRecord` that says what the machine is. Parsing its key would cost far more than the rest.
+private struct MachineSummary: Decodable {
+    let machine: Machine
+    let labels: [String: String]
+}
+
 extension KeyValue {
     fileprivate var machineName: String {
         String(decoding: key.dropFirst(TrustKeys.machines.utf8.count), as: UTF8.self)
@@ -90,7 +96,7 @@ extension KeyValue {
 
     /// The role in a machine's record; nil if the record is unreadable or another machine's.
     fileprivate var role: Admissions.Role? {
-        guard let record = try? trustRecord(MachineRecord.self), record.machine.name == machineName else { return nil }
+        guard let record = try? trustRecord(MachineSummary.self), record.machine.name == machineName else { return nil }
         return record.machine.role == .voter ? .voter : .worker(labels: record.labels)
     }
 }

@@ -6,6 +6,17 @@ import NIOCore
 import Sealing
 import Trust
 
+/// A `ComponentCertificateCall` whose answer is not parsed, because that would be most of the simulation's work.
+private struct CertificateCall: TrustCall {
+    struct Answer: Codable {}
+
+    static var method: TrustMethod { .componentCertificate }
+
+    let instance: String
+    let assignment: Int64
+    let key: PublicKey
+}
+
 /// Plays a worker's agent: it registers, gets a certificate for each instance, and reports it as starting and then as
 /// running. Assignments and reports are sealed with the node's key.
 final class SimulatedNode {
@@ -94,7 +105,7 @@ final class SimulatedNode {
         starting.boundVersion = assignment.boundVersion
         starting.ports = assignment.component.ports?.reduce(into: [:]) { $0[$1.name] = $1.number ?? 61_000 }
         guard runs.updateValue(starting, forKey: instance) != starting else { return }
-        let call = ComponentCertificateCall(instance: "\(instance)", assignment: token, key: trust.key.publicKey)
+        let call = CertificateCall(instance: "\(instance)", assignment: token, key: trust.key.publicKey)
         store.ask(call) { [self, starting] outcome in
             guard runs[instance] == starting else { return }
             if case .failure(let refusal) = outcome { return store.fail("\(instance) gets no certificate: \(refusal)") }

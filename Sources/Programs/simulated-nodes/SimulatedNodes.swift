@@ -24,9 +24,6 @@ struct SimulatedNodes: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulated-nodes", abstract: "Simulates workers of a secure cluster, for make bench-nodes.")
 
-    /// The next node joins when one has registered, so that the nodes come as fast as the voters take them.
-    private static let joinsAtOnce = 2
-
     @Option(help: "The client URLs of the voters, separated by commas.") var endpoints: String
     @Option(help: "A file with the URL of `gulpctl join-url worker`.") var urlFile: String
     @Option(help: "The folder for the nodes' keys and certificates.") var dataDir: String
@@ -60,15 +57,10 @@ struct SimulatedNodes: AsyncParsableCommand {
         var options = EtcdClientOptions()
         options.tls = EtcdTLS(verifiesServer: false)
         let authority = try EtcdClient(endpoints: voters.map { try EtcdEndpoint($0) }, options: options, group: group)
-        try await withThrowingTaskGroup(of: Void.self) { joins in
-            for number in 0..<count {
-                if number >= Self.joinsAtOnce { try await joins.next() }
-                joins.addTask {
-                    let trust = try await join(as: "\(prefix)\(number)", by: url, at: authority)
-                    try await loop.submit { try fleet.value.add(trust) }.flatMap { $0 }.get()
-                }
-            }
-            try await joins.waitForAll()
+        // The next node joins when one has registered, so that the nodes come as fast as the voters take them.
+        for number in 0..<count {
+            let trust = try await join(as: "\(prefix)\(number)", by: url, at: authority)
+            try await loop.submit { try fleet.value.add(trust) }.flatMap { $0 }.get()
         }
         await authority.close()
         while true { try await Task.sleep(for: .seconds(3_600)) }
@@ -82,6 +74,8 @@ struct SimulatedNodes: AsyncParsableCommand {
                     in: directory, name: name, hosts: [SimulatedNode.address], by: url, at: authority
                 ).trust
             } catch let refusal as TrustRefusal where refusal.isTransient {
+                try await Task.sleep(for: .milliseconds(500))
+            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
                 try await Task.sleep(for: .milliseconds(500))
             }
         }
