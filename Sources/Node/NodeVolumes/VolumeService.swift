@@ -81,6 +81,8 @@ extension NodeVolumes {
         }
     }
 
+    // Swift 6.3.1 crashes when it optimises this function. Its callees do the work.
+    @_optimize(none)
     fileprivate func answer(_ call: VolumeCall, _ payload: [UInt8]) async throws -> [UInt8] {
         func volume() throws -> VolumeKey {
             guard let name = call.volume else { throw RPCError(.invalidArgument, "the call names no volume") }
