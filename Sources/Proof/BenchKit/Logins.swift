@@ -1,6 +1,7 @@
 /// The user whose requests are measured. It is not root, so each request's keys are checked.
 enum BenchUser {
     static let name = Array("bench".utf8)
+    private static let root = Array("root".utf8)
     static let password = Array("a password for the bench".utf8)
 
     /// An `AuthenticateRequest`, or an `AuthUserAddRequest`: name 1, password 2.
@@ -11,8 +12,8 @@ enum BenchUser {
         return request
     }
 
-    /// Adds root and this user, switches logins on, and returns the user's token.
-    static func enableLogins(on connection: LoadConnection) throws -> String {
+    /// Adds root and this user, switches logins on, and returns the tokens of both.
+    static func enableLogins(on connection: LoadConnection) throws -> (user: String, root: String) {
         var role = ProtoMessage()
         role.field(1, name)
         _ = try connection.call(.roleAdd, role)
@@ -23,7 +24,7 @@ enum BenchUser {
         permission.field(3, "z".utf8)
         role.field(2, permission)
         _ = try connection.call(.roleGrantPermission, role)
-        for user in [Array("root".utf8), name] {
+        for user in [root, name] {
             _ = try connection.call(.userAdd, credentials(user))
             var grant = ProtoMessage()
             grant.field(1, user)
@@ -31,7 +32,11 @@ enum BenchUser {
             _ = try connection.call(.userGrantRole, grant)
         }
         _ = try connection.call(.authEnable, ProtoMessage())
-        let token = try connection.call(.authenticate, credentials()).withUnsafeBytes { answer in
+        return (try token(of: name, on: connection), try token(of: root, on: connection))
+    }
+
+    private static func token(of user: [UInt8], on connection: LoadConnection) throws -> String {
+        let token = try connection.call(.authenticate, credentials(user)).withUnsafeBytes { answer in
             FieldSequence.part(2, in: answer).map { String(decoding: $0, as: UTF8.self) }
         }
         guard let token else { throw BenchError("the login brought no token") }
@@ -75,7 +80,6 @@ extension TestCluster {
     private func term() throws -> Int {
         try awaitService(members[0])
         // StatusResponse: raftTerm 6.
-        return try LoadConnection(to: members[0].endpoint).call(.status, ProtoMessage())
-            .withUnsafeBytes { Int(FieldSequence.number(6, in: $0)) }
+        return try status(of: members[0]).withUnsafeBytes { Int(FieldSequence.number(6, in: $0)) }
     }
 }

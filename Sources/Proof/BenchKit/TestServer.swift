@@ -61,6 +61,8 @@ final class TestCluster {
     private let program: String
     private let quotaBytes: Int?
     private let directory: URL
+    /// etcd 3.5.30 tells its status only to root.
+    private var rootToken: String?
 
     /// - Parameters:
     ///   - quotaBytes: the room for data that is more than either program has by default.
@@ -85,8 +87,9 @@ final class TestCluster {
             for member in members { try start(member) }
             for member in members { try awaitService(member) }
             if isSecure {
-                let token = try BenchUser.enableLogins(on: LoadConnection(to: members[0].endpoint))
-                for member in members { member.endpoint.token = token }
+                let tokens = try BenchUser.enableLogins(on: LoadConnection(to: members[0].endpoint))
+                for member in members { member.endpoint.token = tokens.user }
+                rootToken = tokens.root
             }
         } catch {
             stop()
@@ -171,12 +174,17 @@ final class TestCluster {
 
     deinit { stop() }
 
+    /// Returns the member's `StatusResponse`.
+    func status(of member: Member) throws -> [UInt8] {
+        var endpoint = member.endpoint
+        endpoint.token = rootToken
+        return try LoadConnection(to: endpoint).call(.status, ProtoMessage(), timeout: 30)
+    }
+
     /// The member that leads, by what it says of itself.
     func leader() throws -> Member {
         for member in members where member.process != nil {
-            guard let connection = try? LoadConnection(to: member.endpoint),
-                let answer = try? connection.call(.status, ProtoMessage(), timeout: 5)
-            else { continue }
+            guard let answer = try? status(of: member) else { continue }
             // StatusResponse: header 1 { member_id 2 }, leader 4.
             let leads = answer.withUnsafeBytes { answer in
                 FieldSequence.part(1, in: answer).map {
