@@ -24,7 +24,7 @@ final class FairShare {
     private let number: UInt64
     private var lanes: [Lane]
     private var greedyUntil = NIODeadline.distantPast
-    /// What the current read has shown. The clock is asked once a read, and not for each call.
+    /// The findings of the current read. The clock is asked once a read, and not for each call.
     private var hasCalls = false
     private var isContended: Bool?
     private var pausedChannel: (any Channel)?
