@@ -153,7 +153,7 @@ public struct Store<History: HistoryLog> {
             let result = try read(query) { revisions in
                 let records = try history.records(at: revisions)
                 // A large read must not evict the records that other clients read singly.
-                if revisions.count <= 16 { fetched += records.compactMap(\.self) }
+                if revisions.count <= 16 || core.cache.canGrow { fetched += records.compactMap(\.self) }
                 return records
             }
             return (result, fetched)

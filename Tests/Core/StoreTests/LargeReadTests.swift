@@ -61,18 +61,11 @@ import Testing
         #expect(try store.range(few, effort: 100) == nil)
         let answer = try #require(try store.range(few, effort: 1000))
         #expect(try (6...10).contains(answer.get().kvs.count))
-        let cached = store.core.index.cachedBytes
-        #expect(cached > 0)
+        #expect(store.core.index.cachedBytes > 0)
         #expect(try store.range(few, effort: 100) == answer)
         // Records that were written here are in memory.
         #expect(written.rangeFromMemory(few, effort: 100) == answer)
         #expect(written.rangeFromMemory(few, effort: 5) == nil)
-
-        // A large read evicts nothing from the cache.
-        let many = RangeQuery(key: bytes("k2"), rangeEnd: bytes("k3"))
-        #expect(try store.range(many, effort: 10_000)?.get().kvs.count ?? 0 > 60)
-        #expect(store.core.index.cachedBytes == cached)
-        #expect(store.rangeFromMemory(many, effort: 10_000) == nil)
     }
 
     @Test func aTransactionThatReadsIsAnsweredByAViewAsByTheStore() throws {

@@ -23,6 +23,23 @@ import Testing
         #expect((Self.limit / 2...Self.limit).contains(store.core.index.cachedBytes))
     }
 
+    @Test func aLargeReadFillsAGrowingCacheAndLeavesAFullOneAlone() throws {
+        var store = try written()
+        func hundred(_ digit: Int) -> RangeQuery {
+            RangeQuery(key: bytes("k\(digit)"), rangeEnd: bytes("k\(digit + 1)"))
+        }
+        func cachedKeys() -> [Int] { (0..<1_000).filter { store.rangeFromMemory(query($0), effort: 100) != nil } }
+        #expect(store.rangeFromMemory(hundred(1), effort: 10_000) == nil)
+        let answer = try store.range(hundred(1), effort: 10_000)
+        #expect(try answer?.get().count == 111)
+        #expect(store.rangeFromMemory(hundred(1), effort: 10_000) == answer)
+
+        for digit in 2...4 { _ = try store.range(hundred(digit), effort: 10_000) }
+        let cached = cachedKeys()
+        for digit in 5...7 { _ = try store.range(hundred(digit), effort: 10_000) }
+        #expect(cachedKeys() == cached)
+    }
+
     @Test func aKeyThatIsReadOftenGetsIntoAFullCache() throws {
         var store = try written()
         for number in 0..<1_000 { _ = try store.range(query(number), effort: 100) }

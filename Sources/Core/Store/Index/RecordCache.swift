@@ -20,9 +20,13 @@ struct RecordCache: Sendable {
         capacity = limit / 4
     }
 
+    /// Whether it can take a fetched record without evicting another.
+    var canGrow: Bool { capacity < limit }
+
     /// Offers a record that a read has fetched from the history.
     mutating func offer(_ record: [UInt8], to index: inout KeyIndex) throws {
         let memory = KeyEntry.memory(of: record)
+        capacity = min(limit, capacity + memory)
         if index.cachedBytes + memory > limit {
             misses += 1
             guard misses.isMultiple(of: Self.missesPerAdmission) else { return }
@@ -31,7 +35,6 @@ struct RecordCache: Sendable {
         // A record without its value (`keys_only`) must not pass for the whole: an empty value is cheap to read anyway.
         if layout.value.isEmpty { return }
         index.remember(record, of: Array(record[layout.key]), modRevision: layout.modRevision)
-        capacity = min(limit, capacity + memory)
     }
 
     /// Goes round the keys and drops records until the rest fits. A record written since the last round stays, so what is
