@@ -24,31 +24,35 @@ struct LaptopCreator: ClusterCreator {
     }
 
     func create(_ given: ClusterOrder) async throws {
-        try await locking(given.name) {
-            var former = try desk.files.read(given.name)
-            if let ending = former, ending.step.isEnding {
-                desk.tell("finishing the deletion of the earlier \(given.name)")
-                _ = try await carryOut(ending)
-                former = nil
-            }
-            var order = given
-            order.packages = given.packages.map(Self.absolute) ?? former?.order.packages
-            if order.packages == nil, former == nil, access(Self.builtPackages, F_OK) == 0 {
-                order.packages = Self.absolute(Self.builtPackages)
-            }
-            if let refusal = former?.refusal(of: order) { throw CommandFailure(.failed, refusal) }
-            var start =
-                try former
-                ?? ClusterRecord(
-                    order, in: findCloud(order.cloud).cloud, caller: Session.caller, at: .now,
-                    random: (.random(in: 0 ... .max), .random(in: 0 ... .max)))
-            start.order = order
-            let (record, visit) = try await carryOut(start)
-            if let failure = record.failure { throw CommandFailure(failure: failure) }
-            let entry = try entry(of: order.name)
-            let login = if let visit { visit } else { try await desk.visit(entry) }
-            try await desk.welcome(to: entry, login, replacingLogin: false)
+        try await locking(given.name) { try await createLocked(given) }
+    }
+
+    // Swift 6.3.1 crashes when it optimises this function.
+    @_optimize(none)
+    private func createLocked(_ given: ClusterOrder) async throws {
+        var former = try desk.files.read(given.name)
+        if let ending = former, ending.step.isEnding {
+            desk.tell("finishing the deletion of the earlier \(given.name)")
+            _ = try await carryOut(ending)
+            former = nil
         }
+        var order = given
+        order.packages = given.packages.map(Self.absolute) ?? former?.order.packages
+        if order.packages == nil, former == nil, access(Self.builtPackages, F_OK) == 0 {
+            order.packages = Self.absolute(Self.builtPackages)
+        }
+        if let refusal = former?.refusal(of: order) { throw CommandFailure(.failed, refusal) }
+        var start =
+            try former
+            ?? ClusterRecord(
+                order, in: findCloud(order.cloud).cloud, caller: Session.caller, at: .now,
+                random: (.random(in: 0 ... .max), .random(in: 0 ... .max)))
+        start.order = order
+        let (record, visit) = try await carryOut(start)
+        if let failure = record.failure { throw CommandFailure(failure: failure) }
+        let entry = try entry(of: order.name)
+        let login = if let visit { visit } else { try await desk.visit(entry) }
+        try await desk.welcome(to: entry, login, replacingLogin: false)
     }
 
     func entry(of name: String) throws -> ClusterEntry {
