@@ -11,6 +11,8 @@ extension Launches {
     private static let volume = Parameter.path("volume", "INSTANCE:VOLUME.", example: "shop.web.0:data")
     private static let transfer = Parameter.path("transfer", "The id of the export or import.", example: "0123abcd")
     private static let node = Parameter.text("node", "The node that the export has named.", example: "m1")
+    /// Generators of clients drop an answer whose type they do not know, such as that of tar.
+    private static let exportType = "application/octet-stream"
 
     var volumeRoutes: [Route] {
         let access = Route.Access.role(.operator)
@@ -36,7 +38,7 @@ extension Launches {
                 parameters: [Self.volume], body: ExportOrder.self, handler: beginExport),
             .raw(
                 .get, "/v2/volumes/{volume}/exports/{transfer}", "Downloads an export once, as a tar archive.",
-                access: access, parameters: transfer + [Self.node], produces: ["application/x-tar"], handler: download),
+                access: access, parameters: transfer + [Self.node], produces: [Self.exportType], handler: download),
             .json(
                 .put, "/v2/volumes/{volume}/imports/{transfer}", "Adds a piece of a tar archive to an import.",
                 access: access, parameters: transfer, body: ImportPiece.self, handler: addPiece
@@ -99,7 +101,7 @@ extension Launches {
         }
         let export = VolumeExport(id: call[Self.transfer], node: node)
         try await explaining { try await grant.store.requireUnread(export, of: volume) }
-        return .download(contentType: "application/x-tar", fileName: "\(volume).tar") { write in
+        return .download(contentType: Self.exportType, fileName: "\(volume).tar") { write in
             try await grant.store.read(export, of: volume, receive: write)
         }
     }
