@@ -47,7 +47,8 @@ def leave_behind(cluster: Cluster) -> tuple[Member, Member]:
         first_file = member.data / "member/log/records/000001.log"
 
         def is_cut(file: Path = first_file) -> bool:
-            leader.kv.Put(rpc_pb2.PutRequest(key=b"small"), timeout=30)
+            # A file that was cut off keeps its name until the log needs another file.
+            leader.kv.Txn(rpc_pb2.TxnRequest(failure=[unused]), timeout=30)
             return not file.exists()
 
         wait_until(is_cut, 60, f"{member.name} to cut its log")
