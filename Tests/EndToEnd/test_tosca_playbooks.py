@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import signal
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -197,9 +198,11 @@ def test_a_node_without_ansible_says_so_and_goes_on_when_it_is_installed(site: S
 @pytest.mark.long
 @pytest.mark.parametrize("example", OPERA)
 def test_the_examples_of_xopera_give_its_outputs(site: Site, example: str) -> None:
+    # opera-order runs dozens of playbooks one after the other.
+    signal.alarm(1_200)
     name = site.name(example)
     inputs = ["--input=host_ip=localhost", "--input=slovenian_greeting=Zdravo"] if example == "opera-all-types" else []
     path = shared_data("tosca", example, "service.yaml")
-    site.megam("launch", path, "--name", name, *inputs, "--wait", deadline=300)
+    site.megam("launch", path, "--name", name, *inputs, "--wait", deadline=600)
     assert site.megam("show", name, "-o", "json").json.get("outputs", {}) == OPERA[example]
-    site.megam("destroy", name, "--wait", deadline=300)
+    site.megam("destroy", name, "--wait", deadline=600)
