@@ -1,4 +1,5 @@
 import Glibc
+import NIOCore
 
 /// Files that are read together, and what they held last time.
 ///
@@ -7,7 +8,8 @@ struct WatchedFiles {
     typealias Contents = Result<[[UInt8]], TLSError>
 
     private let files: [(path: String, subject: String)]
-    private var last: Contents?
+    /// Buffers are compared by `memcmp`, and arrays in a `Result` byte by byte.
+    private var last: Result<[ByteBuffer], TLSError>?
     /// A pipe, such as a shell's `<(…)`, can be read only once.
     private var hasPipe = false
 
@@ -24,8 +26,9 @@ struct WatchedFiles {
             for file in files { contents.append(try read(file.path, subject: file.subject)) }
             return contents
         }
-        guard now != last else { return nil }
-        last = now
+        let buffers = now.map { $0.map { ByteBuffer(bytes: $0) } }
+        guard buffers != last else { return nil }
+        last = buffers
         return now
     }
 
