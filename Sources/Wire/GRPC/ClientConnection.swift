@@ -37,6 +37,9 @@ final class ClientConnection: HTTP2Connection {
     private var askedAt: NIODeadline?
     private var lastPingAt: NIODeadline?
     private var awaitsPing = false
+    var keepaliveExtension = TimeAmount.zero
+    private var keepaliveInterval: TimeAmount? { options.keepaliveInterval.map { $0 + keepaliveExtension } }
+    private var keepaliveTimeout: TimeAmount { options.keepaliveTimeout + keepaliveExtension }
     /// How long an answer may take before the server is asked whether it lives. A firewall that forgot the connection says nothing.
     private static let probeDelay = TimeAmount.seconds(1)
 
@@ -55,7 +58,7 @@ final class ClientConnection: HTTP2Connection {
 
     /// Something was asked, or a call was opened: the next look may have to come sooner.
     private func noteAsked(opensCall: Bool) {
-        guard let interval = options.keepaliveInterval else { return }
+        guard let interval = keepaliveInterval else { return }
         let now = NIODeadline.now()
         if opensCall, streams.count == 1 { busySince = now }
         if askedAt.map({ $0 <= lastReadAt }) ?? true { askedAt = now }
@@ -79,10 +82,10 @@ final class ClientConnection: HTTP2Connection {
     private func checkLiveness() {
         lookout = nil
         // Servers disconnect a client that pings without an open call.
-        guard session != nil, let interval = options.keepaliveInterval, !streams.isEmpty else { return }
+        guard session != nil, let interval = keepaliveInterval, !streams.isEmpty else { return }
         let now = NIODeadline.now()
         if awaitsPing, let lastPingAt {
-            let limit = max(lastPingAt, lastReadAt) + options.keepaliveTimeout
+            let limit = max(lastPingAt, lastReadAt) + keepaliveTimeout
             guard now < limit else {
                 context?.close(promise: nil)
                 return
@@ -98,7 +101,7 @@ final class ClientConnection: HTTP2Connection {
         lastPingAt = now
         session?.submitPing()
         needsDrain()
-        look(notAfter: now + options.keepaliveTimeout)
+        look(notAfter: now + keepaliveTimeout)
     }
 
     override func pingAnswered() { awaitsPing = false }

@@ -24,6 +24,8 @@ public struct RPCClientOptions: Sendable {
     public var keepaliveInterval: TimeAmount?
     /// How long it may take to answer that before the connection counts as lost.
     public var keepaliveTimeout = TimeAmount.seconds(6)
+    /// How long an address may take to accept the connection; nil for the timeout of `connect`.
+    public var dialTimeout: TimeAmount?
     /// Called on the connection's loop before anything else is in its pipeline.
     public var prepareTransport: (@Sendable (any Channel) throws -> Void)?
 
@@ -90,9 +92,10 @@ public final class RPCClient: Sendable {
         let eventLoop = group.next()
         let ready = eventLoop.makePromise(of: NIOLoopBound<ClientConnection>.self)
         do {
-            let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(timeout).channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture { try options.prepareTransport?(channel) }
-            }
+            let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(options.dialTimeout ?? timeout)
+                .channelInitializer { channel in
+                    channel.eventLoop.makeCompletedFuture { try options.prepareTransport?(channel) }
+                }
             // A name may have several addresses, each tried on a channel of its own. Only the winner gets handlers.
             // Nothing is read before that, or the settings of a server that speaks first would be lost.
             let channel = try await dial(bootstrap.channelOption(.autoRead, value: false)).flatMapThrowing { channel in
@@ -124,7 +127,10 @@ public final class RPCClient: Sendable {
             }
         } catch {
             ready.fail(error)
-            throw (error as? RPCError) ?? failure(describe(error), tls: error as? TLSError)
+            if let error = error as? RPCError { throw error }
+            var dialFailure = failure(describe(error), tls: error as? TLSError)
+            dialFailure.isUnreachable = dialFailure.tlsFailure == nil
+            throw dialFailure
         }
     }
 
@@ -149,6 +155,10 @@ public final class RPCClient: Sendable {
     public var isUnresponsive: Bool {
         get async { (try? await channel.eventLoop.submit { self.connection.value.isUnresponsive }.get()) ?? true }
     }
+
+    /// Adds this much to the keepalive's interval and to its timeout, in place of an earlier addition. Call it on the
+    /// connection's event loop.
+    package func extendKeepalive(by extra: TimeAmount) { connection.value.keepaliveExtension = extra }
 
     /// Succeeds when the connection has ended.
     public var closed: EventLoopFuture<Void> { channel.closeFuture }

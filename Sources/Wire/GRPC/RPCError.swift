@@ -23,6 +23,8 @@ public struct RPCError: Error, Sendable, Hashable, CustomStringConvertible {
     public var origin: Origin
     /// Set if no connection was made because one side refused the TLS handshake.
     public var tlsFailure: TLSError?
+    /// Whether no connection was made because the name has no address, or nothing has accepted it.
+    public var isUnreachable = false
 
     public init(_ code: GRPCStatus.Code, _ message: String, origin: Origin = .server) {
         self.code = code

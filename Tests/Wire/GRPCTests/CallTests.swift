@@ -267,7 +267,23 @@ import Testing
             await expectError(.unavailable, "connecting to 127.0.0.1:\(server.port): Connection refused") {
                 _ = try await server.client()
             }
+            let error = await #expect(throws: RPCError.self) { _ = try await server.client() }
+            #expect(error?.isUnreachable == true)
         }
+    }
+
+    @Test func anEndpointThatAcceptsAndStaysSilentCountsAsReached() async throws {
+        let group = MultiThreadedEventLoopGroup.singleton
+        let silent = try await ServerBootstrap(group: group).bind(host: "127.0.0.1", port: 0).get()
+        let port = try #require(silent.localAddress?.port)
+        var options = RPCClientOptions()
+        options.dialTimeout = .minutes(1)
+        let error = await #expect(throws: RPCError.self) {
+            _ = try await RPCClient.connect(
+                group: group, host: "127.0.0.1", port: port, timeout: .milliseconds(1), options: options)
+        }
+        #expect(error?.isUnreachable == false)
+        try await silent.close()
     }
 
     @Test func aShutdownLetsCallsEndAndRefusesNewOnes() async throws {
