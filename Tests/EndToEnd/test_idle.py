@@ -8,12 +8,13 @@ from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+import hostile
 import pytest
 from discovery_harness import Seeker, control
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 from harness import Cluster, Member, Processes, Server, wait_until
-from launch_harness import running_site, wait_for
+from launch_harness import freeze, running_site, wait_for
 from proxy_harness import Proxy, metric
 from secure_cluster import SecureCluster
 
@@ -150,3 +151,44 @@ def test_a_proxy_in_a_herd_leaves_a_failed_leader(make_cluster: MakeCluster, fau
         assert renewer.renew(7) == 600
     wait_until(lambda: proxy.upstream() not in (None, leader.endpoint) and metric(proxy, "etcd_server_has_leader"), WAIT, "another voter")
     assert Renewer(proxy).renew(7) == 600
+
+
+def open_watch_streams(member: Member, count: int) -> hostile.Attacker:
+    """Makes a member report a crowd of this size, with one connection."""
+    request = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"k")).SerializeToString()
+    crowd = hostile.Attacker(member.client_port)
+    crowd.send(*(hostile.call("Watch/Watch", stream, request, ends=False) for stream in hostile.streams(count)))
+    wait_until(lambda: metric(member, "etcd_debugging_mvcc_watch_stream_total") == count, WAIT, "the watch streams")
+    return crowd
+
+
+def test_a_proxy_warns_of_a_lease_that_its_herd_would_outlast(make_cluster: MakeCluster) -> None:
+    member = make_cluster(1).start().members[0]
+    crowd = open_watch_streams(member, 10_000)
+    proxies = {seconds: Proxy.before([member]).wait_ready() for seconds in (600, 10)}
+    for seconds, proxy in proxies.items():
+        stubs.LeaseStub(member.channel).LeaseGrant(pb.LeaseGrantRequest(ID=seconds, TTL=seconds), timeout=WAIT)
+        assert Renewer(proxy).renew(seconds) == seconds
+    wait_until(lambda: "raise --agent-lease-ttl" in proxies[10].log, WAIT, "the warning")
+    assert "--agent-lease-ttl" not in proxies[600].log
+    crowd.close()
+
+
+@pytest.mark.long
+def test_a_proxy_in_a_herd_keeps_its_connection_while_the_voter_stalls(make_cluster: MakeCluster) -> None:
+    member = make_cluster(1).start().members[0]
+    crowd = open_watch_streams(member, 30_000)
+    stubs.LeaseStub(member.channel).LeaseGrant(pb.LeaseGrantRequest(ID=7, TTL=600), timeout=WAIT)
+    proxy = Proxy.before([member]).wait_ready()
+    renewer = Renewer(proxy)
+    assert renewer.renew(7) == 600
+
+    freeze(member.process.pid)
+    renewer.requests.put(pb.LeaseKeepAliveRequest(ID=7))
+    # A proxy of a small cluster gives a silent connection up after 7 s, and one of this herd after 25 s.
+    time.sleep(10)
+    member.process.send_signal(signal.SIGCONT)
+    assert metric(proxy, "gulpd_proxy_member_changes_total") == 1
+    assert "lost its member" not in proxy.log
+    assert next(renewer.answers).TTL == 600
+    crowd.close()

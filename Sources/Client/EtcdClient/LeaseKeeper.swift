@@ -31,6 +31,9 @@ public final class LeaseKeeper: Sendable {
         var task: Task<Void, Never>?
     }
 
+    /// A node's proxy learns the size of its fleet from a renewal, and must know it before the first failure.
+    package static let firstRenewalWithin = Duration.seconds(4)
+
     /// The lease that is kept.
     public let lease: LeaseID
     /// As granted.
@@ -46,9 +49,10 @@ public final class LeaseKeeper: Sendable {
         clusterID = lease.clusterID
         self.client = client
         state = Mutex(State(certainUntil: lease.certainUntil))
-        let task = Task { [weak self] in
+        let task = Task { [weak self, isInBackground = client.options.isInBackground] in
+            var first = isInBackground ? ContinuousClock.now + Self.firstRenewalWithin : nil
             while let next = self?.nextRenewal {
-                try? await Task.sleep(until: next, clock: .continuous)
+                try? await Task.sleep(until: min(next, first.take() ?? next), clock: .continuous)
                 guard !Task.isCancelled else { return }
                 await self?.renew()
             }

@@ -25,7 +25,8 @@ final class NodeLease {
         store.call("/etcdserverpb.Lease/LeaseGrant", request) {
             [self] (lease: Etcdserverpb_LeaseGrantResponse, sentAt) in
             renewedAt = sentAt
-            scheduleRenewal(of: lease.id)
+            let first = min(nextRenewal, sentAt + TimeAmount(LeaseKeeper.firstRenewalWithin))
+            store.schedule(at: first) { self.renew(lease.id) }
             granted(LeaseID(rawValue: lease.id))
         }
     }
@@ -42,10 +43,10 @@ final class NodeLease {
         leastTimeLeft = min(leastTimeLeft ?? left, left)
     }
 
-    private func scheduleRenewal(of lease: Int64) {
+    private var nextRenewal: NIODeadline {
         let period = TimeAmount.seconds(seconds).nanoseconds / 3
         let sincePhase = (Int64(renewedAt.uptimeNanoseconds) + phase) % period
-        store.schedule(at: renewedAt + .nanoseconds(period - sincePhase)) { self.renew(lease) }
+        return renewedAt + .nanoseconds(period - sincePhase)
     }
 
     private func renew(_ lease: Int64) {
@@ -55,7 +56,7 @@ final class NodeLease {
             guard answer.ttl > 0 else { return store.fail("the store has ended its lease") }
             recordTimeLeft(at: .now())
             renewedAt = sentAt
-            scheduleRenewal(of: lease)
+            store.schedule(at: nextRenewal) { self.renew(lease) }
         }
     }
 }

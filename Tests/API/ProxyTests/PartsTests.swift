@@ -45,20 +45,49 @@ import struct MemberIdentity.MemberURL
         #expect(pace.nextRegularCheck == start + .seconds(600))
     }
 
+    @Test func aLargeFleetChecksLessOften() {
+        var pace = CheckPace()
+        let start = NIODeadline.uptimeNanoseconds(60_000_000_000)
+        pace.recordCheck(from: start, to: start)
+        pace.spread = .seconds(16)
+        #expect(pace.nextRegularCheck == start + .seconds(21))
+        #expect(!pace.isCheckDue(start + .milliseconds(1_999), hasDoubt: true))
+        #expect(pace.isCheckDue(start + .seconds(2), hasDoubt: true))
+    }
+
     @Test func onlyALargeHerdIsSpreadAndNeverPastTheLease() {
         var herd = HerdPace()
-        herd.record(crowd: 400)
-        #expect(herd.jitter() == .zero && herd.patience() == .zero)
-        herd.record(crowd: 1000)
-        #expect(herd.spread == .milliseconds(600))
-        herd.record(crowd: .max)
-        herd.record(crowd: 1)
+        func record(_ crowd: Int64) { herd.record(crowd: crowd, leaseSeconds: 10, usesTLS: false) }
+        record(400)
+        #expect(herd.jitter() == .zero && herd.gap() == .zero)
+        record(500)
+        #expect(herd.spread == .milliseconds(1_200))
+        record(.max)
+        record(1)
         #expect(herd.spread == .seconds(2))
         let tenths = Set((0..<2000).map { _ in herd.jitter().nanoseconds / 200_000_001 })
         #expect(tenths == Set(0..<10))
-        #expect((0..<100).allSatisfy { _ in (.seconds(1) ... .seconds(2)).contains(herd.patience()) })
-        for _ in 0..<100 { herd.record(crowd: 1) }
+        #expect((0..<100).allSatisfy { _ in (.seconds(1) ... .seconds(2)).contains(herd.gap()) })
+        for _ in 0..<100 { record(1) }
         #expect(herd.spread == .zero)
+    }
+
+    @Test(arguments: [(10, 2), (60, 12), (600, 16)] as [(Int64, Int64)])
+    func aLongerLeaseWidensTheSpreadAsFarAsTheCrowdNeeds(lease: Int64, spread: Int64) {
+        var herd = HerdPace()
+        herd.record(crowd: 800, leaseSeconds: lease, usesTLS: true)
+        #expect(herd.spread == .seconds(spread))
+    }
+
+    @Test func aLongerLeaseIsAdvisedOnlyIfTheHerdWouldOutlastIt() {
+        var herd = HerdPace()
+        herd.record(crowd: 3_400, leaseSeconds: 0, usesTLS: true)
+        herd.record(crowd: 1_000, leaseSeconds: 10, usesTLS: true)
+        #expect(herd.advisedLeaseSeconds == nil)
+        herd.record(crowd: 3_400, leaseSeconds: 10, usesTLS: true)
+        #expect(herd.advisedLeaseSeconds == 34)
+        herd.record(crowd: 3_400, leaseSeconds: .max, usesTLS: true)
+        #expect(herd.advisedLeaseSeconds == nil && herd.spread == .seconds(2))
     }
 
     @Test func aMemberVouchesOnlyWhileItIsLessThanASecondBehind() {

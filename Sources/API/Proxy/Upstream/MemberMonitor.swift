@@ -36,6 +36,7 @@ final class MemberMonitor: MetricsSource {
     private var revisionOfLastLink: Int64 = 0
     private var isStopped = false
     private var isListHidden = false
+    private var hasWarnedOfLease = false
     /// The digest of the confirmed list of members; nil while that is hidden.
     private var membersDigest: Int64?
 
@@ -122,7 +123,7 @@ final class MemberMonitor: MetricsSource {
         isChecking = true
         expectTicks()
         let alarm = loop.assumeIsolated().scheduleTask(in: pace.lateAfter) { [self] in
-            if asked === link { beginSearch(at: start + herd.patience()) }
+            if asked === link { beginSearch(at: start + herd.gap()) }
         }
         readMembers(by: asked) { [self] members in
             alarm.cancel()
@@ -130,7 +131,7 @@ final class MemberMonitor: MetricsSource {
             isChecking = false
             pace.recordCheck(from: start, to: .now())
             if let members { return confirm(members, from: asked.endpoint, askedAt: start) }
-            beginSearch(at: start + herd.patience())
+            beginSearch(at: start + herd.gap())
             // A member that was just removed has no quorum, but it knows its successors.
             readMembers(by: asked, isLinearizable: false) { [self] members in
                 book.addHints(members ?? [], from: asked.endpoint)
@@ -145,10 +146,24 @@ final class MemberMonitor: MetricsSource {
         let crowd = answer.integerField(RenewalNote.crowdField)
         guard crowd > 0, source === link else { return }
         source.hasSentNote = true
-        herd.record(crowd: crowd)
+        herd.record(
+            crowd: crowd, leaseSeconds: answer.integerField(3), usesTLS: probe.dialler.usesTLS(for: source.endpoint))
+        followHerd()
         let digest = answer.integerField(RenewalNote.membersField)
         guard digest != 0, let membersDigest else { return }
         if digest == membersDigest { pace.recordVouching(at: askedAt) } else { check() }
+    }
+
+    /// Gives the voters of a large fleet more time for everything. A proxy that gave up on a busy one would add a handshake.
+    private func followHerd() {
+        pace.spread = herd.spread
+        probe.extraTime = herd.spread
+        link?.client.extendKeepalive(by: herd.spread)
+        guard let advised = herd.advisedLeaseSeconds, !hasWarnedOfLease else { return }
+        hasWarnedOfLease = true
+        logger.warning(
+            "if this member's clients reconnect at once, the node may lose its lease; raise --agent-lease-ttl",
+            metadata: ["clients": "\(herd.crowd)", "advised": "\(advised)s"])
     }
 
     /// Reports that a call waits for a better member, so that the search is not held back.
@@ -281,17 +296,23 @@ final class MemberMonitor: MetricsSource {
         let endpoint = untried.removeFirst()
         let start = NIODeadline.now()
         probed.insert(endpoint)
-        nextProbe = loop.assumeIsolated().scheduleTask(in: Self.stagger + herd.jitter()) { self.probeNext() }
+        nextProbe = loop.assumeIsolated().scheduleTask(in: Self.stagger + herd.gap()) { self.probeNext() }
         loop.makeFutureWithTask { [probe] in await probe.examine(endpoint) }.assumeIsolated().whenSuccess {
             self.probed.remove(endpoint)
             self.weigh($0, of: endpoint, askedAt: start)
-            if self.troubleSince != nil, !self.isHoldingBack, !self.untried.isEmpty { self.probeNext() }
+            if self.troubleSince != nil { self.goOn(after: $0) }
         }
+    }
+
+    /// Tries the next endpoint at once, unless this proxy is in a herd and has just cost a voter a handshake.
+    private func goOn(after finding: MemberProbe.Finding) {
+        if herd.spread > .zero, finding.hasReachedEndpoint { return }
+        if !isHoldingBack, !untried.isEmpty { probeNext() }
     }
 
     private func weigh(_ finding: MemberProbe.Finding, of endpoint: EtcdEndpoint, askedAt: NIODeadline) {
         switch finding {
-        case .unusable(let reason): logRefusal(of: endpoint, reason)
+        case .unreachable(let reason), .unusable(let reason): logRefusal(of: endpoint, reason)
         case .foreign(let id, let members): weighForeign(id, members, at: endpoint)
         case .proxy(let members):
             logRefusal(of: endpoint, "it is a proxy")
@@ -313,7 +334,7 @@ final class MemberMonitor: MetricsSource {
             if members == nil, isInHerd {
                 cancelProbe()
                 hurriedAt = .distantPast
-                beginSearch(at: askedAt + herd.patience())
+                beginSearch(at: askedAt + herd.gap())
             }
         }
     }
@@ -332,6 +353,7 @@ final class MemberMonitor: MetricsSource {
         logger.info("the proxy uses a member", metadata: ["endpoint": "\(found.endpoint)"])
         probe.clusterID = found.header.clusterID
         linkCount += 1
+        found.client.extendKeepalive(by: herd.spread)
         replaceLink(by: found)
         found.client.closed.assumeIsolated().whenComplete { _ in self.lose(found) }
     }

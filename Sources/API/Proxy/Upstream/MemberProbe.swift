@@ -27,7 +27,11 @@ struct MemberProbe: Sendable {
         case proxy(members: [ClusterMember])
         /// A member of another cluster. The list is nil unless a quorum of that cluster has confirmed it.
         case foreign(clusterID: UInt64, members: [ClusterMember]?)
+        /// Nothing has accepted the connection.
+        case unreachable(String)
         case unusable(String)
+
+        var hasReachedEndpoint: Bool { if case .unreachable = self { false } else { true } }
     }
 
     /// Marks a probe. A former voter may come back as a proxy at the same address, and two proxies that took each
@@ -35,13 +39,14 @@ struct MemberProbe: Sendable {
     static let header = "gulp-proxy"
     private static let membersOnly = "members-only"
     private static let refusal = GRPCStatus(.failedPrecondition, "gulpd proxy: this is a proxy, not a member")
-    private static let timeout = OwnIdentity.timeout
     /// A busy member lets a TLS handshake wait for up to seven seconds. If a herd of proxies gave up earlier, it would
     /// compute only handshakes that are about to be abandoned, and never catch up.
     private static let handshakeTimeout = TimeAmount.seconds(10)
 
     /// 0 until the first member is used.
     var clusterID: UInt64
+    /// How much longer than usual a member may take for a handshake or an answer.
+    var extraTime = TimeAmount.zero
     let identity: OwnIdentity
     let dialler: MemberDialler
     private let mark: String
@@ -65,6 +70,8 @@ struct MemberProbe: Sendable {
         if let asker = call.header(Self.header), asker == mark || asker == Self.membersOnly { throw Self.refusal }
     }
 
+    private var timeout: TimeAmount { OwnIdentity.timeout + extraTime }
+
     func isForeign(_ id: UInt64) -> Bool { clusterID != 0 && id != clusterID }
 
     func examine(_ endpoint: EtcdEndpoint) async -> Finding {
@@ -74,6 +81,8 @@ struct MemberProbe: Sendable {
             if case .voter = finding { return finding }
             await client.close()
             return finding
+        } catch let error as RPCError where error.isUnreachable {
+            return .unreachable("\(error)")
         } catch {
             return .unusable("\(error)")
         }
@@ -83,16 +92,11 @@ struct MemberProbe: Sendable {
         var options = transport
         if dialler.usesTLS(for: endpoint) { options.tls = try dialler.tlsClient() }
         if let path = endpoint.socketPath {
-            return try await RPCClient.connect(group: loop, socketPath: path, timeout: Self.timeout, options: options)
+            return try await RPCClient.connect(group: loop, socketPath: path, timeout: timeout, options: options)
         }
         // An address that does not accept the connection gets only the short time.
-        options.prepareTransport = { channel in
-            channel.eventLoop.scheduleTask(in: Self.timeout) {
-                guard !channel.isActive else { return }
-                channel._channelCore.close0(error: ChannelError.connectTimeout(Self.timeout), mode: .all, promise: nil)
-            }
-        }
-        let timeout = options.tls == nil ? Self.timeout : Self.handshakeTimeout
+        options.dialTimeout = OwnIdentity.timeout
+        let timeout = options.tls == nil ? timeout : Self.handshakeTimeout + extraTime
         return try await RPCClient.connect(
             group: loop, host: endpoint.host, port: endpoint.port, timeout: timeout, options: options)
     }
@@ -126,7 +130,7 @@ struct MemberProbe: Sendable {
     }
 
     private func describeByWatch(_ client: RPCClient) async throws -> Description {
-        let stream = client.stream(path: ProxyMethod.watchPath, metadata: CallMetadata().fields, timeout: Self.timeout)
+        let stream = client.stream(path: ProxyMethod.watchPath, metadata: CallMetadata().fields, timeout: timeout)
         defer { stream.cancel() }
         stream.send(ByteBuffer(encoding: Etcdserverpb_WatchRequest.with { $0.createRequest.key = Data([0]) }))
         // A learner ends the stream with an error that says what it is.
@@ -141,7 +145,7 @@ struct MemberProbe: Sendable {
         request.writeField(1, ByteBuffer(string: APITable.healthServiceName))
         do {
             let _: ByteBuffer = try await client.unary(
-                path: "/grpc.health.v1.Health/Check", message: request, timeout: Self.timeout)
+                path: "/grpc.health.v1.Health/Check", message: request, timeout: timeout)
             return true
         } catch let error as RPCError where error.code == .notFound || error.code == .unimplemented {
             return false
@@ -169,7 +173,7 @@ struct MemberProbe: Sendable {
         do {
             let _: ByteBuffer = try await client.unary(
                 path: ProxyMethod.range.rpc.path, message: ByteBuffer(encoding: CachedReads.revisionRequest),
-                metadata: CallMetadata(requiresLeader: true).fields, timeout: Self.timeout)
+                metadata: CallMetadata(requiresLeader: true).fields, timeout: timeout)
         } catch let error as RPCError where error.isRefusalOfCaller {
             return
         }
@@ -178,6 +182,6 @@ struct MemberProbe: Sendable {
     private func ask(
         _ client: RPCClient, _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: RPCClient.Metadata = []
     ) async throws -> ByteBuffer {
-        try await identity.call(method, request, metadata + [(Self.header, mark)], by: client)
+        try await identity.call(method, request, metadata + [(Self.header, mark)], by: client, timeout: timeout)
     }
 }

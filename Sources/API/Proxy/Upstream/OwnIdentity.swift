@@ -30,12 +30,12 @@ final class OwnIdentity: Sendable {
 
     /// Makes a call. If the member refuses it, logs in and repeats it once.
     func call(
-        _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: RPCClient.Metadata = [], by client: RPCClient
+        _ method: ProxyMethod, _ request: ByteBuffer, _ metadata: RPCClient.Metadata = [], by client: RPCClient,
+        timeout: TimeAmount = OwnIdentity.timeout
     ) async throws -> ByteBuffer {
         func attempt(_ token: String?) async throws -> ByteBuffer {
             let fields = metadata + (token.map { [("token", $0)] } ?? [])
-            return try await client.unary(
-                path: method.rpc.path, message: request, metadata: fields, timeout: Self.timeout)
+            return try await client.unary(path: method.rpc.path, message: request, metadata: fields, timeout: timeout)
         }
         let token = state.withLock { $0.token }
         do {

@@ -134,7 +134,11 @@ final class Upstream {
     }
 
     private func send(_ call: UpstreamCall) {
-        guard let link = monitor.link else { return monitor.hurry() }
+        guard let link = monitor.link else {
+            // The spread leaves a node's own lease enough time, and hurried renewals would bring the herd early.
+            if !(call.isRenewal && call.metadata.isInBackground) { monitor.hurry() }
+            return
+        }
         let receiver: (RPCRelayStream.Event) -> Void = { [self] event in
             switch event {
             case .message(let message): receive(message, of: call)
