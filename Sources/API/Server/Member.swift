@@ -154,7 +154,9 @@ public final class Member: Sendable {
         options.pingTimeout = .nanoseconds(configuration.clientPings.timeout)
         // A request is larger as JSON: bytes grow by a third, and small fields grow many times over.
         options.maxHTTPBodyBytes = 4 * configuration.maxReceiveBytes
-        options.fairShare.methods = Set(["Range", "Put", "DeleteRange", "Txn"].map { "/etcdserverpb.KV/" + $0 })
+        if configuration.sharesFairly {
+            options.fairShare.methods = Set(["Range", "Put", "DeleteRange", "Txn"].map { "/etcdserverpb.KV/" + $0 })
+        }
         options.reusesPorts = configuration.reusesPorts
         options.admitsHTTP = { [gate = HTTPGate(configuration, logger: logger)] in gate.admits($0) }
         return options

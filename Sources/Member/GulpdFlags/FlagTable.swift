@@ -91,6 +91,9 @@ extension Flag {
             "max-concurrent-streams", .unsigned, "4294967295",
             "The most calls that a client may have open on one connection; more than 65536 count as that."),
         Flag(
+            "fair-share", .boolean, "true",
+            "Slow a connection with many calls in flight down while other clients are active."),
+        Flag(
             "grpc-keepalive-min-time", .duration, "5s",
             "How long a client must wait between two pings; one that does not is disconnected."),
         Flag("grpc-keepalive-interval", .duration, "2h", "After how long a silent client is pinged. 0 for never."),

@@ -33,6 +33,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var allClientURLs: [MemberURL] { listenClientURLs + listenClientHTTPURLs + listenMetricsURLs }
     /// Whether listeners set SO_REUSEPORT.
     public var reusesPorts = false
+    /// Whether a greedy connection gives way to the other clients.
+    public var sharesFairly = true
     /// Whether the API is served as JSON too.
     public var servesJSON = true
     /// The prefix that holds the keys of the v2 API, without a slash at its end; nil if that API is not served.

@@ -163,6 +163,7 @@ extension MemberConfiguration {
         servesJSON = settings.isOn("enable-grpc-gateway")
         v2Prefix = try settings.v2Prefix()
         reusesPorts = settings.isOn("socket-reuse-port")
+        sharesFairly = settings.isOn("fair-share")
         browsers = try BrowserPolicy(settings)
         maxConcurrentStreams = min(
             maxConcurrentStreams, UInt32(clamping: try settings.integer("max-concurrent-streams")))

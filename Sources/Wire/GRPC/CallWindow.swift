@@ -10,11 +10,14 @@ public struct FairShareOptions: Sendable {
     public var methods: Set<String> = []
     /// The size of a window. A call weighs ``callBytes``, its request and the answer that is expected.
     public var windowBytes = 256 << 10
-    public var callBytes = 4 << 10
+    public var callBytes = 8 << 10
     /// How long a window's worth of calls may hold the next ones back. It bounds the cost of a slow disk or network.
     public var patience = TimeAmount.milliseconds(10)
-    /// How long waiting calls stay after the window has room again. The loop reads its other sockets meanwhile.
-    public var pause = TimeAmount.microseconds(50)
+    /// How long waiting calls stay after a window's worth was answered. The service and the disk are free meanwhile.
+    public var pause = TimeAmount.milliseconds(2)
+    /// A connection whose calls wait has its input parsed in portions of this size, with ``portionPause`` between them.
+    public var portionBytes = 2 << 10
+    public var portionPause = TimeAmount.microseconds(100)
     /// How long a connection counts as active after a call, and as greedy after a call that did not fit.
     public var memory = TimeAmount.milliseconds(500)
     /// The weight of a connection's waiting calls past which its socket is not read.

@@ -28,6 +28,8 @@ final class FairShare {
     private var hasCalls = false
     private var isContended: Bool?
     private var pausedChannel: (any Channel)?
+    /// Joins the pipeline when the first call waits, so that other connections do not pay for it.
+    private var pacer: InputPacer?
     /// The weight of the waiting calls.
     private(set) var waitingBytes = 0
 
@@ -64,10 +66,11 @@ final class FairShare {
     /// Call this when a call is answered or gone.
     func callEnded(_ stream: ServerStream) {
         guard let ticket = stream.ticket.take(), let lane = loop.laneOfMethod[stream.method] else { return }
+        let windows = lanes[lane].window.filledWindows
         lanes[lane].window.end(ticket, answerBytes: stream.outgoing.bufferedBytes)
         guard lanes[lane].hasWaiting, !lanes[lane].isDueSoon else { return }
         lanes[lane].isDueSoon = true
-        schedule(lane, in: loop.options.fairShare.pause)
+        schedule(lane, in: loop.options.fairShare.pause * windows)
     }
 
     /// Drops the waiting calls, whose streams refer back to the connection.
@@ -101,10 +104,19 @@ final class FairShare {
         lanes[lane].waiting?.append((stream, kept))
         waitingBytes += loop.options.fairShare.callBytes + kept.readableBytes
         if lanes[lane].timer == nil { awaitRunningCalls(lane) }
+        if pacer == nil { addPacer(to: stream.connection) }
+        pacer?.pacesUntil = greedyUntil
         guard waitingBytes > loop.options.fairShare.maxWaitingBytes, pausedChannel == nil else { return }
         // This cannot deadlock, because waiting calls leave by a timer, whatever the client does.
         pausedChannel = stream.connection.context?.channel
         try? pausedChannel?.syncOptions?.setOption(.autoRead, value: false)
+    }
+
+    private func addPacer(to connection: ServerConnection) {
+        let options = loop.options.fairShare
+        let pacer = InputPacer(portionBytes: options.portionBytes, pause: options.portionPause)
+        try? connection.context?.pipeline.syncOperations.addHandler(pacer, position: .before(connection))
+        self.pacer = pacer
     }
 
     private func awaitRunningCalls(_ lane: Int) {

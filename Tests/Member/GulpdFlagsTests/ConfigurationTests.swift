@@ -341,6 +341,8 @@ private func resolve(
     @Test func truthHasTheWordsOfYAML() throws {
         #expect(try resolve(Array("force-new-cluster: no\npre-vote: On".utf8)).0 == MemberConfiguration())
         #expect(try !resolve(Array("enable-grpc-gateway: off".utf8)).0.servesJSON)
+        #expect(try resolve(Array("name: m".utf8)).0.sharesFairly)
+        #expect(try !resolve(Array("fair-share: off".utf8)).0.sharesFairly)
     }
 }
 

@@ -52,6 +52,8 @@ import Testing
         options.methods = ["/a.B/Put", "/a.B/Range"]
         options.callBytes = 100
         options.windowBytes = 400
+        options.pause = .microseconds(50)
+        options.portionBytes = .max
         // This one is measured by the real clock.
         options.memory = .hours(1)
         return options
@@ -81,12 +83,12 @@ import Testing
         answer(1)
     }
 
-    private func answer(_ count: Int, bytes: Int = 0) {
+    private func answer(_ count: Int, bytes: Int = 0, windows: Int = 10) {
         for call in service.open.prefix(count) {
             if bytes == 0 { call.finish(code: .ok) } else { call.respond { $0.writeRepeatingByte(0, count: bytes) } }
         }
         service.open = Array(service.open.dropFirst(count))
-        eventLoop.advanceTime(by: Self.fairShare.pause)
+        eventLoop.advanceTime(by: Self.fairShare.pause * windows)
     }
 
     @Test func aClientThatIsAloneIsNotHeldBack() throws {
@@ -147,6 +149,37 @@ import Testing
         }
     }
 
+    @Test func thePauseAfterACallGrowsWithItsWeight() throws {
+        try withClients { greedy, modest in
+            try activate(modest)
+            try greedy.call("/a.B/Put", times: 2, bytes: 1_100)
+            answer(1, windows: 2)
+            #expect(service.open.isEmpty)
+            answer(0, windows: 1)
+            #expect(service.open.count == 1)
+        }
+    }
+
+    @Test(arguments: [1, 7, 500])
+    func aGreedyConnectionsInputIsParsedInPortionsAndInOrder(portionBytes: Int) throws {
+        var options = Self.fairShare
+        options.portionBytes = portionBytes
+        options.portionPause = .nanoseconds(10)
+        try withClients(options) { greedy, modest in
+            try activate(modest)
+            try greedy.call("/a.B/Put", times: 5)
+            service.open = []
+            // These calls have no window, so the service gets each as soon as it is parsed.
+            try greedy.call("/a.B/Lock", times: 50)
+            try greedy.call("/a.B/Lock", times: 50)
+            try modest.call("/a.B/Lock")
+            #expect(service.open.count < 20)
+            #expect(service.open.removeLast().streamID == 3)
+            eventLoop.advanceTime(by: .milliseconds(1))
+            #expect(service.open.map(\.streamID) == Array(stride(from: 11, to: 210, by: 2)))
+        }
+    }
+
     @Test func otherMethodsDoNotWaitBehindAFullWindow() throws {
         try withClients { greedy, modest in
             try activate(modest)
@@ -199,7 +232,8 @@ import Testing
         options.fairShare.maxWaitingBytes = 100_000
         // Without the pause in reading, the waiting calls would pass this and end the connection.
         options.maxHeldRequestBytes = 3 << 20
-        options.fairShare.pause = .milliseconds(2)
+        options.fairShare.pause = .microseconds(200)
+        options.fairShare.portionBytes = 8 << 10
         try await withServer(options) { server in
             let (greedy, modest) = (try await server.client(), try await server.client())
             _ = try await modest.unary(path: TestMethod.unary.path, message: [])
