@@ -106,6 +106,9 @@ struct Rows: ParsableCommand {
     @Option(help: "Measure this program alone.")
     var only: Contestant?
 
+    @Flag(help: "Also tell who used the CPUs while gulpd was measured. Needs perf and root.")
+    var profile = false
+
     @OptionGroup var common: Common
 
     func validate() throws {
@@ -122,6 +125,7 @@ struct Rows: ParsableCommand {
         var settings = try common.settings()
         settings.rounds = rounds
         settings.keys = keys
+        settings.isProfiled = profile
         var runner = Runner(try common.programs(), settings, only.map { [$0] } ?? Contestant.allCases, say: say)
         let chosen = names.isEmpty ? Runner.rows.filter { !short || $0.isShort }.map(\.row.name) : names
         let report = runner.run(Set(chosen))

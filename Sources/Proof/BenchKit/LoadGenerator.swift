@@ -19,6 +19,8 @@ struct Load {
     var rate: Double?
     var warmUp = 1.0
     var seconds = 5.0
+    /// Whether gulpd is measured with a ``Profile``.
+    var isProfiled = false
 }
 
 /// The result of one load.
@@ -30,6 +32,10 @@ struct Measurement {
     var made = 0
     /// Answers that were an error, or not what `check` wants.
     var wrong = 0
+    /// The measured time, in nanoseconds of the monotonic clock.
+    var span: Range<Int64> = 0..<0
+    /// The result of a ``Profile``; empty without one.
+    var shares: [String: Double] = [:]
     /// Latencies in nanoseconds, of requests that were to be made in the measured time.
     var latencies = Histogram<UInt64>(numberOfSignificantValueDigits: .three)
 
@@ -69,6 +75,7 @@ final class LoadGenerator<Work: RequestSource> {
         measuresFrom = start + Int64(load.warmUp * 1e9)
         measuresUntil = measuresFrom + Int64(load.seconds * 1e9)
         if let rate = load.rate { try runOpen(rate, from: start) } else { try runClosed(load.perConnection) }
+        result.span = measuresFrom..<measuresUntil
         result.rate = Double(result.answers) / load.seconds
         return result
     }

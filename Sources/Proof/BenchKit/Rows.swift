@@ -23,6 +23,8 @@ public struct BenchSettings: Codable, Sendable {
     public var rounds = 3
     /// The number of keys in the large data set.
     public var keys = 1_000_000
+    /// Whether gulpd's figures come with the shares of the CPUs that its parts took.
+    public var isProfiled = false
     public init() {}
 }
 
@@ -36,7 +38,7 @@ struct Bench: Sendable {
     func load(connections: Int = 16, perConnection: Int = 16, rate: Double? = nil) -> Load {
         Load(
             connections: connections, perConnection: perConnection, rate: rate, warmUp: settings.warmUp,
-            seconds: settings.seconds)
+            seconds: settings.seconds, isProfiled: settings.isProfiled)
     }
 
     func cluster(_ contestant: Contestant, members: Int = 1, quotaBytes: Int? = nil, isSecure: Bool = false) throws
@@ -95,9 +97,11 @@ extension TestCluster {
     ) throws -> (Measurement, cpu: Double) {
         let before = changes ? try revision() : 0
         let cpuBefore = processorSeconds
-        let result = try LoadGenerator(work, endpoints: endpoints ?? self.endpoints, connections: load.connections).run(
+        let profile = load.isProfiled && contestant == .gulpd ? try Profile() : nil
+        var result = try LoadGenerator(work, endpoints: endpoints ?? self.endpoints, connections: load.connections).run(
             load)
         let cpu = (processorSeconds - cpuBefore) * 1e6 / Double(max(1, result.made))
+        if let profile { result.shares = try profile.shares(during: result.span) }
         if changes {
             let made = try revision() - before
             guard made == result.made else {
@@ -125,6 +129,7 @@ extension Figures {
     init(_ result: Measurement, percentile: Double? = nil) {
         value = percentile.map(result.milliseconds) ?? result.rate
         details = ["p50": result.milliseconds(50), "p99": result.milliseconds(99), "p99.9": result.milliseconds(99.9)]
+        details.merge(result.shares) { $1 }
     }
 }
 
@@ -279,8 +284,8 @@ extension Stage {
             isShort: true
         ) { _, cluster in try cluster.measureFailover(times: 5) },
         single(row("catch-up", "a member that missed 150,000 puts, until it has them", "s"), members: 3, isShort: true)
-        { _, cluster in
-            try cluster.measureCatchUp(puts: 150_000)
+        { bench, cluster in
+            try cluster.measureCatchUp(puts: 150_000, isProfiled: bench.settings.isProfiled)
         },
     ]
 
@@ -387,7 +392,7 @@ extension TestCluster {
     }
 
     /// Stops a follower, writes more than the others keep for it, and lets it come back.
-    fileprivate func measureCatchUp(puts: Int) throws -> Figures {
+    fileprivate func measureCatchUp(puts: Int, isProfiled: Bool) throws -> Figures {
         let late = try follower()
         stop(late)
         try fill(BenchKeys(count: puts, valueBytes: 256))
@@ -395,6 +400,7 @@ extension TestCluster {
         var request = ProtoMessage()
         request.field(1, Array("ready?".utf8))
         let revision = try leader.call(.range, request).withUnsafeBytes { FieldSequence.revision(in: $0) }
+        let profile = isProfiled && contestant == .gulpd ? try Profile() : nil
         let begin = now()
         try start(late)
         request.field(7, 1 as UInt64)
@@ -404,7 +410,9 @@ extension TestCluster {
                 let answer = try? connection.call(.range, request, timeout: 5),
                 answer.withUnsafeBytes({ FieldSequence.revision(in: $0) }) >= revision
             {
-                return Figures(value: Double(now() - begin) / 1e9)
+                let end = now()
+                let shares = try profile?.shares(during: begin..<end)
+                return Figures(value: Double(end - begin) / 1e9, details: shares ?? [:])
             }
             usleep(5_000)
         }
