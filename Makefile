@@ -202,7 +202,7 @@ bench-analytics: deps-test optimised
 bench-fleet: deps-test optimised
 	$(PYTHON) bench/fleet.py
 
-# NODES=1000 simulated nodes on three voters of a secure cluster, through three failures: see bench/nodes.py.
+# NODES=1000 simulated nodes on three voters of a secure cluster, through four failures: see bench/nodes.py.
 bench-nodes: deps-test optimised
 	$(OPTIMISED) --product simulated-nodes
 	$(PYTHON) bench/nodes.py $(NODES:%=--nodes %) $(LEASE:%=--lease %)

@@ -1,4 +1,4 @@
-"""A fleet of simulated nodes on three voters of a secure cluster, through three failures (`make bench-nodes NODES=10000`).
+"""A fleet of simulated nodes on three voters of a secure cluster, through four failures (`make bench-nodes NODES=10000`).
 
 The voters, the engine and the gateway are the real programs, and one page of the gateway is open. Ten processes of
 `simulated-nodes` play the workers, with three instances each. A few real workers stand among them, too small to get an
@@ -127,6 +127,16 @@ class Fleet:
                 simulator.process.send_signal(signal.SIGUSR1)
             self._wait_until_all_are_back()
 
+    def stall(self) -> None:
+        """Stops all voters for a quarter of the lease, as a paused host or a storm of other work would."""
+        with self._row(f"all voters stall for {self.lease / 4:g} s", aftermath=True):
+            for voter in self.cluster.voters:
+                freeze(voter.process.pid)
+            self._pass(self.lease / 4)
+            for voter in self.cluster.voters:
+                voter.process.send_signal(signal.SIGCONT)
+            self._wait_until_all_are_back()
+
     def lose_a_tenth(self) -> None:
         lost = self.simulators.pop()
         self.presences = {node: revision for node, revision in self.presences.items() if not node.startswith(lost.prefix)}
@@ -244,11 +254,14 @@ class Fleet:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
     parser.add_argument("--nodes", type=int, default=1000, help="how many nodes, a multiple of 10 from 20 on (1000)")
-    parser.add_argument("--lease", type=int, default=10, help="the seconds of --agent-lease-ttl (10)")
+    parser.add_argument("--lease", type=int, help="the seconds of --agent-lease-ttl (3 for each 100 nodes, at least 10)")
     parser.add_argument("--idle", type=int, default=20, help="the seconds of the idle row (20)")
     arguments = parser.parse_args()
     if arguments.nodes < 20 or arguments.nodes % SIMULATORS:
         parser.error("--nodes: write a multiple of 10, at least 20")
+    if arguments.lease is None:
+        # Both sides of every TLS handshake share this machine, so the nodes need longer than real ones.
+        arguments.lease = min(max(arguments.nodes * 3 // 100, 10), 3600)
     if not 5 <= arguments.lease <= 3600:
         parser.error("--lease: write 5 to 3600")
     # One voter may have to take all nodes, and keeps 1,024 descriptors for itself.
@@ -269,6 +282,7 @@ def main() -> None:
             fleet.kill_leader()
             fleet.reconnect()
             fleet.lose_a_tenth()
+            fleet.stall()
             print(f"\nNo live node lost its lease of {arguments.lease} s, and all {fleet.instances:,} instances run.")
         except AssertionError:
             print(processes.tails(3), file=sys.stderr)
