@@ -110,7 +110,9 @@ extension TestCluster {
         grant.field(2, Renewals.lease)
         let port = try leader().endpoint.port
         _ = try LoadConnection(to: Endpoint(port: port)).call(.leaseGrant, grant)
+        // The disk often stalls just after a start. A baseline with that stall in it would hide any growth.
         let alone = try measureModestClients(port: port, load)
+            .merging(measureModestClients(port: port, load), uniquingKeysWith: min)
         return try Greed.allCases.map { greed in
             // A real client has a machine of its own, so this one must not take the CPU from the others.
             let greedy = BackgroundLoad(niceness: 19) { try greed.run(port: port, load) }
