@@ -2,7 +2,7 @@ import Foundation
 
 /// A recording of all CPUs by `perf`, which tells how much of a row's time is gulpd's own to save.
 final class Profile {
-    /// Who has used a CPU.
+    /// The parts of the machine that use CPU time.
     private enum Part: String {
         /// gulpd's code with SwiftNIO and the Swift runtime, and all calls of the C library and the allocator.
         case own
