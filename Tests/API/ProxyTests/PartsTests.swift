@@ -82,10 +82,10 @@ import struct MemberIdentity.MemberURL
     @Test func aLongerLeaseIsAdvisedOnlyIfTheHerdWouldOutlastIt() {
         var herd = HerdPace()
         herd.record(crowd: 3_400, leaseSeconds: 0, usesTLS: true)
-        herd.record(crowd: 1_000, leaseSeconds: 10, usesTLS: true)
+        herd.record(crowd: 500, leaseSeconds: 10, usesTLS: true)
         #expect(herd.advisedLeaseSeconds == nil)
         herd.record(crowd: 3_400, leaseSeconds: 10, usesTLS: true)
-        #expect(herd.advisedLeaseSeconds == 34)
+        #expect(herd.advisedLeaseSeconds == 59)
         herd.record(crowd: 3_400, leaseSeconds: .max, usesTLS: true)
         #expect(herd.advisedLeaseSeconds == nil && herd.spread == .seconds(2))
     }

@@ -26,7 +26,8 @@ struct HerdPace {
 
     /// The lease in seconds that would outlast the reconnection of all clients; nil if one of the node's own does.
     var advisedLeaseSeconds: Int64? {
-        let advised = (timeForAll * 2).nanoseconds / 1_000_000_000
+        // Two voters take on the clients of three, in the two thirds of the lease that are left, and have other work too.
+        let advised = (timeForAll * 7).nanoseconds / 2 / 1_000_000_000
         return advised > longestLease ? advised : nil
     }
 
