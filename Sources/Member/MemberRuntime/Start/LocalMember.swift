@@ -51,6 +51,7 @@ package final class LocalMember: Sendable {
         let flushThread = FlushThread(
             consensus: pipeline.consensus, states: start.storage.states, durations: port.metrics.stateFlushes,
             fail: failure.fail)
+        let logFileThread = LogFileThread(log: start.storage.log, fail: failure.fail)
         let consensus = ConsensusDriver(
             machine: try ConsensusMachine(
                 Self.consensusConfiguration(configuration, start.machine, seed: start.run),
@@ -62,7 +63,7 @@ package final class LocalMember: Sendable {
         let log = LogDriver(
             log: start.storage.log, hardState: start.initial.hardState, id: id, pipeline: pipeline,
             transport: transport, calm: port.calm, metrics: port.metrics,
-            onFilesWanted: { [log = start.storage.log] in flushThread.prepareFiles(of: log) }, fail: failure.fail)
+            onFilesWanted: { logFileThread.request() }, fail: failure.fail)
         let apply = ApplyDriver(
             machine: start.machine, id: id, firstInternalCount: port.firstCallCount, flushPolicy: start.flushPolicy,
             electionTimeoutMilliseconds: configuration.electionTimeoutMilliseconds,
@@ -80,7 +81,8 @@ package final class LocalMember: Sendable {
         apply.peerPortWarning = configuration.trust == nil ? configuration.peerPortWarning : nil
         apply.progressInterval = Int64(configuration.watchProgressIntervalMilliseconds) * 1_000_000
         apply.scheduleCorruptionChecks(configuration.corruptionChecks)
-        let threads = MemberThreads(pipeline: pipeline, flushThread: flushThread, storage: start.storage)
+        let threads = MemberThreads(
+            pipeline: pipeline, flushThread: flushThread, logFileThread: logFileThread, storage: start.storage)
 
         do {
             try await transport.start(listen: configuration.listenPeerURLs.map { try PeerAddress($0.text) })

@@ -3,11 +3,10 @@ import Replica
 import Storage
 
 /// Writes the state's memory to table files in the background, and tells consensus how far the log may be cut. It also
-/// prepares the log's next files, and returns unused memory to the system when it has been idle for a while.
+/// returns unused memory to the system when it has been idle for a while.
 final class FlushThread: Sendable {
     private enum Job: Sendable {
         case flush(StateFlusher)
-        case prepareFiles(RaftLog)
         case report(Completion)
         /// Flushes the state that the stopped apply stage left, and ends the thread.
         case finish(StateFiles)
@@ -33,8 +32,6 @@ final class FlushThread: Sendable {
 
     func request(_ flusher: StateFlusher) { mailbox.enqueue(.flush(flusher)) }
 
-    func prepareFiles(of log: RaftLog) { mailbox.enqueue(.prepareFiles(log)) }
-
     /// Returns when no flush is under way and none requested before is left.
     func waitUntilIdle() {
         let idle = Completion()
@@ -59,8 +56,6 @@ final class FlushThread: Sendable {
             for job in jobs {
                 switch job {
                 case .flush(let requested): flusher = requested
-                case .prepareFiles(let log):
-                    do { try log.prepareFiles() } catch { fail(error) }
                 case .report(let idle):
                     if let requested = flusher { flush(requested) }
                     flusher = nil

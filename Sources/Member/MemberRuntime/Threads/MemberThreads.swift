@@ -2,28 +2,31 @@ import Replica
 import Storage
 import Synchronization
 
-/// A member's own threads: consensus, log, apply, flush. (The event loops are NIO's.)
+/// A member's own threads: consensus, log, apply, flush, log files. (The event loops are NIO's.)
 final class MemberThreads: Sendable {
     private let pipeline: Pipeline
     private let flushThread: FlushThread
+    private let logFileThread: LogFileThread
     private let storage: MemberStorage
-    /// In the order of the flow: consensus, log, apply, flush.
+    /// In the order of the flow: consensus, log, apply, flush, log files.
     private let threads = Mutex<[WorkerThread]>([])
 
-    init(pipeline: Pipeline, flushThread: FlushThread, storage: MemberStorage) {
+    init(pipeline: Pipeline, flushThread: FlushThread, logFileThread: LogFileThread, storage: MemberStorage) {
         self.pipeline = pipeline
         self.flushThread = flushThread
+        self.logFileThread = logFileThread
         self.storage = storage
     }
 
     func start(
         consensus: sending ConsensusDriver, log: sending LogDriver, apply: sending ApplyDriver
     ) {
+        let files = WorkerThread(name: "log files") { [logFileThread] in logFileThread.run() }
         let flush = WorkerThread(name: "flush") { [flushThread] in flushThread.run() }
         let applying = WorkerThread(name: "apply") { apply.run() }
         let logging = WorkerThread(name: "log") { log.run() }
         let deciding = WorkerThread(name: "consensus") { consensus.run() }
-        threads.withLock { $0 = [deciding, logging, applying, flush] }
+        threads.withLock { $0 = [deciding, logging, applying, flush, files] }
     }
 
     /// Whether the consensus stage handles an event within a second.
@@ -62,7 +65,7 @@ final class MemberThreads: Sendable {
                 let stops: [() -> Void] = [
                     { self.pipeline.consensus.enqueue(.stop) }, { self.pipeline.log.enqueue(.stop) },
                     { self.pipeline.apply.enqueue(.stop) },
-                    { self.flushThread.stop(final: self.storage.states.files) },
+                    { self.flushThread.stop(final: self.storage.states.files) }, { self.logFileThread.stop() },
                 ]
                 let running = threads.withLock { threads in
                     defer { threads = [] }
