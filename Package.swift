@@ -107,6 +107,7 @@ addWing(
         .target(name: "ChildProcess", dependencies: ["CSpawn"]),
         .target(name: "ServiceRecords", dependencies: ["CResolver", "HostPort"]),
         .target(name: "CChecksum"),
+        .target(name: "CRocksDBChecksum", dependencies: ["CChecksum"]),
         .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "AtomicFiles"),
@@ -176,7 +177,7 @@ addWing(
 addWing(
     "Member",
     [
-        .target(name: "RocksDB", dependencies: ["CRocksDB"], swiftSettings: hot),
+        .target(name: "RocksDB", dependencies: ["CRocksDB", "CRocksDBChecksum"], swiftSettings: hot),
         .target(
             name: "Storage", dependencies: ["AtomicFiles", "ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot
         ),

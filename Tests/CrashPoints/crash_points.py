@@ -45,6 +45,7 @@ LEFT_OUT = {
     "of the directory in which a snapshot is renamed": lambda call, before: (
         call.kind == "d" and before.kind == "r" and "/incoming-" in before.path),
     "of the state's tables": lambda call, _: call.kind == "f" and re.search(r"/state/\d+/.*\.sst$", call.path),
+    "of the state's blob files": lambda call, _: call.kind == "f" and re.search(r"/state/\d+/.*\.blob$", call.path),
     "of the state's manifests": lambda call, _: call.kind == "f" and re.search(r"/state/\d+/MANIFEST", call.path),
 }  # fmt: skip
 

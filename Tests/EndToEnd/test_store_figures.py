@@ -52,6 +52,24 @@ def test_what_is_in_use_is_counted_over_all_files_and_falls_with_a_compaction(ma
         assert figures(member)[0] < 0.05 * before
 
 
+@pytest.mark.gulpd_only("etcd's file shrinks only by a defragmentation")
+def test_a_few_large_values_among_many_small_ones_give_their_room_back(make_cluster):
+    member = make_cluster(1).start().members[0]
+    for batch in range(20):
+        puts = [rpc_pb2.RequestOp(request_put=rpc_pb2.PutRequest(key=b"small %d %d" % (batch, number))) for number in range(100)]
+        member.kv.Txn(rpc_pb2.TxnRequest(success=puts), timeout=10)
+    for number in range(40):
+        # A value that stays lies between those that go.
+        put(member, number)
+        newest = member.kv.Put(rpc_pb2.PutRequest(key=b"large", value=b"v" * 500_000), timeout=10).header.revision
+    member.stop()
+    member.start().wait_ready()
+    wait_until(lambda: figures(member)[0] > 20_000_000, 20, "the size to count the large values")
+    compact(member, newest)
+    wait_until(lambda: figures(member)[0] < 2_000_000, 60, "the files to shrink")
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"7"), timeout=10).kvs[0].value == b"v" * VALUE_BYTES
+
+
 def test_a_refused_write_takes_no_room(make_pair):
     """Of a quota of 2 MB: too large a request, and transactions and puts that come to nothing."""
     for gateway in make_pair("--quota-backend-bytes=2000000"):

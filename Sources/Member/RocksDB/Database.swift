@@ -1,4 +1,5 @@
 import CRocksDB
+import Glibc
 import Synchronization
 
 /// An open RocksDB database. Closed when the last reference to it, or to a cursor or snapshot of it, goes.
@@ -170,6 +171,16 @@ public final class Database: @unchecked Sendable {
             throw RocksDBError(
                 path: path, operation: "compact",
                 message: "writing failed; see whether the disk is full, and what the file LOG there says")
+        }
+    }
+
+    /// Changes settings of the open database, until it is closed. Writes wait while RocksDB notes them in a file.
+    public func change(_ settings: KeyValuePairs<String, String>) throws(RocksDBError) {
+        let texts = (settings.map(\.key) + settings.map(\.value)).map { UnsafePointer(strdup($0)) }
+        defer { for text in texts { free(UnsafeMutablePointer(mutating: text)) } }
+        let (names, values) = (Array(texts.prefix(settings.count)), Array(texts.suffix(settings.count)))
+        try checked(path, "change the settings of") {
+            rocksdb_set_options(handle, Int32(settings.count), names, values, &$0)
         }
     }
 

@@ -44,8 +44,10 @@ struct DatabaseInspection {
                 directory + "/" + manifest, "it is missing, though \(current) names it as the database's manifest")
         }
         let files = try check(manifest: directory + "/" + manifest)
-        for (number, size) in files?.tables.sorted(by: { $0.key < $1.key }) ?? [] {
-            let path = directory + "/" + Self.name(number, "sst")
+        let tables = Self.named(files?.tables, "sst")
+        let listed = tables + Self.named(files?.blobFiles, "blob")
+        for (name, size) in listed {
+            let path = directory + "/" + name
             guard Files.exists(path) else {
                 throw StorageError.damaged(path, "it is missing, though \(manifest) lists it")
             }
@@ -53,16 +55,16 @@ struct DatabaseInspection {
             guard found == size else {
                 throw StorageError.damaged(path, "it has \(found) bytes, where \(manifest) says \(size)")
             }
-            try TableFooter.check(path, size: found)
         }
+        for (name, size) in tables { try TableFooter.check(directory + "/" + name, size: Int(size)) }
         for path in logs.map({ directory + "/" + $0 }) where try Files.size(of: path) > 0 {
             throw StorageError.damaged(path, "it is not empty, though the state is written without a log")
         }
-        checked = ["CURRENT", manifest] + logs + (files?.tables.keys.sorted().map { Self.name($0, "sst") } ?? [])
+        checked = ["CURRENT", manifest] + logs + listed.map(\.name)
     }
 
-    private static func name(_ number: UInt64, _ suffix: String) -> String {
-        Files.digits(number) + "." + suffix
+    private static func named(_ sizes: [UInt64: UInt64]?, _ suffix: String) -> [(name: String, size: UInt64)] {
+        (sizes ?? [:]).sorted { $0.key < $1.key }.map { (Files.digits($0.key) + "." + suffix, $0.value) }
     }
 
     /// Believes the directory, for a test that shows what the scan is for.

@@ -72,24 +72,25 @@ func openDatabase(
             : "look at the disk, and at the permissions and the owner of the directory"
         throw StorageError(
             error.isCorruption ? .corruption : .system, path,
-            "the \(what) in \(path) cannot be opened: \(error.message)\(suspects(error, in: path)); \(advice)")
+            "the \(what) in \(path) cannot be opened: \(error.message)\(suspects(error, among: ".sst")); \(advice)")
     }
 }
 
 /// When RocksDB names no file, or blames its list of files, which was scanned and is whole: what it may mean.
-private func suspects(_ error: RocksDBError, in path: String) -> String {
-    guard error.isCorruption, !error.message.contains(".sst"), !error.message.contains(".log"),
-        let tables = try? Files.list(path).filter({ $0.hasSuffix(".sst") }), !tables.isEmpty
+private func suspects(_ error: RocksDBError, among suffix: String) -> String {
+    guard error.isCorruption, ![".sst", ".log", ".blob"].contains(where: { error.message.contains($0) }),
+        let names = try? Files.list(error.path).filter({ $0.hasSuffix(suffix) }), !names.isEmpty
     else { return "" }
-    return " (one of the tables is meant: " + tables.map { path + "/" + $0 }.joined(separator: ", ") + ")"
+    return " (one of these files is meant: " + names.map { error.path + "/" + $0 }.joined(separator: ", ") + ")"
 }
 
 extension StorageError {
-    /// Wraps an error that RocksDB met while it read the log or the state.
+    /// Wraps an error that RocksDB met while it read the log or the state. It names a damaged table, but no blob file.
     init(reading what: String, _ error: RocksDBError) {
         let advice = error.isCorruption ? Self.adviceAfterLoss : "look at the disk"
         self.init(
             error.isCorruption ? .corruption : .system, error.path,
-            "the \(what) in \(error.path) cannot be read: \(error.message); \(advice)")
+            "the \(what) in \(error.path) cannot be read: \(error.message)\(suspects(error, among: ".blob")); \(advice)"
+        )
     }
 }

@@ -1,4 +1,5 @@
 import Dispatch
+import RocksDB
 import Store
 import Synchronization
 
@@ -56,6 +57,7 @@ final class ReadAhead: Sendable {
     // MARK: The reading thread
 
     private func read(_ files: StateFiles) {
+        Database.disableTimersOnThisThread()
         let ending = Result {
             var part = Part()
             try files.scan(from: Revision(main: 0), through: Revision(main: .max, sub: .max)) { key, record in

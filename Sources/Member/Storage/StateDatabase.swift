@@ -53,8 +53,9 @@ public final class StateDatabase: HistoryLog, StoredState {
     private var flushedIndex: LogIndex
     private var bytesSinceFlush = 0
     private var encodedConfiguration: [UInt8]
-    /// Records removed since `compactionStarted`: the files still hold them.
-    public private(set) var removedRecords = 0
+    /// The records removed since `compactionStarted`, and their bytes: the files still hold them.
+    private var removedRecords = 0
+    private var removedBytes = 0
 
     /// The writer of an open state. There is one at a time.
     public init(_ files: StateFiles, policy: FlushPolicy = FlushPolicy()) throws {
@@ -85,8 +86,16 @@ public final class StateDatabase: HistoryLog, StoredState {
         removedRecords += 1
     }
 
+    /// Notes the size of removed records, which only the store's index knows.
+    public func countRemoved(bytes: Int) { removedBytes += bytes }
+
+    /// Whether an eighth of the records or of the bytes was removed. Less is not worth rewriting the files.
+    public var gainsByRewriting: Bool {
+        removedRecords > files.recordCount / 8 || max(removedBytes, files.unusedBlobBytes) > files.size / 8
+    }
+
     /// The files are being rewritten (`StateFiles.compact`): counts again.
-    public func compactionStarted() { removedRecords = 0 }
+    public func compactionStarted() { (removedRecords, removedBytes) = (0, 0) }
 
     public func setNote(_ key: [UInt8], _ value: [UInt8]?) {
         if let value {

@@ -11,6 +11,8 @@ public final class StateFiles: Sendable {
     /// Compaction keeps up with one writer on few cores; the write buffer bounds memory and the flush's burst. It grows in small blocks, so that
     /// `size` does not count a megabyte for a few records.
     ///
+    /// Records of 8 KiB or more go to blob files, which merges leave alone: docs/decisions/091-large-values.md.
+    ///
     /// RocksDB logs nothing: Debian builds it with assertions, and one aborts the process when a full disk has refused a line.
     /// Its errors reach the member's log through the calls that fail.
     private static let settings = """
@@ -18,6 +20,7 @@ public final class StateFiles: Sendable {
         max_write_buffer_number=4;keep_log_file_num=4;info_log_level=HEADER_LEVEL;paranoid_checks=true;\
         memtable_insert_with_hint_prefix_extractor=fixed:1;level0_file_num_compaction_trigger=8;\
         max_background_jobs=2;bytes_per_sync=1048576;target_file_size_base=67108864;\
+        enable_blob_files=true;min_blob_size=8192;blob_garbage_collection_age_cutoff=1;\
         block_based_table_factory={block_cache=16777216;block_size=4096;format_version=5}
         """
 
@@ -43,7 +46,9 @@ public final class StateFiles: Sendable {
     func installed() throws -> AppliedMark? { try mark(StateFormat.installedKey) }
 
     /// Bytes on disk and in memory that the state takes.
-    public var size: Int { property("total-sst-files-size") + property("cur-size-all-mem-tables") }
+    public var size: Int {
+        property("total-sst-files-size") + property("total-blob-file-size") + property("cur-size-all-mem-tables")
+    }
 
     /// About how many records the files hold.
     public var recordCount: Int { property("estimate-num-keys") }
@@ -51,31 +56,7 @@ public final class StateFiles: Sendable {
     /// The number of readers and snapshots that are open.
     public var viewCount: Int { property("num-snapshots") }
 
-    private func property(_ name: String) -> Int { Int(database.integerProperty("rocksdb." + name) ?? 0) }
-
-    /// Gives back the room that removed records took, while reads and writes go on. Waits for it, and throws if it was not done: the files are
-    /// then as they were.
-    /// - Parameters:
-    ///   - all: rewrites every file.
-    ///   - inUse: about how large they will be. If the disk has less room than that, nothing is begun: a disk that becomes full would end the member.
-    public func compact(all: Bool, inUse: Int = 0) throws {
-        if let free = Files.freeBytes(at: path) {
-            guard free >= inUse else {
-                throw StorageError(
-                    .system, path,
-                    "the files in \(path) were not rewritten: that takes \(inUse) bytes of space for a while, and the disk has \(free)"
-                )
-            }
-        }
-        do throws(RocksDBError) {
-            try database.compact(from: [], to: [0xff], all: all)
-        } catch {
-            throw StorageError(.system, path, "the files in \(path) were not rewritten: \(error.message)")
-        }
-    }
-
-    /// Ends a `compact` that is under way, and lets none begin: the state is about to be closed.
-    public func stopCompacting() { database.stopCompacting() }
+    func property(_ name: String) -> Int { Int(database.integerProperty("rocksdb." + name) ?? 0) }
 
     /// - Parameter snapshot: the moment to read at, if not now; so below.
     func record(_ key: HistoryKey, of snapshot: Snapshot? = nil) throws -> [UInt8]? {

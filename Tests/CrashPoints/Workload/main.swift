@@ -48,7 +48,9 @@ enum Workload {
     static func orphan(_ index: UInt64) -> Entry { entry(index, term: Term(2), "orphan") }
 
     private static func entry(_ index: UInt64, term: Term, _ word: String) -> Entry {
-        let value = Array(String(repeating: "\(word) \(index) ", count: 40 + Int(index % 5) * 60).utf8)
+        // A few values are large enough for a blob file.
+        let repetitions = index % 16 == 12 ? 1_100 : 40 + Int(index % 5) * 60
+        let value = Array(String(repeating: "\(word) \(index) ", count: repetitions).utf8)
         // Leases are in the notes of the state, all else in its history.
         let command: StoreCommand =
             index % 13 == 5

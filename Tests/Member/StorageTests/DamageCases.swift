@@ -125,6 +125,7 @@ struct DamageCases {
         guard let database else { return "our \(name)" }
         if name.hasSuffix(".log") { return database == "log" ? "log: file" : "state: write-ahead log" }
         if name.hasSuffix(".sst") { return "\(database): table" }
+        if name.hasSuffix(".blob") { return "\(database): blob file" }
         if name.hasPrefix("MANIFEST") { return "\(database): MANIFEST" }
         if name.hasPrefix("OPTIONS") { return "\(database): OPTIONS" }
         return "\(database): \(name.hasPrefix("LOG") ? "LOG" : name)"
@@ -208,7 +209,7 @@ struct DamageCases {
         let current = member.path(.rest)
         let files = try walk(current).filter { !$0.isDirectory }.map(\.path)
         func alike(_ a: String, _ b: String) -> Bool { a != b && kind(of: a) == kind(of: b) }
-        for path in files where path.hasSuffix(".sst") || path.hasSuffix(".log") {
+        for path in files where [".sst", ".blob", ".log"].contains(where: path.hasSuffix) {
             for other in files where alike(path, other) {
                 add(
                     "\(kind(of: path)), another one in its place", path, .replace(with: current + "/" + other),

@@ -17,7 +17,7 @@ import Testing
         for violation in matrix.violations { Issue.record("\(violation)") }
         #expect(matrix.count > 1000 * Self.factor)
         // The specimen is of the kind that was asked for, and no case has changed it.
-        #expect(matrix.logFiles >= 3 && matrix.stateTables >= 3)
+        #expect(matrix.logFiles >= 3 && matrix.stateTables >= 3 && matrix.blobFiles >= 3)
     }
 
     /// Without its checks the same member serves what it never held, and without the scan of RocksDB's files it names none, or the
@@ -60,11 +60,13 @@ struct DamageMatrix {
     private(set) var count = 0
     let logFiles: Int
     let stateTables: Int
+    let blobFiles: Int
 
     init(_ member: StoredMember, _ cases: [Damage], checks: StorageChecks) throws {
         let paths = try walk(member.path(.rest)).map(\.path)
         logFiles = paths.filter { $0.hasPrefix("member/log/records") && $0.hasSuffix(".log") }.count
         stateTables = paths.filter { $0.hasPrefix("member/state/") && $0.hasSuffix(".sst") }.count
+        blobFiles = paths.count { $0.hasSuffix(".blob") }
         let judge = try Judge(member, checks: checks)
         let next = Atomic(0)
         let outcomes = Mutex<[(place: Int, Judge.Finding)]>([])

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Storage
 
-/// A stopped member's data directory, as `kill -9` leaves it: a log of several files, and a state of several tables whose newest
+/// A stopped member's data directory, as `kill -9` leaves it: a log of several files, and a state of several tables and blob files whose newest
 /// part was only in memory.
 struct StoredMember {
     /// Ways in which the same member may have stopped.
@@ -61,7 +61,7 @@ struct StoredMember {
         try session { log, state in
             for round in 1...12 as ClosedRange<UInt64> {
                 try append(round % 4 + 1, size: 90 * Int(round), to: log, state)
-                if round % 4 == 0 { try state.flush() }
+                if round == 8 { try state.flush() }
             }
             // A conflict: what was not committed is replaced by a new leader's entries.
             try log.append(hardState: nil, entries: entries(last + 1...last + 6, term: 1))
@@ -78,7 +78,11 @@ struct StoredMember {
         try copy(data, to: former[1])
         try session { log, state in
             term = 3
-            for round in 1...9 as ClosedRange<UInt64> { try append(round % 4 + 1, size: 9_000, to: log, state) }
+            for round in 1...9 as ClosedRange<UInt64> {
+                try append(round % 4 + 1, size: 9_000, to: log, state)
+                // Two blob files of the same size, so that one may be taken for the other.
+                if round % 4 == 0 { try state.flush() }
+            }
             try append(1, size: 70_000, to: log, state)
             try state.flush()
             for round in 1...6 as ClosedRange<UInt64> { try append(round % 3 + 1, size: 9_000, to: log, state) }

@@ -10,14 +10,15 @@ extension ApplyDriver {
     func removeCompacted() throws {
         guard machine.store.isCompacting else { return }
         let start = monotonicNanoseconds()
+        let bytesBefore = machine.store.storedBytes
         machine.compactStep(budget: ApplyDriver.recordsPerTurn)
+        let state = machine.store.history
+        state.countRemoved(bytes: bytesBefore - machine.store.storedBytes)
         try commit()
         metrics.store.recordRemoval(from: start, to: monotonicNanoseconds(), isLast: !machine.store.isCompacting)
-        let state = machine.store.history
         // A client that waits for the removal may ask for the size right afterwards.
         if !machine.store.isCompacting { measureSize() }
-        // A few records are not worth rewriting the files.
-        guard !machine.store.isCompacting, state.removedRecords > state.files.recordCount / 8 else { return }
+        guard !machine.store.isCompacting, state.gainsByRewriting else { return }
         state.compactionStarted()
         readers.runApart { [files = state.files, logger, inUse = machine.store.storedBytes] in
             do { try files.compact(all: false, inUse: inUse) } catch { logger.warning("\(error)") }
