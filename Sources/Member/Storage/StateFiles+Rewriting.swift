@@ -40,8 +40,11 @@ extension StateFiles {
 
     /// Copies the blobs in use to new files. RocksDB's own merges pause meanwhile, because each would copy them all again.
     private func rewriteBlobFiles() throws(RocksDBError) {
-        try database.change(["enable_blob_garbage_collection": "true", "disable_auto_compactions": "true"])
-        let outcome = Result { () throws(RocksDBError) in try database.compact(from: [], to: [0xff], all: true) }
+        let outcome = Result { () throws(RocksDBError) in
+            // A change may take effect and still fail, if the disk has no room for its note.
+            try database.change(["enable_blob_garbage_collection": "true", "disable_auto_compactions": "true"])
+            try database.compact(from: [], to: [0xff], all: true)
+        }
         try database.change(["enable_blob_garbage_collection": "false", "disable_auto_compactions": "false"])
         try outcome.get()
     }
