@@ -4,7 +4,6 @@ import Glibc
 import LaunchModel
 import Logging
 import NodeKit
-import Retry
 
 /// A time in which the node is registered: its `alive` key is there, under a lease that is kept.
 struct Registration: Sendable {
@@ -73,7 +72,6 @@ struct Registrar: Sendable {
     /// Identifies this process in ``NodePresence``.
     private let process = String(UInt64.random(in: .min ... .max), radix: 16)
 
-    private static let backOff = BackOff(first: .milliseconds(200), longest: .seconds(10))
     private var aliveKey: String { Keys.alive(configuration.nodeName) }
 
     private var duplicates: DuplicateCheck {
@@ -104,6 +102,7 @@ struct Registrar: Sendable {
         while true {
             number += 1
             var registeredAt: ContinuousClock.Instant?
+            var isStoreAway = false
             do {
                 let record = await describe()
                 let keeper = try await acquireLease()
@@ -128,8 +127,10 @@ struct Registrar: Sendable {
                     duplicates.saveContest()
                     data.dropLease()
                 }
-                // Only a registration that lasted a while resets the back-off.
-                if let registeredAt, ContinuousClock.now - registeredAt > Self.backOff.longest { failures = 0 }
+                if let error = error as? EtcdError, error.tlsFailure == nil {
+                    isStoreAway = error.code == .unavailable || error.code == .deadlineExceeded
+                }
+                if let registeredAt, .now - registeredAt > RegistrationRules.longestPause { failures = 0 }
                 failures += 1
                 // Log only some failures, so that a long outage does not fill the log.
                 logger.log(
@@ -139,7 +140,8 @@ struct Registrar: Sendable {
             }
             tell(.unregistered)
             tell(.standing(claims.claim.standing))
-            let pause = Self.backOff.pause(afterDoublings: failures - 1)
+            let pause = RegistrationRules.pause(
+                after: failures, isStoreAway: isStoreAway, leaseTTL: configuration.leaseTTL)
             try await Task.sleep(for: pause * Double.random(in: 0.75...1.25))
         }
     }
