@@ -65,6 +65,26 @@ import Testing
         cluster.expect(.done)
     }
 
+    /// Without the drain, a second update finds a run that is on trial. Such a run is protected until it has ended.
+    @Test(arguments: [false, true]) func aRestartByAPolicyDoesNotSkipThePreflight(isDrained: Bool) throws {
+        var cluster = SimulatedCluster.calm([part("front")])
+        if !isDrained {
+            cluster.revise("a") {
+                $0.components[0].arguments = ["2"]
+                $0.components[0].update?.stableForMilliseconds = 60_000
+            }
+            cluster.run(atMost: 4_000)
+            cluster.agents[0].stopDelay = 10_000
+        }
+        let token = try #require(cluster.runs("a").first?.run.token)
+        cluster.preflights.hangs = true
+        cluster.steer("a") { $0.remedies["a.front.0"] = .init(token: token, restart: 1, replace: false) }
+        if isDrained { cluster.drain("n1") } else { cluster.revise("a") { $0.components[0].arguments = ["3"] } }
+        cluster.run(atMost: 5_000)
+        #expect(cluster.oracle.complaints.isEmpty && preflights(cluster).count == 1)
+        #expect(cluster.places == "front n1" && !cluster.starts.contains("a.front.0 run 3"))
+    }
+
     @Test(arguments: [Wanted.State.stopped, .destroyed])
     func thePortsOfTheOldRunAreNotCheckedAndNoPreflightIsLeft(state: Wanted.State) {
         var cluster = SimulatedCluster.calm([part("front")])

@@ -27,12 +27,13 @@ extension AssemblyPlanning {
         return verdict == .passed
     }
 
-    /// A run that is out of service for a moment is protected too. A run that the update itself has brought is not.
+    /// A run that is out of service for a moment is protected too. If the update itself has brought the run, it must have
+    /// been healthy at its last report, which an order to restart does not change.
     private func needsPreflight(_ old: Holding, on node: String) -> Bool {
         guard goal.wanted.state == .running, nodes.records[node]?.value?.has(Capability.preflights) == true
         else { return false }
-        let isLive = old.assignment.run && old.latest?.state.isLive == true
-        return old.isRunning || (isLive && goal.isOutdated(old) && !goal.isOnTrial(old))
+        guard old.assignment.run, let state = old.latest?.state, state.isLive else { return false }
+        return !goal.isOnTrial(old) || (state == .running && !old.awaitsOldRun)
     }
 
     private mutating func preflight(_ old: Holding, _ component: ComponentSpecification, on node: String, _ turn: Turn)
