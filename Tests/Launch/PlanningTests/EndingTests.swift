@@ -66,6 +66,22 @@ import Testing
         #expect(world.places.isEmpty)
     }
 
+    /// Without its report the job would count as unfinished, and take room that others have by now.
+    @Test func aJobOnALostNodeStaysCompletedUntilItIsUnassigned() {
+        var cluster = SimulatedCluster.calm([part("job", count: 2), part("web", binds: ["job"])])
+        let job = InstanceID(assembly: "a", component: "job", index: 0)
+        #expect(cluster.store.assigned.values.first { $0.instance == job }?.node == "n1" && cluster.places == "web n3")
+        cluster.agents[0].die(at: cluster.now)
+        cluster.agents[2].stopDelay = 5_000
+        cluster.run(atMost: 11_000)
+        cluster.want("a", .destroyed)
+        cluster.run(atMost: 2_000)
+        #expect(cluster.store.entries[Keys.assignment("n1", job)] != nil)
+        #expect(cluster.store.value(Keys.report("n1", job), Report.self)?.state == .completed)
+        cluster.expect(.done)
+        #expect(cluster.store.keys(Keys.reports).isEmpty)
+    }
+
     @Test func nothingIsWaitedForOnANodeThatIsLost() {
         var world = World(nodes: ["n1", "n2", "n3"])
         world.launch("shop", component("db"), component("web", dependsOn: ["db"]))

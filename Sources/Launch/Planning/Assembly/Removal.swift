@@ -103,7 +103,8 @@ struct Removal {
             edit.delete(key, modRevision)
             draft.edits.append(edit)
         }
-        for report in lostReports {
+        // A job that lost its report before its assignment would count as unfinished again.
+        for report in lostReports where !needed.contains(report.instance.component) {
             var edit = Edit(nil)
             edit.compares.append(.init(key: Keys.alive(report.node), modRevision: 0))
             edit.delete(Keys.report(report.node, report.instance), report.modRevision)
