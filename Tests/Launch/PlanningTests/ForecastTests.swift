@@ -55,6 +55,15 @@ private let seeds: UInt64 = isLong ? 200 : 12
         #expect(forecast(file, cluster).map { "\($0.action) \($0.from ?? "") \($0.to ?? "")" } == ["move n1 n2"])
     }
 
+    @Test func aFurtherInstanceOfACompletedJobGivesItsRoomBack() {
+        var cluster = SimulatedCluster.calm(nodes: 1, [part("job", millicores: 600)])
+        settle(&cluster)
+        let file = AssemblySpecification(name: "a", components: [part("job", count: 2, millicores: 700)])
+        #expect(forecast(file, cluster).map(\.action) == [.replaceInPlace, .add])
+        cluster.revise("a") { $0.components = file.components }
+        cluster.expect(.done)
+    }
+
     @Test(.enabled(if: isLong, "make test-long runs it")) func aLargeUpdateIsPlayedInBatchesAndSaysSo() {
         var cluster = SimulatedCluster(seed: 1, nodes: 2)
         cluster.isCalm = true

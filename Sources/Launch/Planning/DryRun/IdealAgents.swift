@@ -30,8 +30,14 @@ struct IdealAgents {
                     changes.append((Preflight.ID(instance, on: node).key, .put(order.json, createRevision: 1)))
                 }
             }
-            for holding in assembly.assignments.keys.flatMap(assembly.holdings) where view.alive[holding.node] != nil {
-                guard let report = nextReport(on: holding, earlier, now), report != holding.latest else { continue }
+            let holdings = assembly.assignments.keys.flatMap(assembly.holdings)
+            // A further instance of a component that has completed before will complete too.
+            let jobs = Set(holdings.filter { $0.isJob || $0.isCompleted }.map(\.instance.component))
+            for holding in holdings where view.alive[holding.node] != nil {
+                let isLikeJob = holding.component.restart.when != .always && jobs.contains(holding.instance.component)
+                guard let report = nextReport(on: holding, completes: holding.isJob || isLikeJob, earlier, now),
+                    report != holding.latest
+                else { continue }
                 changes.append((Keys.report(holding.node, holding.instance), .put(report.json, createRevision: 1)))
             }
         }
@@ -41,7 +47,9 @@ struct IdealAgents {
         return true
     }
 
-    private mutating func nextReport(on holding: Holding, _ earlier: [String: Int64], _ now: Planner.Time) -> Report? {
+    private mutating func nextReport(
+        on holding: Holding, completes: Bool, _ earlier: [String: Int64], _ now: Planner.Time
+    ) -> Report? {
         guard !holding.isCompleted, holding.fault == nil else { return nil }
         let assignment = holding.assignment
         var report =
@@ -63,7 +71,7 @@ struct IdealAgents {
             report.state = .starting
             return report
         }
-        report.state = holding.isJob ? .completed : .running
+        report.state = completes ? .completed : .running
         report.since = now.wall
         report.outputs = holding.latest?.outputs ?? [:]
         report.ports = ports(of: holding)
