@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import re
+import signal
 import socket
 import subprocess
 import time
@@ -176,6 +177,27 @@ def test_cve_2018_16886_only_a_grpc_callers_own_certificate_logs_in(
         assert error(b"a", *root.metadata) is None
         assert error(b"ada/a", ("token", "wrong")) == BAD_TOKEN
         assert error(b"ada/a", ("grpcgateway-accept", "*/*")) == NO_USER
+
+
+def test_a_certificate_counts_at_a_member_that_has_not_heard_of_the_logins(make_cluster: MakeCluster, processes: Processes) -> None:
+    authority = Authority(processes.directory / "ca")
+    cluster = make_cluster(3, flags=QUICK_HASHES).secure(authority, peers=False).start()
+    leader = cluster.leader()
+    lagging = next(member for member in cluster.members if member is not leader)
+    root = enable_logins(leader, authority.anonymous.ssl_context())
+    with grpc.secure_channel(lagging.endpoint, authority.issue("root").grpc_credentials()) as channel:
+        kv = rpc_pb2_grpc.KVStub(channel)
+        for _ in range(5):
+            root.do("auth/disable")
+            kv.Put(rpc_pb2.PutRequest(key=b"before"), timeout=30)
+            lagging.process.send_signal(signal.SIGSTOP)
+            try:
+                Caller(leader, context=root.context).do("auth/enable")
+                put = kv.Put.future(rpc_pb2.PutRequest(key=b"after"), timeout=30)
+                root = root.log_in("root")
+            finally:
+                lagging.process.send_signal(signal.SIGCONT)
+            assert put.result().header.revision
 
 
 def test_a_cancelled_call_does_not_fall_back_to_the_certificate(make_cluster: MakeCluster, processes: Processes) -> None:

@@ -62,7 +62,8 @@ final class LoopAccess {
     /// The caller for a proposal or a read.
     func caller(of call: RPCCall) -> Caller {
         guard isEnabled else {
-            return call.isOfOwnProcess || identities != nil ? recordable(identify(call)) : .anonymous
+            let mayBeKept = call.isOfOwnProcess || identities != nil || (acceptsCertificates && !state.isPristine)
+            return mayBeKept ? recordable(identify(call)) : .anonymous
         }
         if let admitted, admitted.call == call { return admitted.caller }
         return identify(call)
@@ -73,10 +74,13 @@ final class LoopAccess {
 
     /// Drops the caller's name while logins are off, because an older member would refuse its proposal.
     ///
-    /// No such member is left once a cluster has users. A cluster that is being closed then keeps the name, so that the
-    /// writes under way survive the moment in which logins come on.
+    /// No such member is left once a cluster has users. The name of an identity or a certificate is then kept, so that
+    /// the calls under way, and those at a member that lags, survive the moment in which logins come on.
     func recordable(_ caller: Caller) -> Caller {
-        isEnabled || caller == .member || (identities != nil && !state.isPristine) ? caller : .anonymous
+        if isEnabled || caller == .member { return caller }
+        guard !state.isPristine else { return .anonymous }
+        if case .certificate = caller { return caller }
+        return identities != nil ? caller : .anonymous
     }
 
     /// Whether a JSON request must be refused because its certificate has a name, as etcd does.
