@@ -25,6 +25,7 @@ struct ScheduledRun {
         var run = ScheduledRun(
             cluster: SimulatedCluster(seed: seed), dice: Dice(seed: ~seed), fault: Fault.allCases[Int(seed % 4)])
         run.cluster.oracle.isGentle = true
+        run.cluster.preflights.isLenient = true
         run.cluster.launch("a", [part("web", count: run.fault == .none ? 2 : 0), scheduledJob()])
         run.tick(until: 10_000, hasFaults: false)
         run.tick(until: 300_000, hasFaults: true)

@@ -171,7 +171,11 @@ struct SeededRun {
 
     private mutating func awaitQuiet() {
         var last = (revision: cluster.store.revision, moment: cluster.now)
-        let isQuiet = cluster.run(atMost: 150_000) {
+        // Blocked requests are given up one after the other, each after 31 s.
+        let open = cluster.store.keys(Keys.requests).count {
+            cluster.store.value($0, Request.self)?.state.isFinal != true
+        }
+        let isQuiet = cluster.run(atMost: 150_000 + 31_000 * Int64(open)) {
             if $0.store.revision != last.revision { last = ($0.store.revision, $0.now) }
             return $0.now > last.moment + 17_000
         }

@@ -6,6 +6,8 @@ import LaunchModel
 struct SimulatedPreflights {
     /// No attempt ends, as during a pull that hangs.
     var hangs = false
+    /// Failures by chance never use up all attempts, so no good update goes back.
+    var isLenient = false
     private var cursor = 0
     private var orders: [String: Preflight.ID] = [:]
 
@@ -24,7 +26,7 @@ struct SimulatedPreflights {
                 result.step = "pulling it"
             } else if order.component.command == "absent" || (isFlaky && dice.one(in: 3)) {
                 result.failure = Preflight.Failure(.image, "site:2", detail: "manifest unknown")
-                result.failures = min(Preflight.attempts, (order.result?.failures ?? 0) + 1)
+                result.failures = min(Preflight.attempts - (isLenient ? 1 : 0), (order.result?.failures ?? 0) + 1)
             } else {
                 result.hasPassed = true
             }
