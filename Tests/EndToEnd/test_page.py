@@ -591,6 +591,8 @@ def test_a_fleet_without_analytics(
                 agent.put(f"/megam/assemblies/a{number}/{key}", records[f"/megam/assemblies/a0/{key}"].value | change, 0)
         page.log_in(platform.login_link())
         page.wait(lambda: page.text("td").count("1 of 1") == assemblies, "all to run")
+        # The agents' reports come before the engine's verdicts.
+        page.wait(lambda: page.count("tbody .state:not(.good)") == 0, "all states to say so")
 
         # One change touches one row, however many there are.
         page.run("""window.rows = new Set(); scrollTo(0, 200);
