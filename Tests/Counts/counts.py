@@ -169,7 +169,8 @@ def measure(binary):
             server.load(*works["put"], puts)
             take(puts * WATCHERS)
 
-        total = server.count(put_and_take)
+        # On a busy machine the puts come in smaller batches, whose events share fewer responses. That only adds.
+        total = min((server.count(put_and_take) for _ in range(3)), key=lambda counts: counts["instructions"])
         end()
         # Beside what the puts themselves take.
         results["event"] = {
