@@ -33,14 +33,15 @@ class FakeCloud:
     @contextmanager
     def edit(self) -> Iterator[dict]:
         """Locks the state, and writes it back. If it has a `token`, the credential FAKE_TOKEN must equal that."""
-        with open(self.file, "a+") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
-            file.seek(0)
+        with open(self.file.with_suffix(".lock"), "a") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
             state = {"machines": [], "faults": [], "calls": [], "made": 0, "zones": ["a", "b"], "images": ["debian-12", "other"]}
-            state |= json.loads(file.read() or "{}")
+            state |= json.loads(self.file.read_text()) if self.file.exists() else {}
             yield state
-            file.truncate(0)
-            json.dump(state, file)
+            # The driver kills a cancelled call at any moment, and that must not empty the cloud.
+            draft = self.file.with_suffix(".draft")
+            draft.write_text(json.dumps(state))
+            draft.replace(self.file)
 
     def machines(self) -> list[dict]:
         with self.edit() as state:
