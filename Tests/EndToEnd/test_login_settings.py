@@ -4,7 +4,6 @@ import base64
 import json
 import os
 import re
-import signal
 import socket
 import subprocess
 import time
@@ -19,6 +18,7 @@ from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program, wait_until
 from hostile import DATA, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE, RESET, frame, head, message, text
+from launch_harness import freeze, thaw
 from logins import (
     BAD_LOGIN,
     BAD_TOKEN,
@@ -190,13 +190,13 @@ def test_a_certificate_counts_at_a_member_that_has_not_heard_of_the_logins(make_
         for _ in range(5):
             root.do("auth/disable")
             kv.Put(rpc_pb2.PutRequest(key=b"before"), timeout=30)
-            lagging.process.send_signal(signal.SIGSTOP)
+            freeze(lagging.process.pid)
             try:
                 Caller(leader, context=root.context).do("auth/enable")
                 put = kv.Put.future(rpc_pb2.PutRequest(key=b"after"), timeout=30)
                 root = root.log_in("root")
             finally:
-                lagging.process.send_signal(signal.SIGCONT)
+                thaw(lagging.process.pid)
             assert put.result().header.revision
 
 

@@ -192,9 +192,7 @@ public final class EtcdClient: Sendable {
     /// Reads again for as long as the cluster does not answer, each time until the read's own time is up.
     func untilAnswered<Answer>(_ read: () async throws -> Answer) async throws -> Answer {
         while true {
-            do { return try await read() } catch let error as EtcdError
-                where error.code == .unavailable || error.code == .deadlineExceeded
-            { continue }
+            do { return try await read() } catch let error as EtcdError where error.isOutage { continue }
         }
     }
 

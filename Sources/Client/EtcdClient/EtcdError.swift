@@ -47,6 +47,9 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
         origin = .client
     }
 
+    /// Whether the store could not be reached, had no leader, or did not answer in time.
+    package var isOutage: Bool { code == .unavailable || code == .deadlineExceeded }
+
     public var description: String {
         "\(message) (\(code.name)\(mayHaveBeenExecuted ? ", may have been executed" : ""))"
     }

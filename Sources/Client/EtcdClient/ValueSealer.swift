@@ -53,7 +53,7 @@ extension EtcdClient {
         var backOff = BackOff(options.backOff)
         while true {
             do { return try await opened(events, timeout: nil) } catch let error as EtcdError
-                where (error.code == .unavailable || error.code == .deadlineExceeded) && !feed.hasEnded
+                where error.isOutage && !feed.hasEnded
             {
                 try await Task.sleep(for: max(backOff.next(), .milliseconds(50)))
             }

@@ -101,7 +101,7 @@ actor LeaderLoop {
         while true {
             do {
                 try await client.followAdmissions { @Sendable in await self.adopt($0) }
-            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
+            } catch let error as EtcdError where error.isOutage {
                 try await Task.sleep(for: backOff.nextWithJitter())
             }
         }
@@ -124,7 +124,7 @@ actor LeaderLoop {
         while true {
             let page: GetResponse
             do { page = try await client.get(range, options: options) } catch let error as EtcdError
-                where error.reason == .compacted || error.code == .unavailable || error.code == .deadlineExceeded
+                where error.reason == .compacted || error.isOutage
             {
                 // All pages must come from one revision, so start over at a newer one.
                 logger.debug("reading again", metadata: ["reason": "\(error)"])

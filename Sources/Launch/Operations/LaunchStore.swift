@@ -111,7 +111,7 @@ public struct LaunchStore: Sendable {
                 let all = try await client.get(range)
                 revision = all.header.revision
                 if try await isDone(.everything(all.kvs, revision: revision)) { return }
-            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
+            } catch let error as EtcdError where error.isOutage {
                 continue
             }
         }

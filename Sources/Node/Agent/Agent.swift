@@ -1,3 +1,4 @@
+import AgentCore
 import EtcdClient
 import HostPort
 import Isolation
@@ -86,7 +87,8 @@ public final class Agent: Sendable {
         var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
         options.isInBackground = true
         // After a cut, the pause before the next connection must not use up the rest of a short lease.
-        options.backOff = (.zero...configuration.leaseTTL / 10).clamped(to: options.backOff)
+        let longestPause = RegistrationRules.longestPause(within: configuration.leaseTTL)
+        options.backOff = (.zero...longestPause).clamped(to: options.backOff)
         // The client then ends the lease, so the agent registers again.
         options.onStoreReplaced = { [logger] in logger.warning("\($0); reading everything again") }
         configuration.access.apply(to: &options, endpoints: configuration.endpoints)

@@ -80,7 +80,7 @@ extension LaunchStore: Cluster {
         let stream = EventStream(client, assembly: name)
         while true {
             do { return try await stream.read(from: position, wait: .seconds(60)) } catch let error as EtcdError
-                where error.code == .unavailable || error.code == .deadlineExceeded || error.reason == .compacted
+                where error.isOutage || error.reason == .compacted
             {
                 try await Task.sleep(for: .milliseconds(200))
             }

@@ -75,7 +75,7 @@ struct SimulatedNodes: AsyncParsableCommand {
                 ).trust
             } catch let refusal as TrustRefusal where refusal.isTransient {
                 try await Task.sleep(for: .milliseconds(500))
-            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
+            } catch let error as EtcdError where error.isOutage {
                 try await Task.sleep(for: .milliseconds(500))
             }
         }

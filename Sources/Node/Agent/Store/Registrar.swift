@@ -127,9 +127,7 @@ struct Registrar: Sendable {
                     duplicates.saveContest()
                     data.dropLease()
                 }
-                if let error = error as? EtcdError, error.tlsFailure == nil {
-                    isStoreAway = error.code == .unavailable || error.code == .deadlineExceeded
-                }
+                if let error = error as? EtcdError { isStoreAway = error.isOutage && error.tlsFailure == nil }
                 if let registeredAt, .now - registeredAt > RegistrationRules.longestPause { failures = 0 }
                 failures += 1
                 // Log only some failures, so that a long outage does not fill the log.

@@ -111,7 +111,7 @@ final class Mirror: Sendable {
             do {
                 _ = try await destination.commit(transaction, mayRepeat: true)
                 return
-            } catch let error as EtcdError where error.code == .unavailable || error.code == .deadlineExceeded {
+            } catch let error as EtcdError where error.isOutage {
                 if !hasWarned { warn("the destination takes no writes: \(error.message)") }
                 hasWarned = true
                 try await Task.sleep(for: .milliseconds(100))

@@ -56,7 +56,7 @@ actor ClusterConnection: EtcdConnection {
                 let stream = try await client.open(.watch, needsLeader: true, timeout: .seconds(2))
                 hasWarned = false
                 return ClientWatchStream(stream: stream, connection: self)
-            } catch let error as EtcdError where [.unavailable, .deadlineExceeded].contains(error.code) {
+            } catch let error as EtcdError where error.isOutage {
                 warnOnce(error)
             }
         }
