@@ -753,7 +753,9 @@ addWing(
             linkerSettings: staticSwift),
         .target(
             name: "MegamdFlags",
-            dependencies: ["Engine", "GoValues", "LocalCredentials", "MachineBoot", "StoreFlags", argumentParser]),
+            dependencies: [
+                "Engine", "GoValues", "LocalCredentials", "MachineBoot", "Release", "StoreFlags", argumentParser,
+            ]),
         .target(name: "StoreFlags", dependencies: ["EtcdClient", argumentParser]),
         .executableTarget(
             name: "megam-gateway",
@@ -762,8 +764,7 @@ addWing(
                 "AccountModel", "Accounts", "SQL", "LaunchRoutes",
                 "EtcdClient", "GoValues", "LaunchModel", "Prometheus", "REST", "RESTServer", "StandardLog",
                 "AnalyticsClient", "SearchRoutes", "StoreFlags", "AtomicFiles", "Certificates", "LocalCredentials",
-                "Trust",
-                argumentParser, logging,
+                "Release", "Trust", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(
             name: "megam", dependencies: ["COpenSSLStart", "MegamCommands"], linkerSettings: staticSwift),
@@ -783,7 +784,7 @@ addWing(
             dependencies: [
                 "Analytics", "AnalyticsModel", "AssemblyFile", "Certificates", "EtcdClient", "HealthExport", "HostPort",
                 "LaunchModel", "LocalCredentials", "Prometheus", "REST", "RESTServer", "Sealing", "StandardLog",
-                "OTLPExport", "StoreFlags", "TimeText", "Trust", "COpenSSLStart", argumentParser, logging,
+                "OTLPExport", "Release", "StoreFlags", "TimeText", "Trust", "COpenSSLStart", argumentParser, logging,
             ], linkerSettings: staticSwift),
         .executableTarget(
             name: "gulpctl", dependencies: ["COpenSSLStart", "GulpctlCommands"], linkerSettings: staticSwift),

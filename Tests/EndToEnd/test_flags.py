@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from gateway import Gateway
-from harness import clean_environment, free_ports
+from harness import built, clean_environment, free_ports
 
 
 class Tried:
@@ -258,6 +258,13 @@ def test_version(server):
     assert output.returncode == 0
     expected = "etcd Version: 3.5.1" if server.is_etcd else "etcd Version: 3.6.14"
     assert expected in output.stdout.splitlines()
+
+
+@pytest.mark.gulpd_only("etcd has no such programs")
+@pytest.mark.parametrize("name", ["megamd", "megam-gateway", "megam-analytics"])
+def test_a_service_names_the_release_of_megam(name: str) -> None:
+    release = subprocess.check_output([built("megam"), "--version"], text=True, timeout=60).split()[1]
+    assert subprocess.check_output([built(name), "--version"], text=True, timeout=60) == f"{name} {release}\n"
 
 
 def test_the_default_member_has_etcds_ids(make_cluster, server, processes):

@@ -5,6 +5,7 @@ import Foundation
 import GoValues
 import LocalCredentials
 import MachineBoot
+import Release
 import StoreFlags
 
 /// The engine as a process, until SIGTERM or SIGINT. Its exit code is 0 after a signal, 1 when it could not go on, and 2
@@ -16,7 +17,8 @@ package struct Megamd: ParsableCommand {
         discussion: """
             Any number may run; one leads, the others stand by. The assemblies, their placement and their events are kept \
             in the store under /megam/. The log goes to standard error, one JSON object a line.
-            """)
+            """,
+        version: "megamd \(Release.version)")
 
     @Option(help: ArgumentHelp("Name of this engine.", valueName: "name"))
     var name = ProcessInfo.processInfo.hostName

@@ -8,6 +8,7 @@ import LocalCredentials
 import Logging
 import OTLPExport
 import REST
+import Release
 import StoreFlags
 import TimeText
 
@@ -19,7 +20,8 @@ struct Flags: ParsableCommand {
         discussion: """
             A cluster has none or one; a second waits until the first stops. Gateways and `megam search` find it \
             through the store. The log goes to standard error, one JSON object a line.
-            """)
+            """,
+        version: "megam-analytics \(Release.version)")
 
     @Option(help: .init("The address to serve on.", valueName: "host:port"))
     var listen = "127.0.0.1:9010"

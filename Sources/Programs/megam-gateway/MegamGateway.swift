@@ -1,6 +1,7 @@
 import ArgumentParser
 import LocalCredentials
 import RESTServer
+import Release
 import StandardLog
 
 /// The gateway as a process, until SIGTERM or SIGINT. Its exit code is 0 after a signal, 1 when it could not go on, and 2
@@ -13,6 +14,7 @@ struct MegamGateway: AsyncParsableCommand {
             A flag that is not given is read from the environment: --public-url from MEGAM_GATEWAY_PUBLIC_URL, and so \
             on. The log goes to standard error, one JSON object a line.
             """,
+        version: "megam-gateway \(Release.version)",
         subcommands: [LoginLink.self, CatalogueAdd.self])
 
     @OptionGroup var flags: Flags
