@@ -32,6 +32,8 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
     package var error: CloudError?
     /// The last lines of the machine's console, or of the command's output.
     package private(set) var output: [String] = []
+    /// Why the cloud has not given the machine's console.
+    package internal(set) var consoleError: CloudError?
 
     package init(_ kind: Kind, machine: String? = nil, detail: String = "", error: CloudError? = nil) {
         self.kind = kind
@@ -69,6 +71,10 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
     var wantsConsole: Bool { output.isEmpty && [.neverStarted, .unreachable].contains(kind) }
 
     package var description: String {
+        consoleError.map { "\(advice); its console could not be read either: \($0)" } ?? advice
+    }
+
+    private var advice: String {
         let subject = "the machine \(machine ?? "")"
         let said = detail.isEmpty ? "" : " (\(detail))"
         let cloud = error?.description ?? "the cloud has refused"

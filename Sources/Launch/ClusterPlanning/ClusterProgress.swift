@@ -179,6 +179,7 @@ package struct ClusterProgress: Sendable {
     }
 
     private mutating func meet(_ problem: BuildProblem) {
+        if record.step == .diagnosing { record.failure?.consoleError = problem.error }
         // Neither step is needed for the deletion, and the machine may be unreachable for good.
         if record.step == .diagnosing || record.step == .stopping {
             record.step = .deleting

@@ -155,6 +155,16 @@ func aFailureAtAnyStepLeavesNothing(step: ClusterRecord.Step) {
     #expect(world.record.failure?.output == ["kernel panic"])
 }
 
+@Test func aConsoleThatCannotBeReadIsReportedWithTheFailure() throws {
+    var world = World()
+    let refusal = CloudError(.noAnswer)
+    world.problems = [.connecting: BuildProblem(.unreachable), .diagnosing: BuildProblem(refusal)]
+    world.run()
+    let failure = try #require(world.record.failure)
+    #expect(failure.kind == .unreachable && failure.consoleError == refusal && world.isEmpty)
+    #expect(failure.description.hasSuffix(refusal.description))
+}
+
 @Test(arguments: [true, false]) func aResumedFailureDeletesNothingThatMayBeInUse(isReachable: Bool) {
     var world = World()
     world.run()
