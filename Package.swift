@@ -716,7 +716,7 @@ addWing(
             dependencies: [
                 "FreePorts", "ByteCoding", "CLinux", "COpenSSL",
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
-            ]),
+            ], swiftSettings: hot),
         .testTarget(name: "LinearizabilityTests", dependencies: ["Linearizability"]),
         .testTarget(name: "SimulationTests", dependencies: ["Simulation"]),
     ])
@@ -801,7 +801,7 @@ addWing(
         .executableTarget(name: "cloud-call", dependencies: ["CloudModel", "Provisioners"]),
         .executableTarget(name: "raft-scenario", dependencies: ["RaftScenario"]),
         .executableTarget(name: "raft-bench", dependencies: ["Raft"]),
-        .executableTarget(name: "bench", dependencies: ["BenchKit", argumentParser]),
+        .executableTarget(name: "bench", dependencies: ["BenchKit", argumentParser], linkerSettings: staticSwift),
         .executableTarget(
             name: "simulated-nodes",
             dependencies: ["LaunchModel", "Proxy", "Sealing", "StandardLog", "Trust", argumentParser] + nio),

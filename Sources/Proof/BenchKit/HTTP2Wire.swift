@@ -24,16 +24,9 @@ enum HTTP2Frame {
 
 extension [UInt8] {
     mutating func appendFrame(_ type: UInt8, flags: UInt8 = 0, stream: Int32, length: Int) {
-        append(UInt8(truncatingIfNeeded: length >> 16))
-        append(UInt8(truncatingIfNeeded: length >> 8))
-        append(UInt8(truncatingIfNeeded: length))
-        append(type)
+        appendBigEndian(UInt32(length) << 8 | UInt32(type))
         append(flags)
-        appendBigEndian(UInt32(bitPattern: stream))
-    }
-
-    mutating func appendBigEndian(_ value: UInt32) {
-        for shift in [24, 16, 8, 0] as [UInt32] { append(UInt8(truncatingIfNeeded: value >> shift)) }
+        appendBigEndian(stream)
     }
 }
 

@@ -46,6 +46,8 @@ final class LoadConnection {
     private var sendWindow = 65_535
     private var streamWindow = 65_535
     private var receivedBytes = 0
+    /// The buffers of ended calls. One for each place would be out of the CPU's cache by its next turn.
+    private var spareBuffers: [[UInt8]] = []
     /// Bodies that the server's windows hold back.
     private var waiting: [(place: Int, bytes: ArraySlice<UInt8>, ends: Bool)] = []
 
@@ -104,7 +106,7 @@ final class LoadConnection {
         calls[place].tag = tag
         calls[place].startedAt = startedAt
         calls[place].isStreaming = isStreaming
-        calls[place].received.removeAll(keepingCapacity: true)
+        calls[place].received = spareBuffers.popLast() ?? []
         calls[place].sendWindow = streamWindow
         calls[place].receivedBytes = 0
         openCalls += 1
@@ -291,8 +293,8 @@ final class LoadConnection {
             let isAnswered = !calls[place].isStreaming && bytes.count >= 5
             onAnswer(place, isAnswered ? UnsafeRawBufferPointer(rebasing: bytes[5...]) : nil)
         }
-        // Unless the place was taken again meanwhile.
-        if !calls[place].isOpen { swap(&received, &calls[place].received) }
+        received.removeAll(keepingCapacity: true)
+        spareBuffers.append(received)
     }
 
     private func noteReceived(_ count: Int) {

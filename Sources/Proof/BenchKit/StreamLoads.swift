@@ -105,8 +105,9 @@ struct KeepAliveLoad {
         let start = now()
         let (from, until) = (start + Int64(load.warmUp * 1e9), start + Int64((load.warmUp + load.seconds) * 1e9))
         var answered = 0
+        var request = ProtoMessage()
         func renew(_ lease: Int, at place: Int, on connection: LoadConnection) {
-            var request = ProtoMessage()
+            request.bytes.removeAll(keepingCapacity: true)
             request.field(1, UInt64(lease))
             connection.restart(place, tag: lease, startedAt: now())
             connection.send(request.bytes, at: place, ends: false)

@@ -8,9 +8,22 @@ struct BenchKeys {
     var valueBytes: Int
 
     func key(_ number: Int) -> [UInt8] {
-        var key = Self.prefix
-        appendDigits(number, to: &key)
+        var key: [UInt8] = []
+        appendKey(number, to: &key)
         return key
+    }
+
+    func appendKey(_ number: Int, to bytes: inout [UInt8]) {
+        bytes.append(contentsOf: Self.prefix)
+        bytes.appendBigEndian(Self.digits(number))
+    }
+
+    /// Whether these are the key of this number and its value.
+    func matches(_ number: Int, key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) -> Bool {
+        let digits = Self.digits(number).bigEndian
+        return key.count == Self.keyBytes && key.starts(with: Self.prefix)
+            && key.loadUnaligned(fromByteOffset: Self.prefix.count, as: UInt64.self) == digits
+            && value.count == valueBytes && (valueBytes < 8 || value.loadUnaligned(as: UInt64.self) == digits)
     }
 
     /// Eight digits of the key, then letters.
@@ -19,16 +32,18 @@ struct BenchKeys {
             bytes.append(contentsOf: repeatElement(UInt8(ascii: "v"), count: valueBytes))
             return
         }
-        appendDigits(number, to: &bytes)
+        bytes.appendBigEndian(Self.digits(number))
         bytes.append(contentsOf: repeatElement(UInt8(ascii: "v"), count: valueBytes - 8))
     }
 
-    private func appendDigits(_ number: Int, to bytes: inout [UInt8]) {
-        var divisor = 10_000_000
-        while divisor > 0 {
-            bytes.append(UInt8(ascii: "0") + UInt8(number / divisor % 10))
-            divisor /= 10
+    /// Eight decimal digits in ASCII, the first in the highest byte.
+    private static func digits(_ number: Int) -> UInt64 {
+        var (digits, rest): (UInt64, UInt64) = (0x3030_3030_3030_3030, UInt64(number))
+        for place in 0..<8 {
+            digits |= (rest % 10) << (8 * place)
+            rest /= 10
         }
+        return digits
     }
 }
 
@@ -68,7 +83,7 @@ struct Puts: RequestSource {
     static func write(_ number: Int, _ keys: BenchKeys, into message: inout [UInt8]) {
         message.append(0x0a)
         message.append(UInt8(BenchKeys.keyBytes))
-        message.append(contentsOf: keys.key(number))
+        keys.appendKey(number, to: &message)
         message.append(0x12)
         message.appendVarint(UInt64(keys.valueBytes))
         keys.appendValue(number, to: &message)
@@ -105,12 +120,12 @@ struct Reads: RequestSource {
     }
 
     func request(_ first: Int, into message: inout [UInt8]) {
+        message.append(0x0a)
+        message.append(UInt8(BenchKeys.keyBytes))
+        keys.appendKey(first, to: &message)
+        guard count > 1 || extent == .page else { return }
         var request = ProtoMessage()
-        request.field(1, keys.key(first))
-        if count > 1 || extent == .page {
-            request.field(
-                2, extent == .page ? BenchKeys.prefix.dropLast() + [UInt8(ascii: "0")] : keys.key(first + count))
-        }
+        request.field(2, extent == .page ? BenchKeys.prefix.dropLast() + [UInt8(ascii: "0")] : keys.key(first + count))
         if extent == .page { request.field(3, UInt64(count)) }
         message += request.bytes
     }
@@ -136,8 +151,7 @@ struct Reads: RequestSource {
         guard let key = FieldSequence.part(1, in: record), let value = FieldSequence.part(5, in: record) else {
             return false
         }
-        guard key.elementsEqual(keys.key(number)), value.count == keys.valueBytes else { return false }
-        return keys.valueBytes < 8 || value.prefix(8).elementsEqual(keys.key(number).suffix(8))
+        return keys.matches(number, key: key, value: value)
     }
 }
 
@@ -168,11 +182,22 @@ struct Mixed: RequestSource {
 struct Transactions: RequestSource {
     var keys: BenchKeys
     private var random = Randomness(seed: 17)
+    /// The request for each key that has been drawn. Nested messages take long to build.
+    private var requests: [[UInt8]]
 
-    init(_ keys: BenchKeys) { self.keys = keys }
+    init(_ keys: BenchKeys) {
+        self.keys = keys
+        requests = Array(repeating: [], count: keys.count)
+    }
 
     mutating func next(into message: inout [UInt8]) -> (method: Method, tag: Int) {
         let number = random.next(below: keys.count)
+        if requests[number].isEmpty { requests[number] = request(number) }
+        message += requests[number]
+        return (.txn, number)
+    }
+
+    private func request(_ number: Int) -> [UInt8] {
         // Compare: result GREATER, target VERSION, key, version 0 (left out).
         var compare = ProtoMessage()
         compare.field(1, 1 as UInt64)
@@ -186,8 +211,7 @@ struct Transactions: RequestSource {
             operation.field(2, put)
             transaction.field(2, operation)
         }
-        message += transaction.bytes
-        return (.txn, number)
+        return transaction.bytes
     }
 
     func check(_ tag: Int, _ answer: UnsafeRawBufferPointer) -> Bool {
