@@ -16,6 +16,7 @@ import tempfile
 import time
 from pathlib import Path
 
+os.environ.setdefault("GULPD", str(Path(__file__).resolve().parents[1] / ".build-optimised/release/gulpd"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Tests/EndToEnd"))
 
 from etcd3.etcdrpc import rpc_pb2

@@ -19,6 +19,7 @@ import time
 from pathlib import Path
 
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
+os.environ.setdefault("GULPD", str(Path(__file__).resolve().parents[1] / ".build-optimised/release/gulpd"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Tests/EndToEnd"))
 
 from discovery_harness import Seeker
