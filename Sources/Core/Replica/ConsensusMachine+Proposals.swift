@@ -30,7 +30,7 @@ extension ConsensusMachine {
     public mutating func propose(_ proposals: consuming [ProposedEntry]) {
         guard proposals.contains(where: { $0.leadingTerm != nil }) else {
             // Move the array instead of copying it, so that the proposals can be stamped in place.
-            if heldProposals.isEmpty { heldProposals = proposals } else { heldProposals += proposals }
+            if heldProposals.isEmpty { heldProposals = consume proposals } else { heldProposals += consume proposals }
             return submitHeldProposals()
         }
         heldProposals.append(

@@ -24,7 +24,7 @@ extension StageRunner {
         claim(.log)
         claim(.apply)
         // 1. Consensus appends in memory, sends to the peers and enqueues work for the other two stages.
-        runConsensus(with: event)
+        runConsensus(with: consume event)
         // 2. The log writes, syncs and acknowledges. It goes before apply, because a leader waits for the
         // acknowledgement.
         runClaimed(.log)

@@ -30,6 +30,14 @@ enum ConsensusEvent: Sendable {
     /// Hands the lead to the given member. Consensus answers the call only if that member cannot lead.
     case moveLeader(to: MemberID, CallID)
     case stop
+
+    /// Moves the proposals out, so that they have one owner and are stamped in place. A `switch` would keep the event
+    /// alive, and each payload would be copied twice.
+    fileprivate mutating func takeProposals() -> [ProposedEntry]? {
+        guard case .proposals(let proposals) = self else { return nil }
+        self = .proposals([])
+        return proposals
+    }
 }
 
 /// The consensus stage: gives events to the machine and hands its effects on. A turn never blocks, so any thread may
@@ -104,11 +112,12 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
 
     func turn(_ events: inout [ConsensusEvent]) -> Int64? {
         for index in events.indices {
-            // Move the event out of the array, so that its proposals can be stamped without a copy.
-            var event = ConsensusEvent.stop
-            swap(&event, &events[index])
-            if case .stop = event { return nil }
-            handle(event)
+            if case .stop = events[index] { return nil }
+            if let proposals = events[index].takeProposals() {
+                machine.propose(proposals)
+            } else {
+                handle(exchange(&events[index], with: .stop))
+            }
         }
         let now = monotonicNanoseconds()
         if now >= nextTick {
@@ -139,8 +148,8 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         metrics.lateHeartbeats.add(UInt64(machine.status.progress.count { $0.id != id }), ordering: .relaxed)
     }
 
-    private func handle(_ event: consuming ConsensusEvent) {
-        switch consume event {
+    private func handle(_ event: ConsensusEvent) {
+        switch event {
         case .messages(let messages, _):
             if messages.contains(where: \.kind.canBePassedOn) { lastWaitingTick = ticks }
             let refused = machine.receive(messages)
@@ -148,8 +157,6 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
                 logger.debug("refused messages from a peer", metadata: ["count": "\(refused)"])
                 stopIfEntriesWereLost(messages)
             }
-        case .proposals(let proposals):
-            machine.propose(proposals)
         case .membershipChange(let proposal):
             machine.proposeMembershipChange(proposal)
         case .withdrawn(let requests):
@@ -190,7 +197,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
                 let answer = LoopAnswer(call: call, body: .failed(.badTransferee), revision: board.current.revision)
                 outlet.deliver(LoopBatch(answers: [answer]), toLoop: call.loop)
             }
-        case .stop:
+        case .proposals, .stop:
             break
         }
     }

@@ -59,7 +59,7 @@ package final class MemberPort: Sendable {
 
     /// Starts proposals on their way into the log. With `inline` their answers may be delivered before this returns.
     package func propose(_ proposals: consuming [ProposedEntry], inline: Bool) {
-        pipeline.submit(.proposals(proposals), isCalm: inline)
+        pipeline.submit(.proposals(consume proposals), isCalm: inline)
     }
 
     /// Proposes a change of the members. The call gets the members after it, or an error.

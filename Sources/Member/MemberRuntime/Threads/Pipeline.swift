@@ -12,7 +12,7 @@ struct Pipeline: StageRunner, Sendable {
     /// - Parameter isCalm: if true the loop runs all three stages. Otherwise it runs consensus, and the log thread goes
     ///   on.
     func submit(_ event: consuming ConsensusEvent, isCalm: Bool) {
-        if isCalm { runInline(event) } else { runConsensus(with: event) }
+        if isCalm { runInline(consume event) } else { runConsensus(with: consume event) }
     }
 
     func claim(_ stage: WriteStage) {
@@ -22,7 +22,7 @@ struct Pipeline: StageRunner, Sendable {
         }
     }
 
-    func runConsensus(with event: consuming ConsensusEvent) { consensus.runOrEnqueue(event) }
+    func runConsensus(with event: consuming ConsensusEvent) { consensus.runOrEnqueue(consume event) }
 
     func runClaimed(_ stage: WriteStage) {
         switch stage {

@@ -91,7 +91,7 @@ final class Workplace<Worker: TurnWorker>: @unchecked Sendable {
 
     /// Queues an event, and runs the turn on the calling thread if the worker is idle.
     func runOrEnqueue(_ event: consuming Worker.Event) {
-        mailbox.enqueueQuietly(event)
+        mailbox.enqueueQuietly(consume event)
         guard pthread_mutex_trylock(turn) == 0 else { return mailbox.wakeReader() }
         let isDone = runTurn()
         endTurn()
