@@ -17,8 +17,8 @@ package struct ResponseHeader: Sendable {
     }
 
     private var encodedCount: Int {
-        func field(_ value: UInt64) -> Int { value == 0 ? 0 : 1 + Varint.byteCount(of: value) }
-        return field(clusterID) + field(memberID) + field(UInt64(bitPattern: revision)) + field(term)
+        FieldSize.integer(clusterID) + FieldSize.integer(memberID) + FieldSize.integer(revision)
+            + FieldSize.integer(term)
     }
 
     /// Writes the header as field 1 of an answer.

@@ -48,10 +48,10 @@ extension ByteBuffer {
             // ResponseOp { oneof: range 1, put 2, delete range 3, transaction 4 }; the headers inside carry
             // the revision alone.
             let (field, revision, bytes) = response.layout
-            let header = varintFieldBytes(revision)
-            let answer = lengthFieldBytes(header) + bytes
+            let header = FieldSize.integer(revision)
+            let answer = FieldSize.bytes(header) + bytes
             writeFields(atMost: 4 * FieldWriter.largestVarintField) { fields in
-                fields.beginNested(3, bytes: lengthFieldBytes(answer))
+                fields.beginNested(3, bytes: FieldSize.bytes(answer))
                 fields.beginNested(field, bytes: answer)
                 fields.beginNested(1, bytes: header)
                 fields.varint(3, UInt64(bitPattern: revision))
@@ -72,30 +72,23 @@ extension OperationResult {
     fileprivate var layout: (field: UInt8, revision: Int64, bytes: Int) {
         switch self {
         case .range(let result):
-            let records = result.kvs.reduce(0) { $0 + lengthFieldBytes($1.count) }
+            let records = result.kvs.reduce(0) { $0 + FieldSize.bytes($1.count) }
             return (
-                1, result.revision, records + varintFieldBytes(result.more ? 1 : 0) + varintFieldBytes(result.count)
+                1, result.revision, records + FieldSize.flag(result.more) + FieldSize.integer(result.count)
             )
         case .put(let result):
-            return (2, result.revision, result.previous.map { lengthFieldBytes($0.count) } ?? 0)
+            return (2, result.revision, result.previous.map { FieldSize.bytes($0.count) } ?? 0)
         case .deleteRange(let result):
-            let records = result.previous.reduce(0) { $0 + lengthFieldBytes($1.count) }
-            return (3, result.revision, varintFieldBytes(result.deleted) + records)
+            let records = result.previous.reduce(0) { $0 + FieldSize.bytes($1.count) }
+            return (3, result.revision, FieldSize.integer(result.deleted) + records)
         case .transaction(let result):
             let responses = result.responses.reduce(0) { sum, response in
                 let (_, revision, bytes) = response.layout
-                return sum + lengthFieldBytes(lengthFieldBytes(lengthFieldBytes(varintFieldBytes(revision)) + bytes))
+                return sum + FieldSize.bytes(FieldSize.bytes(FieldSize.bytes(FieldSize.integer(revision)) + bytes))
             }
-            return (4, result.revision, varintFieldBytes(result.succeeded ? 1 : 0) + responses)
+            return (4, result.revision, FieldSize.flag(result.succeeded) + responses)
         }
     }
-}
-
-/// The size of a field with a tag of one byte and so many bytes of content.
-private func lengthFieldBytes(_ count: Int) -> Int { 1 + Varint.byteCount(of: UInt64(count)) + count }
-
-private func varintFieldBytes(_ value: Int64) -> Int {
-    value == 0 ? 0 : 1 + Varint.byteCount(of: UInt64(bitPattern: value))
 }
 
 extension ByteBuffer {

@@ -49,11 +49,12 @@ public struct KeyValueRecord: Equatable, Sendable {
         key: [UInt8], createRevision: Int64, modRevision: Int64, version: Int64, value: [UInt8], lease: Int64
     ) -> [UInt8] {
         let size =
-            bytesFieldSize(key) + integerFieldSize(createRevision) + integerFieldSize(modRevision)
-            + integerFieldSize(version) + bytesFieldSize(value) + integerFieldSize(lease)
-        guard size > 0 else { return [] }
-        return [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            guard let base = UnsafeMutableRawPointer(buffer.baseAddress) else { return }
+            bytesFieldSize(key) + FieldSize.integer(createRevision) + FieldSize.integer(modRevision)
+            + FieldSize.integer(version) + bytesFieldSize(value) + FieldSize.integer(lease)
+        // Zeroing is quicker than `init(unsafeUninitializedCapacity:)`, which looks up its type at run time.
+        var record = [UInt8](repeating: 0, count: size)
+        record.withUnsafeMutableBytes { buffer in
+            guard let base = buffer.baseAddress else { return }
             var offset = 0
             write(key, tag: 0x0a, to: base, at: &offset)
             write(createRevision, tag: 0x10, to: base, at: &offset)
@@ -61,8 +62,8 @@ public struct KeyValueRecord: Equatable, Sendable {
             write(version, tag: 0x20, to: base, at: &offset)
             write(value, tag: 0x2a, to: base, at: &offset)
             write(lease, tag: 0x30, to: base, at: &offset)
-            count = offset
         }
+        return record
     }
 
     /// How long the record of a key's deletion is.
@@ -78,12 +79,7 @@ public struct KeyValueRecord: Equatable, Sendable {
 
     @inline(__always)
     private static func bytesFieldSize(_ bytes: [UInt8]) -> Int {
-        bytes.isEmpty ? 0 : 1 + Varint.byteCount(of: UInt64(bytes.count)) + bytes.count
-    }
-
-    @inline(__always)
-    private static func integerFieldSize(_ value: Int64) -> Int {
-        value == 0 ? 0 : 1 + Varint.byteCount(of: UInt64(bitPattern: value))
+        bytes.isEmpty ? 0 : FieldSize.bytes(bytes.count)
     }
 
     @inline(__always)
