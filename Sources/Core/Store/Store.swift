@@ -72,8 +72,8 @@ public struct Store<History: HistoryLog> {
         let first = core.events.count
         let outcome = try Self.apply(command, &core, history)
         for index in first..<core.events.count {
-            let event = core.events[index]
-            history.append(event.revision, tombstone: event.isDelete, record: event.record)
+            history.append(
+                core.events[index].revision, tombstone: core.events[index].isDelete, record: core.events[index].record)
         }
         writeNotes()
         return outcome
@@ -119,6 +119,8 @@ public struct Store<History: HistoryLog> {
     public mutating func takeEvents() -> [StoreEvent] {
         let taken = core.events
         core.events = []
+        // Batches are much alike, and growing step by step would copy the events each time.
+        if taken.count > 1 { core.events.reserveCapacity(min(taken.count, 1024)) }
         return taken
     }
 

@@ -6,11 +6,9 @@ extension StoreCore {
     ) throws -> Result<TransactionResult, StoreError> {
         var path: [Bool] = []
         try choose(transaction, &path, source)
-        if !transaction.isReadOnly {
-            var position = 0
-            if let error = checkPuts(transaction, path, &position) { return .failure(error) }
-        }
         var position = 0
+        if let error = checkPuts(transaction, path, &position) { return .failure(error) }
+        position = 0
         if let error = checkRanges(transaction, path, &position, write.begin) { return .failure(error) }
         position = 0
         do {

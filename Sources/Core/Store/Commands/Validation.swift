@@ -58,7 +58,7 @@ extension TransactionCommand {
     private func validateOperations(atMost limit: Int, depth: Int) -> StoreError? {
         let count = max(compares.count, success.count, failure.count)
         if count > limit || depth > StoreCommand.maximumDepth { return .tooManyOperations }
-        if compares.contains(where: \.key.isEmpty) { return .emptyKey }
+        for compare in compares where compare.key.isEmpty { return .emptyKey }
         var error: StoreError?
         _ = allOperations { operation in
             error =

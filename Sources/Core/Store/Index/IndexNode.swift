@@ -8,8 +8,8 @@ final class IndexNode: @unchecked Sendable {
     static let capacity = 64
     typealias Split = (separator: [UInt8], right: IndexNode)
 
-    // Exclusivity unchecked: no access to a node's field calls code that could reach the same field again, except `upsert`'s
-    // `change`, which gets a copy.
+    // Exclusivity unchecked: no access to a node's field calls code that could reach the same field again. The closures of
+    // `upsert` must not touch the index.
     let isLeaf: Bool
     /// The length of the prefix that all `keys` share.
     @exclusivity(unchecked) private var shared = 0
@@ -188,15 +188,15 @@ final class IndexNode: @unchecked Sendable {
 
     // MARK: Change
 
-    /// Calls `change` with the key's entry, nil when it is new; an entry left nil is not added. Existing ones stay.
-    /// The node has one owner. Answers the right half if it had to split.
-    func upsert(_ key: [UInt8], known: Int = 0, _ change: (inout KeyEntry?) -> Void) -> Split? {
-        if isLeaf { return upsertInLeaf(key, known, change) }
+    /// Changes the key's entry in place, or adds the one that `create` makes. The node has one owner.
+    /// - Returns: the right half if the node had to split.
+    func upsert(_ key: [UInt8], known: Int = 0, create: () -> KeyEntry, change: (inout KeyEntry) -> Void) -> Split? {
+        if isLeaf { return upsertInLeaf(key, known, create, change) }
         let (index, known) = child(of: key, known: known)
         Self.makeUnique(&children[index])
         let child = children[index]
         let before = child.liveCount
-        let split = child.upsert(key, known: known, change)
+        let split = child.upsert(key, known: known, create: create, change: change)
         let added = child.liveCount - before
         // Most puts change no count: then this node's arrays need not even be read.
         if added != 0 {
@@ -211,24 +211,18 @@ final class IndexNode: @unchecked Sendable {
         return keys.count > Self.capacity ? self.split(insertedAt: index) : nil
     }
 
-    private func upsertInLeaf(_ key: [UInt8], _ known: Int, _ change: (inout KeyEntry?) -> Void) -> Split? {
+    private func upsertInLeaf(
+        _ key: [UInt8], _ known: Int, _ create: () -> KeyEntry, _ change: (inout KeyEntry) -> Void
+    ) -> Split? {
         let (position, found) = lowerBound(key, known: known)
-        var entry: KeyEntry?
-        var before = 0
         if found {
-            // Taken out and put back, so that `change` owns its older revisions alone.
-            entry = entries[position]
-            before = entries[position].isLive ? 1 : 0
-            entries[position].record = nil
-            entries[position].older = nil
-        }
-        change(&entry)
-        guard let entry else { return nil }
-        liveCount += (entry.isLive ? 1 : 0) - before
-        if found {
-            entries[position] = entry
+            if entries[position].isLive { liveCount -= 1 }
+            change(&entries[position])
+            if entries[position].isLive { liveCount += 1 }
             return nil
         }
+        let entry = create()
+        if entry.isLive { liveCount += 1 }
         if entries.count == entries.capacity { entries.reserveCapacity(entries.count + 8) }
         entries.insert(entry, at: position)
         insertKey(key, at: position)

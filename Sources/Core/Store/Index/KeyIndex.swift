@@ -63,26 +63,20 @@ struct KeyIndex: Sendable {
         var cached = 0
         var added = 0
         var stored = 0
-        update { root in
-            root.upsert(key) { entry in
-                guard var updated = entry.moveOut() else {
-                    added = 1
-                    let created = KeyEntry(created: revision, record: encode(revision.main, 1))
-                    cached = created.recordMemory
-                    stored = created.size.storedBytes
-                    entry = created
-                    return
-                }
-                effect = Effect(updated, before: revision)
-                cached = -updated.recordMemory
-                updated.put(at: revision)
-                let record = encode(updated.createRevision, updated.version)
-                updated.size = RecordSize(recordBytes: record.count)
-                stored = updated.size.storedBytes
-                updated.record = record
-                cached += updated.recordMemory
-                entry = updated
-            }
+        upsert(key) {
+            added = 1
+            let created = KeyEntry(created: revision, record: encode(revision.main, 1))
+            cached = created.recordMemory
+            stored = created.size.storedBytes
+            return created
+        } change: { entry in
+            effect = Effect(entry, before: revision)
+            entry.put(at: revision)
+            let record = encode(entry.createRevision, entry.version)
+            entry.size = RecordSize(recordBytes: record.count)
+            stored = entry.size.storedBytes
+            cached = KeyEntry.memory(of: record) - entry.recordMemory
+            entry.record = record
         }
         count += added
         cachedBytes += cached
@@ -95,14 +89,11 @@ struct KeyIndex: Sendable {
         var effect = Effect()
         var freed = 0
         let size = RecordSize(recordBytes: KeyValueRecord.deletionBytes(of: key))
-        update { root in
-            root.upsert(key) { entry in
-                guard let deleted = entry else { preconditionFailure("only a live key is deleted") }
-                effect = Effect(deleted, before: revision)
-                freed = deleted.recordMemory
-                entry?.delete(at: revision)
-                entry?.size = size
-            }
+        change(key) { entry in
+            effect = Effect(entry, before: revision)
+            freed = entry.recordMemory
+            entry.delete(at: revision)
+            entry.size = size
         }
         cachedBytes -= freed
         storedBytes += size.storedBytes
@@ -115,24 +106,23 @@ struct KeyIndex: Sendable {
     ) {
         var added = 0
         let size = RecordSize(recordBytes: recordBytes)
-        update { root in
-            root.upsert(key) { entry in
-                if entry == nil {
-                    added = 1
-                    entry = KeyEntry(created: revision, record: nil)
-                    if tombstone { entry?.markDeleted() }
-                } else if tombstone {
-                    entry?.delete(at: revision)
-                } else {
-                    entry?.put(at: revision)
-                }
-                if !tombstone {
-                    // The record knows better: compaction may have dropped what came before.
-                    entry?.createRevision = createRevision
-                    entry?.version = version
-                }
-                entry?.size = size
+        func describe(_ entry: inout KeyEntry) {
+            if !tombstone {
+                // The record knows better: compaction may have dropped what came before.
+                entry.createRevision = createRevision
+                entry.version = version
             }
+            entry.size = size
+        }
+        upsert(key) {
+            added = 1
+            var entry = KeyEntry(created: revision, record: nil)
+            if tombstone { entry.markDeleted() }
+            describe(&entry)
+            return entry
+        } change: { entry in
+            if tombstone { entry.delete(at: revision) } else { entry.put(at: revision) }
+            describe(&entry)
         }
         count += added
         storedBytes += size.storedBytes
@@ -140,12 +130,11 @@ struct KeyIndex: Sendable {
 
     /// Puts a record that a reader fetched from the history back into the cache, if it still is the key's newest.
     mutating func remember(_ record: [UInt8], of key: [UInt8], modRevision: Int64) {
-        guard var current = entry(key), current.isLive, current.record == nil, current.modMain == modRevision else {
+        guard let current = entry(key), current.isLive, current.record == nil, current.modMain == modRevision else {
             return
         }
-        current.record = record
-        update { root in root.upsert(key) { $0?.record = record } }
-        cachedBytes += current.recordMemory
+        change(key) { $0.record = record }
+        cachedBytes += KeyEntry.memory(of: record)
     }
 
     /// Drops the key's oldest revisions, or the key altogether when all are named.
@@ -153,7 +142,7 @@ struct KeyIndex: Sendable {
         guard let current = entry(key) else { return }
         current.visitOldest(removed) { storedBytes -= $0.size.storedBytes }
         if removed < current.revisionCount {
-            update { root in root.upsert(key) { $0?.removeOldest(removed) } }
+            change(key) { $0.removeOldest(removed) }
             return
         }
         precondition(!current.isLive, "compaction never drops a live key")
@@ -181,9 +170,14 @@ struct KeyIndex: Sendable {
         return next
     }
 
-    private mutating func update(_ body: (IndexNode) -> IndexNode.Split?) {
+    private mutating func upsert(_ key: [UInt8], create: () -> KeyEntry, change: (inout KeyEntry) -> Void) {
         IndexNode.makeUnique(&root)
-        if let split = body(root) { root = IndexNode(over: root, split) }
+        if let split = root.upsert(key, create: create, change: change) { root = IndexNode(over: root, split) }
+    }
+
+    /// Changes the entry of a key that is in the index.
+    private mutating func change(_ key: [UInt8], _ body: (inout KeyEntry) -> Void) {
+        upsert(key, create: { preconditionFailure("the key was looked up before") }, change: body)
     }
 
     /// The number of live keys in the range, from the counts in the nodes.
@@ -210,15 +204,5 @@ struct KeyIndex: Sendable {
         case .unbounded:
             _ = try root.visit(from: range.key, before: nil, needsDeleted: needsDeleted, body)
         }
-    }
-}
-
-extension Optional {
-    /// Moves the value out, so that what it refers to has one owner.
-    @inline(__always)
-    fileprivate mutating func moveOut() -> Wrapped? {
-        let taken = self
-        self = nil
-        return taken
     }
 }
