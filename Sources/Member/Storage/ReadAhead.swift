@@ -3,18 +3,15 @@ import RocksDB
 import Store
 import Synchronization
 
-/// Records that one thread reads from the state's files while another uses those before them.
+/// Summaries of records that one thread makes from the state's files while another uses those before them.
 ///
 /// A member that starts makes its index from the whole history: half of that is reading, and the two take turns without this.
+/// Values stay on the reading thread, because each that passed to another core would miss its cache.
 final class ReadAhead: Sendable {
-    /// So many bytes of records, one after the other.
-    private struct Part: Sendable {
-        var bytes: [UInt8] = []
-        /// `end` is where the record ends in `bytes`.
-        var records: [(key: HistoryKey, end: Int)] = []
+    private typealias Part = [RecordSummary]
 
-        static let size = 1 << 20
-    }
+    /// A part ends when its summaries and their keys take this many bytes.
+    private static let partBytes = 256 << 10
 
     private struct Line: Sendable {
         var parts: [Part] = []
@@ -27,11 +24,8 @@ final class ReadAhead: Sendable {
     private let room = DispatchSemaphore(value: 0)
     private let filled = DispatchSemaphore(value: 0)
 
-    /// Calls `body` with each record of the files' history, in order, until it answers false. Its arguments are
-    /// borrowed.
-    static func scan(
-        _ files: StateFiles, _ body: (_ key: HistoryKey, _ record: UnsafeRawBufferPointer) throws -> Bool
-    ) throws {
+    /// Calls `body` for each record of the files' history, in order.
+    static func scan(_ files: StateFiles, _ body: (RecordSummary) throws -> Void) throws {
         let ahead = ReadAhead()
         for _ in 0..<3 { ahead.room.signal() }
         let reader = WorkerThread(name: "read-ahead") { ahead.read(files) }
@@ -42,15 +36,7 @@ final class ReadAhead: Sendable {
             reader.join()
         }
         while let part = try ahead.next() {
-            let goesOn = try part.bytes.withUnsafeBytes { bytes in
-                var start = 0
-                for (key, end) in part.records {
-                    guard try body(key, UnsafeRawBufferPointer(rebasing: bytes[start..<end])) else { return false }
-                    start = end
-                }
-                return true
-            }
-            if !goesOn { return }
+            for summary in part { try body(summary) }
         }
     }
 
@@ -59,14 +45,15 @@ final class ReadAhead: Sendable {
     private func read(_ files: StateFiles) {
         Database.disableTimersOnThisThread()
         let ending = Result {
-            var part = Part()
+            var (part, bytes) = (Part(), 0)
             try files.scan(from: Revision(main: 0), through: Revision(main: .max, sub: .max)) { key, record in
-                part.bytes.append(contentsOf: record)
-                part.records.append((key, part.bytes.count))
-                if part.bytes.count < Part.size { return true }
-                var full = Part()
-                swap(&full, &part)
-                part.bytes.reserveCapacity(Part.size + Part.size / 8)
+                let summary = try RecordSummary(record, at: key.revision, tombstone: key.tombstone)
+                part.append(summary)
+                bytes += MemoryLayout<RecordSummary>.stride + summary.key.count
+                if bytes < Self.partBytes { return true }
+                let full = exchange(&part, with: [])
+                part.reserveCapacity(full.count)
+                bytes = 0
                 return put(full)
             }
             _ = put(part)

@@ -188,11 +188,9 @@ public final class StateDatabase: HistoryLog, StoredState {
         if !stopped { _ = try emitWaiting(before: nil) }
     }
 
-    public func scanAll(
-        _ body: (_ revision: Revision, _ tombstone: Bool, _ record: UnsafeRawBufferPointer) throws -> Bool
-    ) throws {
+    public func scanAll(_ body: (RecordSummary) throws -> Void) throws {
         precondition(pending.isEmpty, "something was written before")
-        try ReadAhead.scan(files) { try body($0.revision, $0.tombstone, $1) }
+        try ReadAhead.scan(files, body)
     }
 
     public func readNote(_ key: [UInt8]) throws -> [UInt8]? {

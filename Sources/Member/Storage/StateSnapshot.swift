@@ -91,7 +91,8 @@ public final class StateSnapshot: Sendable {
         private mutating func takeCursor() -> Cursor {
             if let open = cursor.take() { return open }
             return database.cursor(
-                from: position.lastKey + [0], to: StateFormat.markKey + [0], of: snapshot, fillCache: false)
+                from: position.lastKey + [0], to: StateFormat.markKey + [0], of: snapshot, fillCache: false,
+                readBytes: 256 << 10)
         }
 
         private mutating func readPairs(maxBytes: Int) throws -> [UInt8] {

@@ -43,7 +43,7 @@ import Testing
 
     func expect(_ state: StateDatabase, holds numbers: [Int]) throws {
         var found: [Int] = []
-        try state.scanAll { revision, _, stored in
+        try state.scan(from: Revision(main: 0), through: Revision(main: .max)) { revision, _, stored in
             found.append(Int(revision.main))
             #expect(Data(stored) == Data(record(Int(revision.main))))
             return true

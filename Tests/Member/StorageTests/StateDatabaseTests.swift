@@ -129,36 +129,38 @@ import Testing
     @Test func aStateCanBeOpenedAgainAtOnceAfterAScanOfAll() throws {
         for _ in 0..<150 {
             let state = try open()
-            try state.scanAll { _, _, _ in true }
+            try state.scanAll { _ in }
         }
     }
 
     /// Enough for several parts, which another thread reads.
     @Test func aScanOfAllIsThatOfTheWholeRange() throws {
         let state = try open()
+        var expected: [RecordSummary] = []
         for main in 2...9_000 as ClosedRange<Int64> {
-            // The listings are texts, and only ASCII is compared quickly.
-            let record = [UInt8](repeating: UInt8(main % 127), count: Int(main % 1_999))
-            state.append(Revision(main: main), tombstone: main.isMultiple(of: 11), record: record)
+            let (revision, tombstone) = (Revision(main: main), main.isMultiple(of: 11))
+            let record = KeyValueRecord(
+                key: [UInt8](repeating: UInt8(main % 127), count: Int(main % 499)), createRevision: main - 1,
+                version: main % 7, value: [1], lease: main % 3
+            ).encoded()
+            state.append(revision, tombstone: tombstone, record: record)
+            expected.append(try record.withUnsafeBytes { try RecordSummary($0, at: revision, tombstone: tombstone) })
         }
         try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
-        var all: [String] = []
-        try state.scanAll { revision, tombstone, record in
-            all.append(
-                "\(revision.main)/\(revision.sub)\(tombstone ? "t" : "") \(String(decoding: record, as: UTF8.self))")
-            return true
-        }
-        #expect(try all == listing(state))
-        for most in [1, 700, 8_998] {
-            var seen = 0
-            try state.scanAll { _, _, _ in
-                seen += 1
-                return seen < most
-            }
-            #expect(seen == most)
-        }
+        var all: [RecordSummary] = []
+        try state.scanAll { all.append($0) }
+        #expect(all == expected)
         struct Refusal: Error {}
-        #expect(throws: Refusal.self) { try state.scanAll { _, _, _ in throw Refusal() } }
+        for last in [2, 700, 9_000] as [Int64] {
+            #expect(throws: Refusal.self) { try state.scanAll { if $0.revision.main == last { throw Refusal() } } }
+        }
+    }
+
+    @Test func aMalformedRecordEndsAScanOfAll() throws {
+        let state = try open()
+        state.append(Revision(main: 2), tombstone: false, record: [0x0a, 0x7f])
+        try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
+        #expect(throws: CodecError.self) { try state.scanAll { _ in } }
     }
 
     @Test func aCrashLeavesTheStateAtItsLastFlush() throws {

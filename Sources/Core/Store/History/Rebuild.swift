@@ -14,22 +14,18 @@ extension StoreCore {
             alarms.activate(try StoreNote.alarm(key, value))
             return true
         }
-        try history.scanAll { revision, tombstone, bytes in
-            guard revision.main >= self.revision else {
-                throw CodecError("revision \(revision.main) follows \(self.revision) in the history")
+        try history.scanAll { record in
+            guard record.revision.main >= revision else {
+                throw CodecError("revision \(record.revision.main) follows \(revision) in the history")
             }
-            let layout = try KeyValueLayout(bytes)
-            guard revision.main <= KeyEntry.maxRevision, 0...revision.main ~= layout.createRevision,
-                0...KeyEntry.maxRevision ~= layout.version
-            else { throw CodecError("the record of revision \(revision.main) has impossible revisions") }
-            let key = Array(bytes[layout.key])
             index.restore(
-                key, at: revision, createRevision: layout.createRevision, version: layout.version, tombstone: tombstone,
-                recordBytes: bytes.count)
-            leases.detach(key)
-            if !tombstone, layout.lease != 0, leases.contains(layout.lease) { leases.attach(key, to: layout.lease) }
-            self.revision = revision.main
-            return true
+                record.key, at: record.revision, createRevision: record.createRevision, version: record.version,
+                tombstone: record.tombstone, recordBytes: record.byteCount)
+            leases.detach(record.key)
+            if !record.tombstone, record.lease != 0, leases.contains(record.lease) {
+                leases.attach(record.key, to: record.lease)
+            }
+            revision = record.revision.main
         }
         revision = max(revision, compactedRevision)
     }
