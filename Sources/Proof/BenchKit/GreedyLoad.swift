@@ -101,7 +101,7 @@ private final class BackgroundLoad: Sendable {
 }
 
 extension TestCluster {
-    /// Measures three modest clients alone, and then beside each kind of greedy client.
+    /// Measures three modest clients alone and beside each kind of greedy client, in turn.
     ///
     /// - Returns: for each `Greed`, the largest factor by which a modest client's p99 has grown.
     func measureGreed(_ load: Load) throws -> [Figures] {
@@ -110,17 +110,21 @@ extension TestCluster {
         grant.field(2, Renewals.lease)
         let port = try leader().endpoint.port
         _ = try LoadConnection(to: Endpoint(port: port)).call(.leaseGrant, grant)
-        // The disk often stalls just after a start. A baseline with that stall in it would hide any growth.
-        let alone = try measureModestClients(port: port, load)
-            .merging(measureModestClients(port: port, load), uniquingKeysWith: min)
-        return try Greed.allCases.map { greed in
+        var alone = try measureModestClients(port: port, load)
+        let runs = try Greed.allCases.map { greed in
+            // The disk often stalls for a while after a start, and a baseline with a stall in it would hide any growth.
+            // So the lowest of several counts, spread over the whole time.
+            alone.merge(try measureModestClients(port: port, load), uniquingKeysWith: min)
             // A real client has a machine of its own, so this one must not take the CPU from the others.
             let greedy = BackgroundLoad(niceness: 19) { try greed.run(port: port, load) }
             let beside = Result { try measureModestClients(port: port, load) }
             let taken = try greedy.wait()
             try vouch(for: taken)
-            var figures = Figures(value: 0, details: ["greedy/s": taken.rate])
-            for (name, p99) in try beside.get() {
+            return (rate: taken.rate, p99s: try beside.get())
+        }
+        return runs.map { run in
+            var figures = Figures(value: 0, details: ["greedy/s": run.rate])
+            for (name, p99) in run.p99s {
                 guard let before = alone[name] else { continue }
                 figures.value = max(figures.value, p99 / before)
                 figures.details["\(name) p99"] = p99
