@@ -25,6 +25,11 @@ struct LogTail: Sendable {
     /// Entries in front of `head` are dropped (their payloads released) but still take up a slot.
     private var entries: [Entry]
     private var head = 0
+    /// Dropped entries whose payloads are not freed yet. Freeing a long log at once would hold up every request for
+    /// tens of milliseconds, so appends and ticks each free some.
+    private(set) var unfreed: [Entry] = []
+    /// The most of them that a cut or a tick frees, which takes about a millisecond.
+    static let freedAtOnce = 4_096
 
     /// Where each term begins, oldest first: conflict hints skip whole terms by it.
     private var termStarts: [(index: LogIndex, term: Term)] = []
@@ -153,6 +158,8 @@ struct LogTail: Sendable {
             if entry.kind != .normal { confChanges.append(entry.index) }
         }
         entries.append(contentsOf: new)
+        // Freeing must outrun the appends, so that it ends well before the next cut.
+        freeDropped(atMost: 4 * new.count)
     }
 
     /// Appends the leader's own entries.
@@ -191,18 +198,27 @@ struct LogTail: Sendable {
         precondition(index <= applied, "dropping entry \(index), which is not applied (\(applied))")
         guard index > baseIndex, let term = term(at: index) else { return }
         let end = slot(index) + 1
-        for position in head..<end { entries[position].payload = [] }
-        head = end
         baseIndex = index
         baseTerm = term
-        if head * 2 >= entries.count {
-            entries.removeFirst(head)
+        if end * 2 >= entries.count {
+            let kept = Array(entries[end...])
+            unfreed = exchange(&entries, with: kept)
             head = 0
+            unfreed.removeLast(kept.count)
+            freeDropped()
+        } else {
+            for position in head..<end { entries[position].payload = [] }
+            head = end
         }
         let started = termStarts.lastIndex { $0.index <= index.next } ?? 0
         termStarts.removeFirst(started)
         if entries.count == head { termStarts = [] }
         confChanges.removeAll { $0 <= index }
+    }
+
+    /// Frees some of the entries that ``dropPrefix(through:)`` has left.
+    mutating func freeDropped(atMost count: Int = freedAtOnce) {
+        if unfreed.count > count { unfreed.removeLast(count) } else { unfreed = [] }
     }
 
     mutating func commit(to index: LogIndex) {

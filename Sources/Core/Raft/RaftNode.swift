@@ -81,6 +81,7 @@ public struct RaftNode: Sendable {
         ticksSinceContact += 1
         ticksSinceLeaderHeard += 1
         now += 1
+        log.freeDropped()
         if role == .leader { return tickLeader() }
         if isPromotable, ticksSinceContact >= randomizedElectionTimeoutTicks {
             ticksSinceContact = 0

@@ -56,6 +56,25 @@ import Testing
         }
     }
 
+    @Test func aLongLogIsFreedInStepsByAppendsAndTicks() throws {
+        let cut = LogIndex(UInt64(3 * LogTail.freedAtOnce))
+        let entries = (1...cut.rawValue + 2).map { Entry(term: 1, index: LogIndex($0), payload: [7]) }
+        var initial = InitialState(
+            hardState: HardState(term: 1), configuration: ConfState(voters: [1, 2]), entries: entries)
+        initial.applied = cut
+        var node = try RaftNode(RaftConfiguration(id: 1, randomSeed: 1), initial)
+        node.compactLog(upTo: cut, configuration: ConfState(voters: [1, 2]))
+        #expect(node.log.unfreed.count == 2 * LogTail.freedAtOnce)
+        node.log.append([Entry(term: 1, index: cut + 3, payload: [8])])
+        #expect(node.log.unfreed.count < 2 * LogTail.freedAtOnce - 1)
+        node.tick()
+        #expect(!node.log.unfreed.isEmpty)
+        node.tick()
+        #expect(node.log.unfreed.capacity == 0)
+        let kept = node.log.slice(from: cut.next, through: cut + 3, maxBytes: .max).entries
+        #expect(kept.map(\.payload) == [[7], [7], [8]])
+    }
+
     @Test func slicesHoldWhatFitsButAtLeastOneEntry() throws {
         let entries = (1...4).map { Entry(term: 1, index: LogIndex($0), payload: [UInt8](repeating: 0, count: 84)) }
         let log = try LogTail(
