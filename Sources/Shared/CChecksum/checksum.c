@@ -4,20 +4,56 @@
 
 #if defined(__x86_64__)
 #include <cpuid.h>
+#include <pthread.h>
 
 int gulp_has_crc32c(void) {
     unsigned a, b, c = 0, d;
     return __get_cpuid(1, &a, &b, &c, &d) && (c & (1u << 20));  // SSE 4.2
 }
 
+// The instruction takes three cycles, and the CPU can begin one in each. So three strips of a long input are summed side by side.
+enum { strip_bytes = 1024 };
+
+/// For each nibble of a checksum and each of its values: the checksum after a strip of zeros.
+static uint32_t after_strip[8][16];
+static pthread_once_t after_strip_once = PTHREAD_ONCE_INIT;
+
+__attribute__((target("sse4.2"))) static void fill_after_strip(void) {
+    for (int nibble = 0; nibble < 8; nibble++) {
+        for (uint64_t value = 0; value < 16; value++) {
+            uint64_t crc = value << 4 * nibble;
+            for (int offset = 0; offset < strip_bytes; offset += 8) crc = __builtin_ia32_crc32di(crc, 0);
+            after_strip[nibble][value] = (uint32_t)crc;
+        }
+    }
+}
+
+/// Extends `crc` by a strip whose own checksum began with 0. This works because a CRC is linear.
+static uint64_t join_strip(uint64_t crc, uint64_t strip) {
+    for (int nibble = 0; nibble < 8; nibble++) strip ^= after_strip[nibble][crc >> 4 * nibble & 15];
+    return strip;
+}
+
+static uint64_t word_at(const unsigned char *bytes) {
+    uint64_t word;
+    memcpy(&word, bytes, 8);
+    return word;
+}
+
 __attribute__((target("sse4.2"))) uint32_t gulp_extend_crc32c(uint32_t crc, const void *bytes, size_t count) {
     const unsigned char *p = (const unsigned char *)bytes;
     uint64_t wide = crc;
-    for (; count >= 8; count -= 8, p += 8) {
-        uint64_t word;
-        memcpy(&word, p, 8);
-        wide = __builtin_ia32_crc32di(wide, word);
+    if (count >= 3 * strip_bytes) pthread_once(&after_strip_once, fill_after_strip);
+    for (; count >= 3 * strip_bytes; count -= 3 * strip_bytes, p += 3 * strip_bytes) {
+        uint64_t second = 0, third = 0;
+        for (int offset = 0; offset < strip_bytes; offset += 8) {
+            wide = __builtin_ia32_crc32di(wide, word_at(p + offset));
+            second = __builtin_ia32_crc32di(second, word_at(p + strip_bytes + offset));
+            third = __builtin_ia32_crc32di(third, word_at(p + 2 * strip_bytes + offset));
+        }
+        wide = join_strip(join_strip(wide, second), third);
     }
+    for (; count >= 8; count -= 8, p += 8) wide = __builtin_ia32_crc32di(wide, word_at(p));
     crc = (uint32_t)wide;
     for (; count; count--) crc = __builtin_ia32_crc32qi(crc, *p++);
     return crc;

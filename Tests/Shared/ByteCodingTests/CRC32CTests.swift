@@ -17,6 +17,15 @@ import Testing
         #expect(tail.withUnsafeBytes { CRC32C.checksum($0, continuing: first) } == expected)
     }
 
+    /// From 3 KiB on, the instruction works on three strips at a time.
+    @Test(arguments: [3_071, 3_072, 3_073, 6_143, 6_144, 6_157, 1_000_003] as [UInt64])
+    func theTablesAgreeWithTheInstructionOnLongInput(count: UInt64) {
+        let bytes = (0...count).map { UInt8(truncatingIfNeeded: ($0 * 2_654_435_761) >> 13) }
+        bytes.dropFirst().withUnsafeBytes { part in
+            #expect(CRC32C.tabledChecksum(part, continuing: 7) == CRC32C.checksum(part, continuing: 7))
+        }
+    }
+
     @Test func theTablesAgreeWithTheInstructionAtEveryLengthAndAlignment() {
         let bytes = (0..<48).map { UInt8(truncatingIfNeeded: $0 * 151) }
         for start in 0..<8 {
