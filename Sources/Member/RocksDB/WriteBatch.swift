@@ -29,8 +29,22 @@ public final class WriteBatch {
         key.withUnsafeBytes { key in value.withUnsafeBytes { put(key, $0) } }
     }
 
-    /// Puts a value made of two parts, without joining them first.
+    /// Puts a value made of two parts.
     public func put(_ key: UnsafeRawBufferPointer, _ head: UnsafeRawBufferPointer, _ tail: UnsafeRawBufferPointer) {
+        // RocksDB allocates twice for a list of parts, which costs more than joining a small value on the stack.
+        let largestJoined = 1024
+        let count = head.count + tail.count
+        guard count <= largestJoined else { return putParts(key, head, tail) }
+        withUnsafeTemporaryAllocation(byteCount: largestJoined, alignment: 1) { joined in
+            joined.copyMemory(from: head)
+            UnsafeMutableRawBufferPointer(rebasing: joined[head.count...]).copyMemory(from: tail)
+            put(key, UnsafeRawBufferPointer(rebasing: joined[..<count]))
+        }
+    }
+
+    private func putParts(
+        _ key: UnsafeRawBufferPointer, _ head: UnsafeRawBufferPointer, _ tail: UnsafeRawBufferPointer
+    ) {
         var keyBytes = key.characters
         var keyCount = key.count
         withUnsafeTemporaryAllocation(of: UnsafePointer<CChar>?.self, capacity: 2) { parts in

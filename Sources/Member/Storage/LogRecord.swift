@@ -95,10 +95,12 @@ struct LogRecord: Equatable {
         let start = bytes.count
         let size = size
         bytes.reserveCapacity(start + size)
-        bytes.appendLittleEndian(UInt64(0))
-        bytes.appendLittleEndian(predecessor.sequence + 1)
-        bytes.appendLittleEndian(predecessor.checksum)
-        bytes.appendLittleEndian(UInt32(parts.rawValue))
+        bytes.appendPacked { header in
+            header.littleEndian(UInt64(0))
+            header.littleEndian(predecessor.sequence + 1)
+            header.littleEndian(predecessor.checksum)
+            header.littleEndian(UInt32(parts.rawValue))
+        }
         if let hardState {
             bytes.appendLittleEndian(hardState.term.rawValue)
             bytes.appendLittleEndian(hardState.vote.rawValue)
@@ -118,10 +120,14 @@ struct LogRecord: Equatable {
             bytes.appendLittleEndian(UInt32(entries.count))
         }
         for entry in entries {
-            bytes.appendLittleEndian(entry.term.rawValue)
-            bytes.append(entry.kind.rawValue)
-            bytes.appendLittleEndian(UInt32(entry.payload.count))
-            bytes.append(contentsOf: entry.payload)
+            entry.payload.withUnsafeBytes { payload in
+                bytes.appendPacked { header in
+                    header.littleEndian(entry.term.rawValue)
+                    header.littleEndian(entry.kind.rawValue)
+                    header.littleEndian(UInt32(payload.count))
+                }
+                bytes.append(contentsOf: payload)
+            }
         }
         let length = UInt32(bytes.count - start - Self.headerSize)
         bytes.append(contentsOf: repeatElement(0, count: start + size - bytes.count))
@@ -231,9 +237,12 @@ enum SealedNote {
     static let format: UInt8 = 1
 
     static func seal(_ content: [UInt8]) -> [UInt8] {
-        var bytes = [format]
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(5 + content.count)
+        bytes.append(format)
         bytes.appendLittleEndian(content.withUnsafeBytes { CRC32C.checksum($0) })
-        return bytes + content
+        bytes += content
+        return bytes
     }
 
     /// The content, or nil when the bytes are not what was sealed.

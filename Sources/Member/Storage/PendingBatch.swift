@@ -4,7 +4,13 @@ import Store
 ///
 /// Revisions are appended in rising order, so an array that stays sorted finds them faster than a hash table.
 struct PendingBatch {
-    private var appended: [(key: HistoryKey, record: [UInt8])] = []
+    /// A struct, because the runtime takes several times as long to free a tuple.
+    struct Row {
+        let key: HistoryKey
+        var record: [UInt8]
+    }
+
+    private var appended: [Row] = []
     private(set) var removed: Set<HistoryKey> = []
     /// A note's new value, or nil for one removed.
     var notes: [[UInt8]: [UInt8]?] = [:]
@@ -14,11 +20,14 @@ struct PendingBatch {
 
     mutating func append(_ key: HistoryKey, _ record: [UInt8]) {
         if !removed.isEmpty { removed.remove(key) }
-        let place = appended.last.map { $0.key < key } ?? true ? appended.count : position(of: key)
-        if place < appended.count, appended[place].key == key {
+        if appended.isEmpty || appended[appended.count - 1].key < key {
+            return appended.append(Row(key: key, record: record))
+        }
+        let place = position(of: key)
+        if appended[place].key == key {
             appended[place].record = record
         } else {
-            appended.insert((key, record), at: place)
+            appended.insert(Row(key: key, record: record), at: place)
         }
     }
 
@@ -33,7 +42,7 @@ struct PendingBatch {
         return place < appended.count && appended[place].key == key ? appended[place].record : nil
     }
 
-    func records(from first: Revision, through last: Revision) -> ArraySlice<(key: HistoryKey, record: [UInt8])> {
+    func records(from first: Revision, through last: Revision) -> ArraySlice<Row> {
         guard first <= last else { return [] }
         let end = position(of: HistoryKey(last, tombstone: true))
         let includesEnd = end < appended.count && appended[end].key.revision == last

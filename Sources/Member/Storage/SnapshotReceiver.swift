@@ -149,16 +149,18 @@ public final class SnapshotReceiver: Sendable {
         private mutating func store(_ content: UnsafeRawBufferPointer) throws {
             guard let files else { throw damaged("it does not begin with its mark") }
             var reader = ByteReader(content)
+            var lastKey: UnsafeRawBufferPointer?
             while reader.remaining > 0 {
                 guard let keySize: UInt32 = reader.littleEndian(), let valueSize: UInt32 = reader.littleEndian(),
                     let key = reader.slice(Int(keySize)), let value = reader.slice(Int(valueSize)),
-                    isOurs(key), value.first == StateFormat.version, position.lastKey.lexicographicallyPrecedes(key)
+                    isOurs(key), value.first == StateFormat.version,
+                    lastKey?.lexicographicallyPrecedes(key) ?? position.lastKey.lexicographicallyPrecedes(key)
                 else { throw damaged("a record of it is malformed") }
                 try openTable(of: files).append(key, value)
-                position.lastKey.removeAll(keepingCapacity: true)
-                position.lastKey.append(contentsOf: key)
+                lastKey = key
                 position.pairs += 1
             }
+            if let lastKey { position.lastKey = [UInt8](lastKey) }
         }
 
         private mutating func openTable(of files: StateFiles) throws -> TableWriter {

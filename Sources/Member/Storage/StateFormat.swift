@@ -71,10 +71,15 @@ enum StateFormat {
 
 extension AppliedMark {
     func encoded(configuration: [UInt8]) -> [UInt8] {
-        var bytes = [StateFormat.version]
-        bytes.appendLittleEndian(index.rawValue)
-        bytes.appendLittleEndian(term.rawValue)
-        return bytes + configuration
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(PackedFields.capacity + configuration.count)
+        bytes.appendPacked { fields in
+            fields.littleEndian(StateFormat.version)
+            fields.littleEndian(index.rawValue)
+            fields.littleEndian(term.rawValue)
+        }
+        bytes += configuration
+        return bytes
     }
 
     /// Reads a mark's value after its format byte.

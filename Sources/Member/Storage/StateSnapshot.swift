@@ -99,7 +99,8 @@ public final class StateSnapshot: Sendable {
             Database.disableTimersOnThisThread()
             var cursor = takeCursor()
             var content: [UInt8] = []
-            content.reserveCapacity(maxBytes)
+            // The last record passes the limit, and growing for it would copy the whole chunk.
+            content.reserveCapacity(maxBytes + 8192)
             repeat {
                 guard try cursor.advance() else {
                     phase = .end
@@ -107,8 +108,10 @@ public final class StateSnapshot: Sendable {
                 }
                 position.pairs += 1
                 cursor.withEntry { key, value in
-                    content.appendLittleEndian(UInt32(key.count))
-                    content.appendLittleEndian(UInt32(value.count))
+                    content.appendPacked { sizes in
+                        sizes.littleEndian(UInt32(key.count))
+                        sizes.littleEndian(UInt32(value.count))
+                    }
                     content.append(contentsOf: key)
                     content.append(contentsOf: value)
                 }

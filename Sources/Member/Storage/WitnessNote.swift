@@ -50,8 +50,12 @@ struct WitnessNote: Equatable {
 
     var encoded: [UInt8] {
         var content: [UInt8] = []
-        for value in [lastTerm.rawValue, lastIndex.rawValue, hardStateTerm.rawValue, vote.rawValue, records] {
-            content.appendLittleEndian(value)
+        content.appendPacked { fields in
+            fields.littleEndian(lastTerm.rawValue)
+            fields.littleEndian(lastIndex.rawValue)
+            fields.littleEndian(hardStateTerm.rawValue)
+            fields.littleEndian(vote.rawValue)
+            fields.littleEndian(records)
         }
         return SealedNote.seal(content)
     }

@@ -35,6 +35,17 @@ import Testing
         #expect(batch.isEmpty)
     }
 
+    @Test(arguments: [0, 1, 1_022, 1_023, 5_000]) func aValueOfTwoPartsIsStoredWhole(tailBytes: Int) throws {
+        let database = try open()
+        let batch = WriteBatch()
+        let value = (0..<2 + tailBytes).map { UInt8(truncatingIfNeeded: $0) }
+        bytes("key").withUnsafeBytes { key in
+            value.withUnsafeBytes { batch.put(key, .init(rebasing: $0[..<2]), .init(rebasing: $0[2...])) }
+        }
+        try database.write(batch, .unlogged)
+        #expect(try database.get(bytes("key")) == value)
+    }
+
     @Test func aCursorKeepsToItsBoundsAndItsSnapshot() throws {
         let database = try open()
         let batch = WriteBatch()

@@ -146,6 +146,21 @@ import Testing
         #expect(try !refuses(stream))
     }
 
+    @Test(arguments: [[[1], [3, 2]], [[1, 3], [2]], [[1, 3], [], [3]]] as [[[UInt8]]])
+    func keysOutOfOrderAreRefusedWithinAndAcrossChunks(names: [[UInt8]]) throws {
+        func note(_ name: UInt8) -> [UInt8] {
+            [2, 0, 0, 0, 1, 0, 0, 0, StateFormat.notePrefix, name, StateFormat.version]
+        }
+        let receiver = try StateDirectory(path: directory.file("state")).makeReceiver()
+        var framing = SnapshotFraming()
+        var stream = [framing.seal(.mark, mark.encoded(configuration: mark.configuration.encoded))]
+        for chunk in names { stream.append(framing.seal(.data, chunk.flatMap(note))) }
+        let last = stream.removeLast()
+        for chunk in stream { _ = try receiver.receive(chunk) }
+        let error = #expect(throws: StorageError.self) { try receiver.receive(last) }
+        #expect(error?.kind == .damagedSnapshot)
+    }
+
     @Test func aRecordLargerThanAChunkIsSentAlone() throws {
         let source = try StateDatabase(try StateFiles(path: directory.file("source")))
         source.append(Revision(main: 1), tombstone: false, record: [UInt8](repeating: 7, count: 50_000))

@@ -9,6 +9,16 @@ import Testing
         }
     }
 
+    @Test func packedFieldsFollowEachOtherWithoutPadding() {
+        var bytes: [UInt8] = [7]
+        bytes.appendPacked { fields in
+            fields.littleEndian(UInt8(1))
+            fields.littleEndian(UInt64(0x0302))
+            fields.littleEndian(Int16(-2))
+        }
+        #expect(bytes == [7, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0xfe, 0xff])
+    }
+
     @Test func valuesAreReadAsTheyWereWritten() {
         var bytes: [UInt8] = [7]
         bytes.appendLittleEndian(UInt16(0x0102))
