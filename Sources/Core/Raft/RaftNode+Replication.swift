@@ -12,13 +12,12 @@ extension RaftNode {
         try propose(entries: payloads.map { Entry(term: .zero, index: .zero, payload: $0) }, from: id)
     }
 
-    mutating func propose(entries: [Entry], from: MemberID) throws(RaftError) {
+    mutating func propose(entries: consuming [Entry], from: MemberID) throws(RaftError) {
         guard role == .leader else { return try forward(entries, from: from) }
         // A leader that was removed but has not stepped down cannot count itself; let a member lead.
         guard membership.progress.position(of: id) != nil else { throw .proposalDropped(.notMember) }
         // The transferee must be able to catch up. (Dissertation, 3.10.)
         guard transferee == .none else { throw .proposalDropped(.transferring) }
-        var entries = entries
         let changeAccepted = try admitConfChanges(&entries)
         guard appendAsLeader(entries) else { throw .proposalDropped(.tooMuchUncommitted) }
         if let changeAccepted { pendingConfIndex = changeAccepted }
@@ -33,8 +32,7 @@ extension RaftNode {
 
     /// Gives `entries` their term and place and appends them.
     /// - Returns: false if too much is uncommitted already.
-    mutating func appendAsLeader(_ entries: [Entry]) -> Bool {
-        var entries = entries
+    mutating func appendAsLeader(_ entries: consuming [Entry]) -> Bool {
         var bytes = 0
         var index = log.lastIndex
         for position in entries.indices {

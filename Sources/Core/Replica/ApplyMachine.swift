@@ -38,7 +38,7 @@ public struct Answer: Sendable {
         case refused(AuthError)
         /// An auth command succeeded, and left this auth revision.
         case auth(revision: UInt64)
-        case loggedIn(GrantedLogin)
+        indirect case loggedIn(GrantedLogin)
         /// The members after the change, or why it changed nothing.
         case membership(Result<[MemberAttributes], MembershipError>)
     }
@@ -159,6 +159,7 @@ public struct ApplyMachine<History: HistoryLog> {
     /// - Throws: the disk's errors and entries that cannot be read; both stop the member.
     public mutating func apply(_ entries: [Entry]) throws -> AppliedBatch {
         var batch = AppliedBatch()
+        batch.answers.reserveCapacity(entries.count)
         for entry in entries {
             precondition(
                 entry.index.rawValue == applied.rawValue + 1,

@@ -302,7 +302,11 @@ public struct ConsensusMachine: Sendable {
             lastCommitted = last.index
             session.remove(standingIn: ready.committed, of: configuration.raft.id)
         }
-        effects.committed.append(contentsOf: ready.committed)
+        if effects.committed.isEmpty {
+            effects.committed = ready.committed
+        } else {
+            effects.committed += ready.committed
+        }
         for state in ready.readStates { finishReadRound(state) }
     }
 

@@ -78,8 +78,10 @@ extension Caller {
         }
         switch self {
         case .anonymous:
-            out.appendLittleEndian(UInt64(0))
-            out.appendLittleEndian(UInt16(0))
+            out.appendPacked { fields in
+                fields.littleEndian(UInt64(0))
+                fields.littleEndian(UInt16(0))
+            }
         case .member: append(.nameless, Self.memberMark)
         case .signedToken(let name, let revision): append(.signedToken, name.text.utf8, revision)
         case .simpleToken(let name, let revision): append(.simpleToken, name.text.utf8, revision)

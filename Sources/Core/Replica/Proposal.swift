@@ -28,17 +28,17 @@ public struct MemberAttributes: Sendable, Equatable {
     }
 }
 
-/// The command in a log entry.
+/// The command in a log entry. Rare, large cases are indirect, so that a put is cheap to move.
 public enum ReplicatedCommand: Sendable {
     case store(StoreCommand)
     /// Name, client URLs and protocol version of a member that is in the configuration already.
-    case publish(MemberAttributes)
+    indirect case publish(MemberAttributes)
     /// This case appears only as the context of a configuration change, never in a normal entry.
     case members([MemberListChange])
     /// The cluster speaks this version from here on, if it does not speak a newer one already.
     case protocolVersion(ProtocolVersion)
     /// Propose it only while ``ApplyMachine/loginsObstacle`` is nil.
-    case auth(AuthCommand)
+    indirect case auth(AuthCommand)
 }
 
 /// The payload of a normal log entry: a command, its origin and the caller who asked for it.
@@ -85,9 +85,11 @@ public struct Proposal: Sendable {
     }
 
     public func encode(into out: inout [UInt8]) {
-        out.append(stamp == nil ? Proposal.format : Proposal.stampedFormat)
-        out.appendLittleEndian(origin.rawValue)
-        out.appendLittleEndian(requestID.rawValue)
+        out.appendPacked { head in
+            head.littleEndian(stamp == nil ? Proposal.format : Proposal.stampedFormat)
+            head.littleEndian(origin.rawValue)
+            head.littleEndian(requestID.rawValue)
+        }
         caller.encode(into: &out)
         switch command {
         case .store(let command):
@@ -113,11 +115,10 @@ public struct Proposal: Sendable {
     /// Reads a payload that came from the log or from another member.
     /// - Throws: ``ProposalError`` when the bytes are not a proposal of a known format.
     public init(decoding bytes: [UInt8]) throws {
-        self = try bytes.withUnsafeBytes { try Proposal(decoding: bytes, memory: $0) }
+        self = try bytes.withUnsafeBytes { try Proposal(decoding: $0) }
     }
 
-    /// - Parameter memory: the contents of `bytes`.
-    private init(decoding bytes: [UInt8], memory: UnsafeRawBufferPointer) throws {
+    private init(decoding bytes: UnsafeRawBufferPointer) throws {
         guard let format = bytes.first else { throw ProposalError.truncated }
         var end = bytes.count
         if format == Proposal.stampedFormat {
@@ -126,13 +127,13 @@ public struct Proposal: Sendable {
         } else if format != Proposal.format {
             throw ProposalError.unknownFormat(format)
         }
-        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: memory[1..<end]))
+        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes[1..<end]))
         origin = MemberID(try reader.integer(UInt64.self))
         requestID = RequestID(try reader.integer(UInt64.self))
         caller = try Caller(decoding: &reader)
         let kind = try reader.integer(UInt8.self)
         switch CommandKind(rawValue: kind) {
-        case .store: command = .store(try StoreCommand(decoding: bytes[(end - reader.remaining)..<end]))
+        case .store: command = .store(try StoreCommand(decoding: reader.rest()))
         case .publish: command = .publish(try MemberAttributes(decodingPublished: &reader))
         case .members:
             let count = try reader.integer(UInt16.self)

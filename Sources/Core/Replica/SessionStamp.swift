@@ -27,9 +27,11 @@ public struct SessionStamp: Sendable, Equatable {
     }
 
     func append(to proposal: inout [UInt8]) {
-        proposal.appendLittleEndian(session)
-        proposal.appendLittleEndian(sequence)
-        proposal.appendLittleEndian(lowestAwaited)
+        proposal.appendPacked { stamp in
+            stamp.littleEndian(session)
+            stamp.littleEndian(sequence)
+            stamp.littleEndian(lowestAwaited)
+        }
     }
 
     /// Takes the stamp off again.
@@ -39,11 +41,9 @@ public struct SessionStamp: Sendable, Equatable {
     }
 
     /// Reads the stamp from the last bytes of a proposal.
-    init(endOf bytes: [UInt8]) throws {
+    init(endOf bytes: UnsafeRawBufferPointer) throws {
         guard bytes.count > Self.byteCount else { throw ProposalError.truncated }
-        self = bytes.withUnsafeBytes {
-            SessionStamp(UnsafeRawBufferPointer(rebasing: $0[($0.count - Self.byteCount)...]))
-        }
+        self.init(UnsafeRawBufferPointer(rebasing: bytes.suffix(Self.byteCount)))
         // Refuse huge numbers, because later additions would overflow.
         let isPossible = 0 < lowestAwaited && lowestAwaited <= sequence && max(session, sequence) < 1 << 63
         guard isPossible else { throw ProposalError.invalidStamp }

@@ -38,13 +38,20 @@ public struct CodecError: Error, Sendable, Equatable, CustomStringConvertible {
 
 /// The store's reads throw, and say where the bytes went wrong.
 extension ByteReader {
+    @inline(__always)
     mutating func requireByte() throws(CodecError) -> UInt8 {
         guard let byte = byte() else { throw endedEarly }
         return byte
     }
 
     /// Refuses bits past the 64th, because the store never writes them.
+    @inline(__always)
     mutating func requireVarint() throws(CodecError) -> UInt64 {
+        if !isAtEnd, bytes[offset] < 0x80 { return UInt64(try requireByte()) }
+        return try requireLongVarint()
+    }
+
+    private mutating func requireLongVarint() throws(CodecError) -> UInt64 {
         let start = offset
         let value = varint()
         if offset &- start == Varint.largestByteCount, bytes[offset - 1] > 1 {
@@ -66,7 +73,10 @@ extension ByteReader {
         return start..<offset
     }
 
-    mutating func requireArray() throws(CodecError) -> [UInt8] { Array(bytes[try requireRange()]) }
+    mutating func requireArray() throws(CodecError) -> [UInt8] {
+        let range = try requireRange()
+        return range.isEmpty ? [] : Array(UnsafeRawBufferPointer(rebasing: bytes[range]))
+    }
 
     /// Reads a number of elements of which each takes at least one byte.
     mutating func requireElementCount() throws(CodecError) -> Int {

@@ -17,12 +17,14 @@ package struct ProtoReader {
     }
 
     /// The next field, or nil at the end.
+    @inline(__always)
     package mutating func next() throws(GRPCStatus) -> (field: UInt64, value: Value)? {
         guard !reader.isAtEnd else { return nil }
         let tag = try tag()
         return (tag >> 3, tag & 7 == 3 ? try skipGroup(tag >> 3) : try value(tag & 7))
     }
 
+    @inline(__always)
     private mutating func tag() throws(GRPCStatus) -> UInt64 {
         let tag = try varint()
         guard tag >> 3 != 0, tag <= UInt64(UInt32.max) else { throw .malformed }
@@ -61,6 +63,7 @@ package struct ProtoReader {
         return .fixed
     }
 
+    @inline(__always)
     private mutating func varint() throws(GRPCStatus) -> UInt64 {
         guard let value = reader.varint() else { throw .malformed }
         return value

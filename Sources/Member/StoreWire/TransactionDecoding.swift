@@ -17,6 +17,8 @@ private struct TransactionDecoder {
     /// The longest list. It is checked while decoding: two bytes can be an operation, which takes fifty times that memory.
     let limit: Int
     var hasEmptyOperation = false
+    /// A branch begins with room for this many, because most have no more.
+    private static let usualOperations = 2
 
     mutating func transaction(_ reader: inout ProtoReader, depth: Int) throws(GRPCStatus) -> TransactionCommand {
         guard depth <= StoreCommand.maximumDepth else { throw GRPCStatus(.tooManyOperations) }
@@ -41,21 +43,24 @@ private struct TransactionDecoder {
     ) throws(GRPCStatus) {
         guard branch.count < limit else { throw GRPCStatus(.tooManyOperations) }
         var reader = ProtoReader(bytes)
-        var operation: Operation?
+        if branch.isEmpty { branch.reserveCapacity(Self.usualOperations) }
+        let place = branch.count
         while let (field, value) = try reader.next() {
             guard case .bytes(let bytes) = value else { continue }
             var request = ProtoReader(bytes)
             switch field {
-            case 1: operation = .range(try RangeQuery(decoding: &request))
-            case 2: operation = .put(try PutCommand(decoding: &request))
-            case 3: operation = .deleteRange(try DeleteRangeCommand(decoding: &request))
-            case 4: operation = .transaction(try transaction(&request, depth: depth + 1))
+            case 1: branch.append(.range(try RangeQuery(decoding: &request)))
+            case 2: branch.append(.put(try PutCommand(decoding: &request)))
+            case 3: branch.append(.deleteRange(try DeleteRangeCommand(decoding: &request)))
+            case 4: branch.append(.transaction(try transaction(&request, depth: depth + 1)))
             default: break
             }
+            if branch.count > place + 1 { branch.remove(at: place) }
         }
-        if operation == nil { hasEmptyOperation = true }
+        guard branch.count == place else { return }
+        hasEmptyOperation = true
         // An empty operation counts towards the limit too.
-        branch.append(operation ?? .transaction(TransactionCommand()))
+        branch.append(.transaction(TransactionCommand()))
     }
 }
 

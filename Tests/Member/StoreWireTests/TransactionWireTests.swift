@@ -63,6 +63,15 @@ import Testing
         }
     }
 
+    @Test func ofSeveralRequestsInOneOperationTheLastCounts() throws {
+        func request(field: UInt8, key: UInt8) -> [UInt8] { [field << 3 | 2, 3, 0x0a, 1, key] }
+        func success(_ requests: [UInt8]...) -> [UInt8] { [0x12, UInt8(requests.joined().count)] + requests.joined() }
+        let first = success(request(field: 2, key: 1))
+        let second = success(request(field: 1, key: 2), request(field: 2, key: 3), request(field: 3, key: 4))
+        let command = try TransactionCommand(message: ByteBuffer(bytes: first + second), operationsAtMost: 2)
+        #expect(command.success == [.put(PutCommand(key: [1], value: [])), .deleteRange(DeleteRangeCommand(key: [4]))])
+    }
+
     @Test func aListThatIsTooLongIsRefusedBeforeAnEmptyOperation() {
         var request = Etcdserverpb_TxnRequest()
         request.failure = [.with { $0.requestTxn.success = [.init(), .init(), .init()] }]

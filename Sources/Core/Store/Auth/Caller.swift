@@ -59,8 +59,8 @@ public enum Caller: Hashable, Sendable {
     /// No user, but somebody who has proved a claim to the keys with this prefix, as the holder of a discovery URL has.
     /// It may read, write and watch these keys and do nothing else. An empty prefix gives no rights.
     case confined(prefix: [UInt8])
-    /// A machine, program, component or person of a secure cluster.
-    case principal(Principal)
+    /// A machine, program, component or person of a secure cluster. It is indirect, because every request carries a caller.
+    indirect case principal(Principal)
 
     /// The user whom the caller claims to be.
     public var name: AuthName? {

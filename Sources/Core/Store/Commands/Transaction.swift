@@ -1,16 +1,24 @@
 extension StoreCore {
+    /// The paths of a transaction without nested ones.
+    private static let successPath = [true]
+    private static let failurePath = [false]
+
     /// Compares, checks what could fail, then performs the chosen branches: nothing is changed when the outcome is an error.
     /// The compares of nested transactions see the state before any write, as in etcd.
     mutating func transact(
         _ transaction: TransactionCommand, _ write: inout Write, _ source: RecordSource
     ) throws -> Result<TransactionResult, StoreError> {
         var path: [Bool] = []
-        try choose(transaction, &path, source)
         var position = 0
-        if let error = checkPuts(transaction, path, &position) { return .failure(error) }
-        position = 0
-        if let error = checkRanges(transaction, path, &position, write.begin) { return .failure(error) }
-        position = 0
+        if transaction.allOperations({ $0.needsNoCheck }) {
+            path = try succeeds(transaction, source) ? Self.successPath : Self.failurePath
+        } else {
+            try choose(transaction, &path, source)
+            if let error = checkPuts(transaction, path, &position) { return .failure(error) }
+            position = 0
+            if let error = checkRanges(transaction, path, &position, write.begin) { return .failure(error) }
+            position = 0
+        }
         do {
             var result = try perform(transaction, path, &position, &write, source)
             result.revision = write.current
@@ -23,9 +31,13 @@ extension StoreCore {
 
     /// Chooses the branch of each transaction, in the order of a depth-first walk.
     private func choose(_ transaction: TransactionCommand, _ path: inout [Bool], _ source: RecordSource) throws {
-        let succeeded = try transaction.compares.allSatisfy { try holds($0, source) }
+        let succeeded = try succeeds(transaction, source)
         path.append(succeeded)
         for case .transaction(let nested) in transaction.branch(succeeded) { try choose(nested, &path, source) }
+    }
+
+    private func succeeds(_ transaction: TransactionCommand, _ source: RecordSource) throws -> Bool {
+        try transaction.compares.allSatisfy { try holds($0, source) }
     }
 
     private func holds(_ compare: Compare, _ source: RecordSource) throws -> Bool {
@@ -134,6 +146,18 @@ extension StoreCore {
 
 extension TransactionCommand {
     func branch(_ succeeded: Bool) -> [Operation] { succeeded ? success : failure }
+}
+
+extension Operation {
+    /// Whether it nests nothing, and can fail in no state of the store.
+    fileprivate var needsNoCheck: Bool {
+        switch self {
+        case .put(let put): put.lease == 0 && !put.ignoreValue && !put.ignoreLease
+        case .range(let query): query.revision == 0
+        case .deleteRange: true
+        case .transaction: false
+        }
+    }
 }
 
 extension Compare.Result {

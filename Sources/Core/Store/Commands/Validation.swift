@@ -34,6 +34,7 @@ extension TransactionCommand {
     }
 
     private static func writesKeysOnce(_ branch: [Operation]) -> Bool {
+        if branch.isEmpty { return true }
         // Most branches are a few puts and reads. Comparing their keys is cheaper than hashing them.
         if branch.count <= 8, let isDistinct = hasDistinctPuts(branch) { return isDistinct }
         var writes = WrittenKeys()
@@ -47,8 +48,8 @@ extension TransactionCommand {
             case .range: break
             case .deleteRange, .transaction: return nil
             case .put(let put):
-                for case .put(let earlier) in branch[..<index] where compareBytes(earlier.key, put.key) == 0 {
-                    return false
+                for before in 0..<index {
+                    if case .put(let earlier) = branch[before], compareBytes(earlier.key, put.key) == 0 { return false }
                 }
             }
         }

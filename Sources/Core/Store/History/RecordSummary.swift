@@ -20,7 +20,7 @@ public struct RecordSummary: Sendable, Equatable {
         else { throw CodecError("the record of revision \(revision.main) has impossible revisions") }
         self.revision = revision
         self.tombstone = tombstone
-        key = Array(record[layout.key])
+        key = Array(UnsafeRawBufferPointer(rebasing: record[layout.key]))
         createRevision = layout.createRevision
         version = layout.version
         lease = layout.lease
