@@ -70,11 +70,17 @@ struct ServiceMethod<Service> {
     }
 }
 
-/// A method bound to the service of one event loop.
-struct Route {
+/// A method bound to the service of one event loop. It is a class so that a call retains one object, and not three.
+final class Route {
     let method: APIMethod
     let service: any APIService
     let handle: MessageHandler
+
+    init(method: APIMethod, service: any APIService, handle: @escaping MessageHandler) {
+        self.method = method
+        self.service = service
+        self.handle = handle
+    }
 }
 
 extension LoopAnswer.Body {

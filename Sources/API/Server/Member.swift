@@ -122,10 +122,7 @@ public final class Member: Sendable {
 
     /// Has `addition` add further figures whenever `/metrics` is read.
     package func addToMetrics(_ addition: @escaping @Sendable (inout MetricsPage, MemberOverview) -> Void) {
-        // The port holds the metrics, so they must not hold the port.
-        port.metrics.addition.withLock { [weak port] in
-            $0 = { [weak port] page in if let port { addition(&page, port.overview) } }
-        }
+        port.addToMetrics(addition)
     }
 
     /// Whether the consensus thread answers, which it does within milliseconds unless it is stuck.

@@ -173,16 +173,16 @@ final class PendingCalls {
     func submit() {
         if !proposals.isEmpty {
             isWritingInline = member.isCalm
-            member.propose(exchange(&proposals, with: []), inline: isWritingInline)
+            member.propose(proposals.takeBatch(), inline: isWritingInline)
             isWritingInline = false
         }
         if !linearizableReads.isEmpty {
-            member.read(exchange(&linearizableReads, with: []), .linearizable, fromLoop: loop)
+            member.read(linearizableReads.takeBatch(), .linearizable, fromLoop: loop)
         }
         if !serializableReads.isEmpty {
-            member.read(exchange(&serializableReads, with: []), .serializable, fromLoop: loop)
+            member.read(serializableReads.takeBatch(), .serializable, fromLoop: loop)
         }
-        if !leaderReads.isEmpty { member.read(exchange(&leaderReads, with: []), .onLeader, fromLoop: loop) }
+        if !leaderReads.isEmpty { member.read(leaderReads.takeBatch(), .onLeader, fromLoop: loop) }
     }
 
     // MARK: Answers
@@ -232,5 +232,14 @@ final class PendingCalls {
         guard call.proposedBytes > 0, let leaderSince else { return .timedOut }
         return (leaderSince - 2 * electionNanoseconds..<leaderSince).contains(call.startedAt)
             ? .timedOutWithLeader : .timedOut
+    }
+}
+
+extension Array {
+    /// Moves the elements out, and leaves room for as many. Batches are much alike, and growing would copy them.
+    fileprivate mutating func takeBatch() -> [Element] {
+        var next: [Element] = []
+        next.reserveCapacity(Swift.min(count, 256))
+        return exchange(&self, with: next)
     }
 }

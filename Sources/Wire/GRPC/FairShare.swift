@@ -22,7 +22,8 @@ final class FairShare {
 
     private let loop: RPCLoop
     private let number: UInt64
-    private var lanes: [Lane]
+    /// Exclusivity is unchecked as in ``HTTP2Stream``.
+    @exclusivity(unchecked) private var lanes: [Lane]
     private var greedyUntil = NIODeadline.distantPast
     /// The findings of the current read. The clock is asked once a read, and not for each call.
     private var hasCalls = false

@@ -68,7 +68,7 @@ class HTTP2Connection: ChannelInboundHandler {
     private let role: HTTP2Session.Role
     private let limits: HTTP2Session.Limits
     /// The buffer that is being fed to the session, so that message bodies can be slices of it.
-    private var input = ByteBuffer()
+    @exclusivity(unchecked) private var input = ByteBuffer()
     private var inputBase: UnsafeRawPointer?
     private let output: OutputBuffer
     private var isHangingUp = false

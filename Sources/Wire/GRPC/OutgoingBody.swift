@@ -19,8 +19,10 @@ struct OutgoingBody {
         case nothing
     }
 
-    private var buffer = ByteBuffer()
+    private var buffer: ByteBuffer
     private(set) var end: End?
+
+    init(capacity: Int = 0) { buffer = ByteBufferAllocator().buffer(capacity: capacity) }
 
     /// Bytes appended and not yet pulled.
     var bufferedBytes: Int { buffer.readableBytes }

@@ -189,7 +189,8 @@ public struct RPCCall: Hashable, Sendable {
         }
     }
 
-    private var identity: ObjectIdentifier {
+    /// A cheaper key than the call itself. It is unique only while somebody holds the call.
+    package var identity: ObjectIdentifier {
         switch carrier {
         case .http2(let stream): ObjectIdentifier(stream)
         case .http1(let call): ObjectIdentifier(call)

@@ -32,6 +32,9 @@ final class RPCLoop {
     let service: any RPCLoopService
     let counters: CallCounters
     let output = OutputBuffer()
+    /// Stands in for a stream's body while that is written. All buffers without capacity share one storage, whose
+    /// reference count the loops would fight over.
+    let emptyBody = OutgoingBody(capacity: 1)
     let modestActivity: ModestActivity
     /// For each method, the place of its window in a connection's ``FairShare``; nil if it has none.
     let laneOfMethod: [Int?]

@@ -30,7 +30,7 @@ final class RequestHead {
     private var otherMethod: String?
     private var otherPath: String?
     /// Bytes, whose storage is used again, because every gRPC call has this field too.
-    private var authority: [UInt8] = []
+    @exclusivity(unchecked) private var authority: [UInt8] = []
     private var contentType = ContentType.missing
     private var timeout: TimeAmount?
     private var unknownEncoding: GRPCStatus?
@@ -61,7 +61,7 @@ final class RequestHead {
         isPost = false
         otherMethod = nil
         otherPath = nil
-        authority.removeAll(keepingCapacity: true)
+        if !authority.isEmpty { authority.removeAll(keepingCapacity: true) }
         contentType = .missing
         timeout = nil
         unknownEncoding = nil

@@ -22,6 +22,9 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     private var settingsChanges: EventRate
     private var pings: EventRate
     private var hasSettings = false
+    /// Ends the connection if the settings do not come. It holds the connection until it is cancelled: one weak
+    /// reference would slow every later retain and release.
+    private var settingsTimer: Scheduled<Void>?
     /// Bytes of unfinished messages and of metadata, over all streams.
     private var requestBytes = 0
     private var serviceBytes = 0
@@ -226,7 +229,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         eventLoop.preconditionInEventLoop()
         guard !stream.isAnswered else { return }
         // Taken out while foreign code writes: it may call us.
-        var outgoing = OutgoingBody()
+        var outgoing = loop.emptyBody
         swap(&outgoing, &stream.outgoing)
         let bytesBefore = outgoing.bufferedBytes
         append(&outgoing)
@@ -412,6 +415,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
 
     override func settingsReceived() {
         hasSettings = true
+        settingsTimer.take()?.cancel()
         if settingsChanges.exceeds(at: .now()) { expel("too many settings") }
     }
 
@@ -440,6 +444,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
 
     override func connectionEnded(_ open: [HTTP2Stream]) {
         heading = nil
+        settingsTimer.take()?.cancel()
         spares = []
         draining = []
         share.close()
@@ -500,8 +505,9 @@ extension ServerConnection: ServedConnection {
 
     /// Gives the client its time to send its settings, without which nothing else can come.
     func awaitSettings() {
-        eventLoop.assumeIsolated().scheduleTask(in: loop.options.detectionTimeout) { [weak self] in
-            if let self, !hasSettings { abort() }
+        settingsTimer = eventLoop.assumeIsolated().scheduleTask(in: loop.options.detectionTimeout) { [self] in
+            settingsTimer = nil
+            if !hasSettings { abort() }
         }
     }
 }

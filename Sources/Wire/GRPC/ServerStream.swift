@@ -14,7 +14,7 @@ final class ServerStream: HTTP2Stream, @unchecked Sendable {
     @exclusivity(unchecked) var body: RequestBody
     var method = -1
     /// Set for a request that is no call.
-    var plain: PlainRequest?
+    @exclusivity(unchecked) var plain: PlainRequest?
     /// The service has had an event of the call, so that it must hear of its end.
     var isAnnounced = false
     /// The service's (or our own) answer is complete, or the stream is gone: nothing more is sent.
@@ -30,7 +30,7 @@ final class ServerStream: HTTP2Stream, @unchecked Sendable {
     /// It has so much to send that others go first.
     var isBulk = false
     /// Set while the call counts in its window.
-    var ticket: CallWindow.Ticket?
+    @exclusivity(unchecked) var ticket: CallWindow.Ticket?
     var deadline: NIODeadline?
     var deadlineIndex = -1
     var drainAction: (() -> Void)?

@@ -202,12 +202,14 @@ import Testing
         }
     }
 
-    @Test func aConnectionThatSaysNothingIsClosed() async throws {
+    /// The second sends HTTP/2's whole preface, and then no settings.
+    @Test(arguments: ["PRI * HT", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"])
+    func aConnectionThatSaysNothingIsClosed(after start: String) async throws {
         var options = RPCServerOptions()
         options.detectionTimeout = .milliseconds(50)
         try await withServer(options) { server in
             let connection = try await RawConnection(port: server.port, group: server.group)
-            try? await connection.send("PRI * HT")
+            try? await connection.send(start)
             try await eventually("the connection is closed") { connection.isClosed }
         }
     }

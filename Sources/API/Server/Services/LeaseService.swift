@@ -8,6 +8,9 @@ import struct EtcdClient.RenewalGrid
 
 /// A `LeaseKeepAlive` stream: requests are answered one after the other, in order, as etcd does.
 private final class KeepAliveStream {
+    let call: RPCCall
+    /// Whether the call has the header of background renewals.
+    let wantsBackground: Bool
     /// The leases that wait behind the renewal in progress.
     var queue = CircularBuffer<Int64>()
     var isAsking = false
@@ -15,6 +18,11 @@ private final class KeepAliveStream {
     var requestsEnded = false
     /// Set at the first answer if the client has sent ``RenewalNote/header``. Its later renewals are gathered.
     var isInBackground = false
+
+    init(_ call: RPCCall) {
+        self.call = call
+        wantsBackground = call.withHeader(RenewalNote.header) { _ in true } ?? false
+    }
 }
 
 /// `etcdserverpb.Lease`.
@@ -52,7 +60,7 @@ final class LeaseService: APIService {
     }
 
     private let calls: PendingCalls
-    private var keepAliveStreams: [RPCCall: KeepAliveStream] = [:]
+    private var keepAliveStreams: [ObjectIdentifier: KeepAliveStream] = [:]
     /// The background renewals that wait for others, so that they share one round of the quorum.
     private var gathered: [(call: RPCCall, lease: Int64)] = []
     private var lag = LagGauge()
@@ -156,9 +164,9 @@ final class LeaseService: APIService {
     }
 
     private func keepAliveStream(of call: RPCCall) -> KeepAliveStream {
-        if let stream = keepAliveStreams[call] { return stream }
-        let stream = KeepAliveStream()
-        keepAliveStreams[call] = stream
+        if let stream = keepAliveStreams[call.identity] { return stream }
+        let stream = KeepAliveStream(call)
+        keepAliveStreams[call.identity] = stream
         return stream
     }
 
@@ -188,8 +196,8 @@ final class LeaseService: APIService {
     }
 
     private func answerKeepAlive(_ call: RPCCall, _ id: Int64, _ ttl: Int64?, _ header: ResponseHeader) {
-        guard let stream = keepAliveStreams[call] else { return }
-        stream.isInBackground = call.withHeader(RenewalNote.header) { _ in true } ?? false
+        guard let stream = keepAliveStreams[call.identity] else { return }
+        stream.isInBackground = stream.wantsBackground
         let digest = stream.isInBackground ? membersDigest(leaderRevision: header.revision) : nil
         call.send { response in
             header.write(into: &response)
@@ -214,16 +222,16 @@ final class LeaseService: APIService {
     }
 
     func end(_ call: RPCCall, _ status: GRPCStatus?) {
-        keepAliveStreams[call] = nil
+        keepAliveStreams[call.identity] = nil
         if let status { call.finish(status) }
     }
 
-    func hasStream(_ call: RPCCall) -> Bool { keepAliveStreams[call] != nil }
+    func hasStream(_ call: RPCCall) -> Bool { keepAliveStreams[call.identity] != nil }
 
-    func endAll(_ status: GRPCStatus) { for call in keepAliveStreams.keys { end(call, status) } }
+    func endAll(_ status: GRPCStatus) { for call in keepAliveStreams.values.map(\.call) { end(call, status) } }
 
     func sweep(now: Int64, isLeaderless: Bool) {
         guard isLeaderless else { return }
-        for call in keepAliveStreams.keys where call.requiresLeader { end(call, .noLeader) }
+        for call in keepAliveStreams.values.map(\.call) where call.requiresLeader { end(call, .noLeader) }
     }
 }

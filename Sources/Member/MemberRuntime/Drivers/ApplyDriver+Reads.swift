@@ -46,6 +46,9 @@ extension ApplyDriver {
         let now = now()
         let ranges = batch.items.count { if case .range = $0.operation { true } else { false } }
         if ranges > 0 { metrics.reads.add(UInt64(ranges), ordering: .relaxed) }
+        if case .loop(let loop) = batch.origin, outbound[loop].answers.isEmpty {
+            outbound[loop].answers.reserveCapacity(batch.items.count)
+        }
         for item in batch.items {
             if item.operation.needsLeader, !machine.store.leases.isPrimary {
                 handBack(item, from: batch.origin)

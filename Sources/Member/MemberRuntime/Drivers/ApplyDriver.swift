@@ -211,7 +211,7 @@ final class ApplyDriver: TurnWorker {
         var committed: [Entry] = []
         for event in events {
             if case .committed(let entries) = event {
-                committed.append(contentsOf: entries)
+                if committed.isEmpty { committed = entries } else { committed += entries }
                 continue
             }
             try apply(&committed)
@@ -326,7 +326,7 @@ final class ApplyDriver: TurnWorker {
         let start = monotonicNanoseconds()
         let applied = try machine.apply(committed)
         stateSender.applied(committed)
-        committed.removeAll(keepingCapacity: true)
+        committed = []
         // Publish before answering, so that a client finds its own write in `Status` and `/metrics`.
         metrics.count(applied.counts)
         let (revision, keys) = (machine.store.revision, machine.store.keyCount)
@@ -351,6 +351,9 @@ final class ApplyDriver: TurnWorker {
                 case .membership(.success(let members)): .members(members)
                 case .membership(.failure(let error)): .membersUnchanged(error)
                 }
+            if outbound[call.loop].answers.isEmpty {
+                outbound[call.loop].answers.reserveCapacity(applied.answers.count)
+            }
             outbound[call.loop].answers.append(LoopAnswer(call: call, body: body, revision: answer.revision))
         }
         deliver(applied.deliveries, isLive: true)

@@ -1,3 +1,4 @@
+import Prometheus
 import Replica
 
 /// The API's way into a member. Any event loop may call it; answers come back through a ``LoopOutlet``.
@@ -45,6 +46,12 @@ package final class MemberPort: Sendable {
     /// Brings the sizes in ``status`` up to date, unless the apply stage is busy. They are otherwise up to half a
     /// second old.
     package func measureSize() { pipeline.apply.withIdleWorker { driver -> Void? in driver.measureSize() } }
+
+    /// Has `addition` add further figures whenever `/metrics` is read.
+    package func addToMetrics(_ addition: @escaping @Sendable (inout MetricsPage, MemberOverview) -> Void) {
+        // The metrics must not hold the port, which holds them. A weak reference would slow its retain in each request.
+        metrics.addition.withLock { [board] in $0 = { page in addition(&page, board.overview.withLock { $0 }) } }
+    }
 
     // MARK: Writes
 

@@ -29,7 +29,7 @@ package struct CallID: Hashable, Sendable {
 package enum ReadOperation: Sendable {
     case range(RangeQuery)
     /// The next part of a range.
-    case rangePart(RangeCursor)
+    indirect case rangePart(RangeCursor)
     case transaction(TransactionCommand)
     /// The hash of the keys at the newest revision.
     case hash
@@ -47,7 +47,7 @@ package enum ReadOperation: Sendable {
     case leaseTimeToLive(Int64, withKeys: Bool)
     case leaseKeepAlive(Int64)
     /// Returns the users and roles if the caller may make the request. A login needs no right, so it names none.
-    case authState(for: AccessRequest?)
+    indirect case authState(for: AccessRequest?)
 
     /// Only the leader, which keeps the leases' time, may answer.
     var needsLeader: Bool {
@@ -83,6 +83,7 @@ struct ReadBatch: Sendable {
 
 /// The answer to one call, on its way back to its event loop.
 package struct LoopAnswer: Sendable {
+    /// Rare, large cases are indirect, because the largest case sets the cost of moving every answer.
     package enum Body: Sendable {
         case command(CommandOutcome)
         case range(Result<RangeResult, StoreError>)
@@ -100,11 +101,11 @@ package struct LoopAnswer: Sendable {
         /// A large answer that is already encoded, except for its header.
         case message(BulkMessage)
         /// A part of a range. `next` reads the following part; the last part has no `next` and carries the extent.
-        case rangePart(BulkMessage, next: RangeCursor?)
+        indirect case rangePart(BulkMessage, next: RangeCursor?)
         case defragmented
         /// The caller may not do this, or its auth command failed.
         case refused(AuthError)
-        case authState(AuthState, LoginsObstacle?)
+        indirect case authState(AuthState, LoginsObstacle?)
         case authChanged
         /// The login was applied at this index.
         case loggedIn(LogIndex)
