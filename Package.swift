@@ -108,6 +108,7 @@ addWing(
         .target(name: "ServiceRecords", dependencies: ["CResolver", "HostPort"]),
         .target(name: "CChecksum"),
         .target(name: "CRocksDBChecksum", dependencies: ["CChecksum"]),
+        .target(name: "CRocksDBFlush", linkerSettings: [.linkedLibrary("rocksdb")]),
         .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "AtomicFiles"),
@@ -177,7 +178,7 @@ addWing(
 addWing(
     "Member",
     [
-        .target(name: "RocksDB", dependencies: ["CRocksDB", "CRocksDBChecksum"], swiftSettings: hot),
+        .target(name: "RocksDB", dependencies: ["CRocksDB", "CRocksDBChecksum", "CRocksDBFlush"], swiftSettings: hot),
         .target(
             name: "Storage", dependencies: ["AtomicFiles", "ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot
         ),

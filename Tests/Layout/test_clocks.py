@@ -24,7 +24,7 @@ def wall_clock_waits(source: str) -> list[str]:
 
 
 def test_no_wait_depends_on_the_wall_clock() -> None:
-    files = [path for path in SOURCES.rglob("*") if path.suffix in (".swift", ".c", ".h")]
+    files = [path for path in SOURCES.rglob("*") if path.suffix in (".swift", ".c", ".cpp", ".h")]
     found = {str(path.relative_to(SOURCES)): waits for path in files if (waits := wall_clock_waits(path.read_text()))}
     assert files and not found, "wait with MonotonicSemaphore or Task.sleep instead"
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 SOURCES = Path(__file__).resolve().parents[2] / "Sources"
-SUFFIXES = (".swift", ".c", ".h", ".js", ".proto")
+SUFFIXES = (".swift", ".c", ".cpp", ".h", ".js", ".proto")
 # A comment begins at the start of a line or after a space, which leaves the slashes of a URL alone.
 COMMENT = re.compile(r"(?:(?:^|\s)(?:///?|/\*\*?)|^\s*\*)(?:\s+(.*)|$)")
 RIDDLE = re.compile(r"(?:What|Whatever|Who|Whoever|Whom|Whose|Those|That which|(?:One|Ones|The ones?) (?:that|which|who|whose))\b")

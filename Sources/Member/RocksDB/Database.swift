@@ -45,6 +45,7 @@ public final class Database: @unchecked Sendable {
     private let readOptions: OpaquePointer
     private let persistedReadOptions: OpaquePointer
     private let writeOptions: [OpaquePointer]
+    private let flushHook = FlushHook()
     private let isDestroyedWhenClosed = Atomic(false)
     private let isCompactingStopped = Atomic(false)
 
@@ -57,6 +58,7 @@ public final class Database: @unchecked Sendable {
             try checked(path, "read the options of") {
                 rocksdb_get_options_from_string(base, settings.settings, options, &$0)
             }
+            flushHook.install(in: options)
             rocksdb_options_set_create_if_missing(options, settings.access == .readWrite ? 1 : 0)
             handle = try checkedPointer(path, "open") {
                 settings.access == .readWrite
@@ -140,7 +142,10 @@ public final class Database: @unchecked Sendable {
     public func snapshot() -> Snapshot { Snapshot(self) }
 
     /// Writes all that is in memory to table files, and waits for it. May run beside writes; they go on.
-    public func flush() throws(RocksDBError) {
+    /// - Parameter pause: slows the flush down. It is not called after this has returned.
+    public func flush(pause: FlushPause? = nil) throws(RocksDBError) {
+        flushHook.begin(pause)
+        defer { flushHook.end() }
         let options = rocksdb_flushoptions_create()
         defer { rocksdb_flushoptions_destroy(options) }
         rocksdb_flushoptions_set_wait(options, 1)

@@ -51,7 +51,8 @@ public final class StateDatabase: HistoryLog, StoredState {
     private let batch = WriteBatch()
     private var pending = PendingBatch()
     private var flushedIndex: LogIndex
-    private var bytesSinceFlush = 0
+    /// The bytes that were committed since ``flushStarted()``.
+    public private(set) var bytesSinceFlush = 0
     private var encodedConfiguration: [UInt8]
     /// The records removed since `compactionStarted`, and their bytes: the files still hold them.
     private var removedRecords = 0
@@ -237,8 +238,8 @@ public struct StateFlusher: Sendable {
 
     /// Writes what is in memory to table files and answers how far the state is durable then: the log may be
     /// trimmed up to there.
-    public func flush() throws -> AppliedMark {
-        try files.database.flush()
+    public func flush(pause: FlushPause? = nil) throws -> AppliedMark {
+        try files.database.flush(pause: pause)
         return try files.durableApplied()
     }
 }

@@ -1,4 +1,5 @@
 import RocksDB
+import Synchronization
 import Testing
 
 @testable import Storage
@@ -58,6 +59,23 @@ import Testing
         #expect(try keys(database, from: "b", to: "d") == ["c"])
         #expect(try keys(database, from: "b", to: "d", of: snapshot) == ["b", "c"])
         #expect(try keys(database, from: "x").isEmpty)
+    }
+
+    @Test(arguments: ["", "enable_blob_files=true"])
+    func aFlushPausesBetweenItsWritesAndLaterWorkDoesNot(settings: String) throws {
+        let database = try open(settings: "compression=kNoCompression;" + settings)
+        let batch = WriteBatch()
+        for key in UInt8(0)..<128 { batch.put([key], [UInt8](repeating: key, count: 64 << 10)) }
+        try database.write(batch, .unlogged)
+        let pauses = Mutex<[Int]>([])
+        try database.flush { writtenBytes in pauses.withLock { $0.append(writtenBytes) } }
+        let written = pauses.withLock { $0 }
+        #expect(written.first == 0 && written.count >= 8)
+        #expect(try #require(written.last) >= 7 << 20)
+
+        try database.write(batch, .unlogged)
+        try database.compact(from: [], to: [0xff], all: true)
+        #expect(pauses.withLock { $0 } == written)
     }
 
     @Test func onlyFlushedDataIsInThePersistedTier() throws {

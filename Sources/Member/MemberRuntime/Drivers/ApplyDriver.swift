@@ -63,6 +63,7 @@ final class ApplyDriver: TurnWorker {
     private var nextLeaseTurn: Int64 = 0
     private var nextProgress: Int64 = 0
     private var appliedAtLastLook = LogIndex.zero
+    private var lastFlushRequest = monotonicNanoseconds()
     private(set) var hasFailed = false
 
     // Access.
@@ -398,12 +399,16 @@ final class ApplyDriver: TurnWorker {
         try machine.commit { try $0.commit(applied: $1, term: $2, configuration: $3) }
         metrics.stateCommits.observe(nanoseconds: monotonicNanoseconds() - start)
         publishProgress()
-        if machine.store.history.needsFlush { requestFlush() }
+        if machine.store.history.needsFlush {
+            let bytes = machine.store.history.bytesSinceFlush
+            requestFlush(pace: FlushPace(bytes: bytes, nanoseconds: start - lastFlushRequest))
+        }
     }
 
-    private func requestFlush() {
+    private func requestFlush(pace: FlushPace? = nil) {
+        lastFlushRequest = monotonicNanoseconds()
         machine.store.history.flushStarted()
-        flushThread.request(machine.store.history.flusher)
+        flushThread.request(machine.store.history.flusher, pace: pace)
     }
 
     /// After a burst of writes, a flush frees the write buffer and lets the log be cut.

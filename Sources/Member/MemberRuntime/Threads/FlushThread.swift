@@ -6,7 +6,7 @@ import Storage
 /// returns unused memory to the system when it has been idle for a while.
 final class FlushThread: Sendable {
     private enum Job: Sendable {
-        case flush(StateFlusher)
+        case flush(StateFlusher, FlushPace?)
         case report(Completion)
         /// Flushes the state that the stopped apply stage left, and ends the thread.
         case finish(StateFiles)
@@ -30,7 +30,8 @@ final class FlushThread: Sendable {
         self.fail = fail
     }
 
-    func request(_ flusher: StateFlusher) { mailbox.enqueue(.flush(flusher)) }
+    /// - Parameter pace: holds until this thread gets any further job; nil for full speed.
+    func request(_ flusher: StateFlusher, pace: FlushPace?) { mailbox.enqueue(.flush(flusher, pace)) }
 
     /// Returns when no flush is under way and none requested before is left.
     func waitUntilIdle() {
@@ -53,9 +54,12 @@ final class FlushThread: Sendable {
             holdsUnused = !jobs.isEmpty
             // A single flush serves all requests that arrived during the previous flush.
             var flusher: StateFlusher?
+            var pace: FlushPace?
             for job in jobs {
                 switch job {
-                case .flush(let requested): flusher = requested
+                case .flush(let requested, let requestedPace):
+                    flusher = requested
+                    if jobs.count == 1 { pace = requestedPace }
                 case .report(let idle):
                     if let requested = flusher { flush(requested) }
                     flusher = nil
@@ -65,14 +69,17 @@ final class FlushThread: Sendable {
                     return
                 }
             }
-            if let flusher { flush(flusher) }
+            if let flusher { flush(flusher, pace: pace) }
         }
     }
 
-    private func flush(_ flusher: StateFlusher) {
+    private func flush(_ flusher: StateFlusher, pace: FlushPace? = nil) {
         do {
             let start = monotonicNanoseconds()
-            let mark = try flusher.flush()
+            let mark = try flusher.flush { [mailbox] writtenBytes in
+                // RocksDB's thread may wait on the mailbox, because its reader is blocked in the flush.
+                if let pace { mailbox.wait(until: start + pace.nanoseconds(for: writtenBytes)) }
+            }
             durations?.observe(nanoseconds: monotonicNanoseconds() - start)
             consensus.report(.flushed(mark.index, mark.configuration))
             // A part that cannot be removed now does no harm, and the next flush tries again.
