@@ -143,8 +143,15 @@ def watch(server, count, key=KEY, end=b""):
     return take, end
 
 
+def compare_and_two_puts() -> rpc_pb2.TxnRequest:
+    """The transaction that the bench measures."""
+    exists = rpc_pb2.Compare(key=KEY, result=rpc_pb2.Compare.GREATER, version=0)
+    puts = [rpc_pb2.RequestOp(request_put=rpc_pb2.PutRequest(key=key, value=VALUE)) for key in (KEY, KEY + b"2")]
+    return rpc_pb2.TxnRequest(compare=[exists], success=puts)
+
+
 def measure(binary):
-    """Instructions and allocations of a Range, a Put, an event, and the end of one of many watches."""
+    """Instructions and allocations of a Range, a Put, a Txn, an event, and the end of one of many watches."""
     directory = Path(tempfile.mkdtemp(prefix="gulp-counts-"))
     server = None
     try:
@@ -155,6 +162,7 @@ def measure(binary):
         works = {
             "range": ("Range", rpc_pb2.RangeRequest(key=KEY)),
             "put": ("Put", rpc_pb2.PutRequest(key=KEY, value=VALUE)),
+            "txn": ("Txn", compare_and_two_puts()),
         }
         results = {}
         for name, (method, request) in works.items():
