@@ -16,7 +16,8 @@ import Testing
         #expect(duration(afterFillingFor: .max) == 500_000_000)
     }
 
-    @Test func aPacedFlushWaitsUntilAFurtherJobComes() async throws {
+    /// It must not suspend. All databases share one thread for flushes, so other tests may block every thread that could resume it.
+    @Test func aPacedFlushWaitsUntilAFurtherJobComes() throws {
         let directory = FileManager.default.temporaryDirectory.path + "/gulp-flush-\(UUID().uuidString)"
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let files = try StateFiles(path: directory)
@@ -34,7 +35,7 @@ import Testing
         // The first write goes at once, and the second would wait for days.
         flushes.request(state.flusher, pace: FlushPace(bytesPerSecond: 1))
         let deadline = ContinuousClock.now + .seconds(120)
-        while try tableBytes() == 0, .now < deadline { try await Task.sleep(for: .milliseconds(20)) }
+        while try tableBytes() == 0, .now < deadline { usleep(20_000) }
         #expect((1...2 << 20).contains(try tableBytes()))
         #expect(try files.durableApplied().index == .zero)
 
