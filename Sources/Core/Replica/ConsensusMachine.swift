@@ -258,7 +258,9 @@ public struct ConsensusMachine: Sendable {
         // follower.
         let isAlone = state.voters.count + state.votersOutgoing.count + state.learners.count == 1
         let keepsNone = bytesSinceCut > configuration.catchUpBytes || isAlone
-        guard keepsNone || grown > configuration.snapshotCount + configuration.catchUpEntries else { return }
+        // The entries that the last cut kept do not count again. A log that was never cut has none of those.
+        let kept = logBase == .zero ? 0 : configuration.catchUpEntries
+        guard keepsNone || grown > max(configuration.snapshotCount + kept, configuration.catchUpEntries) else { return }
         let cut = keepsNone ? index : LogIndex(index.rawValue - configuration.catchUpEntries)
         node.compactLog(upTo: cut, configuration: state)
         logBase = cut

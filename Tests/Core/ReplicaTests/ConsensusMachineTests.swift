@@ -159,20 +159,20 @@ import Testing
             $0.catchUpEntries = 3
         }
         try member.elect(1)
-        for number in 1...20 { member[1].propose(UInt64(number)) }
+        for number in 1...30 { member[1].propose(UInt64(number)) }
         // As if there were others, who may be a little late.
         let configuration = ConfState(voters: [1, 2, 3].map(MemberID.init))
-        member[1].machine.stateFlushed(upTo: LogIndex(13), configuration: configuration)
-        member[1].settle()
-        #expect(member[1].truncations.isEmpty)
-        member[1].machine.stateFlushed(upTo: LogIndex(14), configuration: configuration)
-        member[1].settle()
-        #expect(member[1].truncations == [LogIndex(11)])
-        #expect(member[1].machine.status.firstIndex == LogIndex(12))
+        // The first cut takes as many entries as each later one.
+        for (flushed, cuts): (UInt64, [UInt64]) in [(10, []), (11, [8]), (21, [8]), (22, [8, 19])] {
+            member[1].machine.stateFlushed(upTo: LogIndex(flushed), configuration: configuration)
+            member[1].settle()
+            #expect(member[1].truncations.map(\.rawValue) == cuts)
+        }
+        #expect(member[1].machine.status.firstIndex == LogIndex(20))
         // Nobody is late where there is nobody else.
-        member[1].machine.stateFlushed(upTo: LogIndex(15), configuration: ConfState(voters: [MemberID(1)]))
+        member[1].machine.stateFlushed(upTo: LogIndex(23), configuration: ConfState(voters: [MemberID(1)]))
         member[1].settle()
-        #expect(member[1].truncations == [11, 15].map(LogIndex.init))
+        #expect(member[1].truncations == [8, 19, 23].map(LogIndex.init))
     }
 
     /// Flush and apply report over different threads.
