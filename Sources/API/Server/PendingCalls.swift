@@ -39,7 +39,7 @@ final class PendingCalls {
 
     /// Copied from `member`, because each watch event needs them and a call across modules shows in its cost.
     private let ids: (cluster: UInt64, member: UInt64)
-    private var waiting: [CallID: PendingCall] = [:]
+    private var waiting = CallTable<PendingCall>()
     private var nextCount: UInt64
     private var proposals: [ProposedEntry] = []
     private var linearizableReads: [ReadItem] = []
@@ -159,7 +159,8 @@ final class PendingCalls {
     /// Lets a call wait for an answer under a new id.
     func register(_ call: RPCCall, _ detail: PendingCall.Detail = .plain, proposedBytes bytes: Int = 0) -> CallID {
         let id = nextCallID()
-        waiting[id] = PendingCall(call: call, detail: detail, startedAt: monotonicNanoseconds(), proposedBytes: bytes)
+        waiting.insert(
+            PendingCall(call: call, detail: detail, startedAt: monotonicNanoseconds(), proposedBytes: bytes), for: id)
         proposedBytes += bytes
         return id
     }
@@ -189,28 +190,32 @@ final class PendingCalls {
 
     /// Ends the wait under this id; nil if no call waits there.
     func remove(_ id: CallID) -> PendingCall? {
-        guard let call = waiting.removeValue(forKey: id) else { return nil }
+        guard let call = waiting.remove(id) else { return nil }
         proposedBytes -= call.proposedBytes
         if call.proposedBytes > 0 { member.metrics.proposalsPending.subtract(1, ordering: .relaxed) }
         return call
     }
 
     /// Lets a call wait as long as its answer takes.
-    func liftTimeout(of id: CallID) { waiting[id]?.startedAt = .max }
+    func liftTimeout(of id: CallID) {
+        guard var call = waiting.remove(id) else { return }
+        call.startedAt = .max
+        waiting.insert(call, for: id)
+    }
 
     /// Ends the wait of the matching calls, and takes their proposals back.
     func withdraw(where matches: (PendingCall) -> Bool) -> [PendingCall] {
-        let leaving = waiting.filter { matches($0.value) }
+        let leaving = waiting.entries(where: matches)
         let requests = Set(leaving.filter { $0.value.proposedBytes > 0 }.map(\.key.requestID))
         if !requests.isEmpty {
             member.metrics.proposalsFailed.add(UInt64(requests.count), ordering: .relaxed)
             member.withdraw(requests)
         }
-        return leaving.keys.compactMap(remove)
+        return leaving.compactMap { remove($0.key) }
     }
 
     /// Ends the wait of all calls. Their proposals stay on their way.
-    func removeAll() -> [PendingCall] { waiting.keys.compactMap(remove) }
+    func removeAll() -> [PendingCall] { waiting.entries { _ in true }.compactMap { remove($0.key) } }
 
     // MARK: The leader
 
