@@ -32,6 +32,7 @@ let hasJemalloc = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/
 /// For the programs that ship: the Swift libraries are linked into them in release builds, so that they run on a machine without a Swift toolchain.
 /// The linker is told of all of Foundation's parts, because the compiler, which does not know of this, names only some; it takes what is used.
 /// `swift build --static-swift-stdlib` would do the same, but a build without that flag would then make everything anew.
+/// By default a program exports all its Swift symbols, whose table takes megabytes of memory. Those that replace a library's stay exported.
 /// No test target may depend on such a program: it would inherit these flags, and the test libraries are not static.
 let staticSwift: [LinkerSetting] = [
     .unsafeFlags(
@@ -39,7 +40,7 @@ let staticSwift: [LinkerSetting] = [
             + [
                 "Foundation", "FoundationInternationalization", "FoundationEssentials", "CoreFoundation",
                 "_FoundationICU", "_FoundationCShims", "_FoundationCollections", "swiftSynchronization", "swiftCore",
-            ].map { "-l\($0)" } + ["-Xlinker", "--end-group"],
+            ].map { "-l\($0)" } + ["-Xlinker", "--end-group", "-Xlinker", "--no-export-dynamic"],
         .when(configuration: .release))
 ]
 

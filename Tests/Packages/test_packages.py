@@ -107,6 +107,12 @@ def test_programs_are_stripped_and_their_debug_information_is_found(packages, in
         assert f"/{build_id[:2]}/{build_id[2:]}.debug" in files
 
 
+def test_gulpd_exports_what_replaces_a_librarys_symbols_and_nothing_of_swift(installed: Host) -> None:
+    symbols = output("nm", "--dynamic", "--defined-only", "--format=just-symbols", installed.path("/usr/bin/gulpd")).split()
+    assert {"malloc_conf", "_ZN7rocksdb6crc32c6ExtendEjPKcm"} <= set(symbols)
+    assert sum(symbol.startswith("$s") for symbol in symbols) == 0
+
+
 def test_installing_starts_nothing(installed, packages):
     installed.install(*(packages[name] for name in PACKAGES))
     for unit in ("gulpd.service", "gulpd-member.service", "gulp-door.service", "megamd.service", *(f"{name}.service" for name in SERVICES)):
