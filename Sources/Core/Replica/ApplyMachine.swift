@@ -375,11 +375,17 @@ extension ApplyMachine {
         try store.range(query, effort: effort)
     }
 
-    /// See `Store.rangeFromMemory`. Both reads are `mutating` because a non-mutating call on a class's property would
+    /// See `Store.rangeFromMemory`. The reads are `mutating` because a non-mutating call on a class's property would
     /// copy the whole machine.
     public mutating func rangeFromMemory(_ query: RangeQuery, effort: Int) -> Result<RangeResult, StoreError>? {
         store.rangeFromMemory(query, effort: effort)
     }
+
+    /// See `Store.lookUp`.
+    public mutating func lookUp(_ query: RangeQuery) -> KeyLookup? { store.lookUp(query) }
+
+    /// See `Store.remember`.
+    public mutating func remember(_ records: [[UInt8]]) throws { try store.remember(records) }
 
     // MARK: Leases
 

@@ -36,7 +36,7 @@ public struct Store<History: HistoryLog> {
         try rebuildRoster()
     }
 
-    /// Becomes the store of another history. The old index goes first, so that the two never take memory together.
+    /// Becomes the store of another history. The old index goes first, so that a scan can use its memory.
     /// After an error the store must not be used.
     public mutating func replaceHistory(with history: History) throws {
         let cacheBytes = core.cache.limit
@@ -143,6 +143,9 @@ public struct Store<History: HistoryLog> {
         read.effort = effort
         return try? read(query) { _ in throw Effort.Exceeded() }
     }
+
+    /// Looks up one key as it is now, without the history. Returns nil for any other query.
+    public func lookUp(_ query: RangeQuery) -> KeyLookup? { core.read(at: core.revision).lookUp(query) }
 
     // Apart, so that the read has let go of the index before the cache is changed.
     private func brieflyRead(

@@ -139,7 +139,8 @@ public final class Database: @unchecked Sendable {
     }
 
     /// The state of the database now, for cursors.
-    public func snapshot() -> Snapshot { Snapshot(self) }
+    /// - Parameter fillCache: whether its single reads keep their blocks in the cache.
+    public func snapshot(fillCache: Bool = true) -> Snapshot { Snapshot(self, fillCache: fillCache) }
 
     /// Writes all that is in memory to table files, and waits for it. May run beside writes; they go on.
     /// - Parameter pause: slows the flush down. It is not called after this has returned.
@@ -228,11 +229,12 @@ public final class Snapshot: @unchecked Sendable {
     /// For single reads of that moment.
     fileprivate let readOptions: OpaquePointer
 
-    init(_ database: Database) {
+    init(_ database: Database, fillCache: Bool) {
         self.database = database
         handle = rocksdb_create_snapshot(database.handle)
         readOptions = rocksdb_readoptions_create()
         rocksdb_readoptions_set_verify_checksums(readOptions, 1)
+        rocksdb_readoptions_set_fill_cache(readOptions, fillCache ? 1 : 0)
         rocksdb_readoptions_set_snapshot(readOptions, handle)
     }
 

@@ -24,11 +24,11 @@ final class ReadAhead: Sendable {
     private let room = DispatchSemaphore(value: 0)
     private let filled = DispatchSemaphore(value: 0)
 
-    /// Calls `body` for each record of the files' history, in order.
-    static func scan(_ files: StateFiles, _ body: (RecordSummary) throws -> Void) throws {
+    /// Calls `body` for each record of the files' history from `first` on, in order.
+    static func scan(_ files: StateFiles, from first: Revision, _ body: (RecordSummary) throws -> Void) throws {
         let ahead = ReadAhead()
         for _ in 0..<3 { ahead.room.signal() }
-        let reader = WorkerThread(name: "read-ahead") { ahead.read(files) }
+        let reader = WorkerThread(name: "read-ahead") { ahead.read(files, from: first) }
         defer {
             ahead.abandon()
             // Wait for the thread's end, not only its last read: the last holder of the files closes them, and that
@@ -42,11 +42,11 @@ final class ReadAhead: Sendable {
 
     // MARK: The reading thread
 
-    private func read(_ files: StateFiles) {
+    private func read(_ files: StateFiles, from first: Revision) {
         Database.disableTimersOnThisThread()
         let ending = Result {
             var (part, bytes) = (Part(), 0)
-            try files.scan(from: Revision(main: 0), through: Revision(main: .max, sub: .max)) { key, record in
+            try files.scan(from: first, through: Revision(main: .max, sub: .max)) { key, record in
                 let summary = try RecordSummary(record, at: key.revision, tombstone: key.tombstone)
                 part.append(summary)
                 bytes += MemoryLayout<RecordSummary>.stride + summary.key.count

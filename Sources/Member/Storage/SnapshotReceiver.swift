@@ -64,6 +64,9 @@ public final class SnapshotReceiver: Sendable {
         }
     }
 
+    /// Hands over the index of the installed state, as far as it was built.
+    public func takeIndex() -> EarlyIndex { progress.withLock { exchange(&$0.index, with: .unused) } }
+
     private struct Progress {
         enum Phase { case receiving, complete, closed }
 
@@ -72,6 +75,8 @@ public final class SnapshotReceiver: Sendable {
 
         let path: String
         var mark: AppliedMark?
+        /// A resumed receiver has missed the first records, and leaves this unused.
+        var index = EarlyIndex.unused
         private(set) var position: SnapshotPosition
         private(set) var phase = Phase.receiving
         private let isResumable: Bool
@@ -109,13 +114,13 @@ public final class SnapshotReceiver: Sendable {
             guard phase == .receiving else { return }
             guard isResumable else { return discard() }
             try checkpoint()
-            (files, phase) = (nil, .closed)
+            (files, index, phase) = (nil, .unused, .closed)
         }
 
         /// The note goes first, so that half a removal leaves nothing to resume.
         mutating func discard() {
             table = nil
-            (files, phase) = (nil, .closed)
+            (files, index, phase) = (nil, .unused, .closed)
             try? Files.remove(PositionNote.path(in: path))
             try? Files.remove(path)
         }
@@ -144,6 +149,7 @@ public final class SnapshotReceiver: Sendable {
             else { throw damaged("its first chunk is malformed") }
             files = try StateFiles(path: path, flushesWhenClosed: false)
             self.mark = mark
+            index = EarlyIndex()
         }
 
         private mutating func store(_ content: UnsafeRawBufferPointer) throws {
@@ -157,6 +163,7 @@ public final class SnapshotReceiver: Sendable {
                     lastKey?.lexicographicallyPrecedes(key) ?? position.lastKey.lexicographicallyPrecedes(key)
                 else { throw damaged("a record of it is malformed") }
                 try openTable(of: files).append(key, value)
+                if let key = HistoryKey(key) { index.offer(UnsafeRawBufferPointer(rebasing: value[1...]), at: key) }
                 lastKey = key
                 position.pairs += 1
             }

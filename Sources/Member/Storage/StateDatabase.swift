@@ -57,9 +57,12 @@ public final class StateDatabase: HistoryLog, StoredState {
     /// The records removed since `compactionStarted`, and their bytes: the files still hold them.
     private var removedRecords = 0
     private var removedBytes = 0
+    private var earlyIndex: EarlyIndex
 
     /// The writer of an open state. There is one at a time.
-    public init(_ files: StateFiles, policy: FlushPolicy = FlushPolicy()) throws {
+    /// - Parameter earlyIndex: from the receiver that has just installed these files.
+    public init(_ files: StateFiles, policy: FlushPolicy = FlushPolicy(), earlyIndex: EarlyIndex = .unused) throws {
+        self.earlyIndex = earlyIndex
         self.files = files
         self.policy = policy
         applied = try files.applied()
@@ -68,7 +71,10 @@ public final class StateDatabase: HistoryLog, StoredState {
     }
 
     /// The state as of the last commit.
-    public func reader() -> StateReader { StateReader(files) }
+    public func reader() -> StateReader { StateReader(files, fillCache: true) }
+
+    /// The same for records that lie far apart. It leaves the block cache to ranges.
+    public func scatteredReader() -> StateReader { StateReader(files, fillCache: false) }
 
     // MARK: Writing
 
@@ -189,9 +195,9 @@ public final class StateDatabase: HistoryLog, StoredState {
         if !stopped { _ = try emitWaiting(before: nil) }
     }
 
-    public func scanAll(_ body: (RecordSummary) throws -> Void) throws {
+    public func makeIndex() throws -> HistoryIndex {
         precondition(pending.isEmpty, "something was written before")
-        try ReadAhead.scan(files, body)
+        return try exchange(&earlyIndex, with: .unused).completed(from: files)
     }
 
     public func readNote(_ key: [UInt8]) throws -> [UInt8]? {
@@ -250,13 +256,14 @@ public struct StateReader: HistoryReader, StoredState {
     private let files: StateFiles
     private let snapshot: Snapshot
 
-    init(_ files: StateFiles) {
+    init(_ files: StateFiles, fillCache: Bool) {
         self.files = files
-        snapshot = files.database.snapshot()
+        snapshot = files.database.snapshot(fillCache: fillCache)
     }
 
     public func record(at revision: Revision, tombstone: Bool) throws -> [UInt8]? {
-        try files.record(HistoryKey(revision, tombstone: tombstone), of: snapshot)
+        Database.disableTimersOnThisThread()
+        return try files.record(HistoryKey(revision, tombstone: tombstone), of: snapshot)
     }
 
     public func records(at revisions: [Revision]) throws -> [[UInt8]?] {

@@ -58,11 +58,13 @@ import Testing
         var store = try MemoryStore(history: written.history)
         #expect(store.core.index.cachedBytes == 0)
         let few = RangeQuery(key: bytes("k1"), rangeEnd: bytes("k11"))
-        #expect(try store.range(few, effort: 100) == nil)
+        let keysVisited = try #require((1...100).first { written.rangeFromMemory(few, effort: $0) != nil })
+        let effort = keysVisited + 4 * Effort.ofColdRecord
+        #expect(try store.range(few, effort: effort) == nil)
         let answer = try #require(try store.range(few, effort: 1000))
         #expect(try (6...10).contains(answer.get().kvs.count))
         #expect(store.core.index.cachedBytes > 0)
-        #expect(try store.range(few, effort: 100) == answer)
+        #expect(try store.range(few, effort: effort) == answer)
         // Records that were written here are in memory.
         #expect(written.rangeFromMemory(few, effort: 100) == answer)
         #expect(written.rangeFromMemory(few, effort: 5) == nil)

@@ -23,6 +23,18 @@ import Testing
         #expect((Self.limit / 2...Self.limit).contains(store.core.index.cachedBytes))
     }
 
+    @Test func aRecordThatComesBackAfterAWriteIsNotCached() throws {
+        var store = try written()
+        let old = try store.range(query(0)).get()
+        try store.run(put("k0", "new"))
+        let new = try store.range(query(0)).get()
+        store = try MemoryStore(history: store.history, cacheBytes: Self.limit)
+        try store.remember(old.kvs)
+        #expect(store.lookUp(query(0)) == .uncached(Revision(main: new.revision)))
+        try store.remember(new.kvs)
+        #expect(store.lookUp(query(0)) == .answered(new))
+    }
+
     @Test func aLargeReadFillsAGrowingCacheAndLeavesAFullOneAlone() throws {
         var store = try written()
         func hundred(_ digit: Int) -> RangeQuery {

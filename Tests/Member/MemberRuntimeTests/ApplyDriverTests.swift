@@ -17,14 +17,25 @@ import Transport
     private final class Outlet: LoopOutlet {
         let loopCount = 1
         let answers = NIOLockedValueBox<[LoopAnswer]>([])
-        func deliver(_ batch: LoopBatch, toLoop loop: Int) { answers.withLockedValue { $0 += batch.answers } }
+        let onDelivery: @Sendable (LoopBatch, _ total: Int) -> Void
+
+        init(onDelivery: @escaping @Sendable (LoopBatch, _ total: Int) -> Void) { self.onDelivery = onDelivery }
+
+        func deliver(_ batch: LoopBatch, toLoop loop: Int) {
+            answers.withLockedValue { $0 += batch.answers }
+            onDelivery(batch, answers.withLockedValue { $0.count })
+        }
     }
 
     private let id = MemberID(1)
 
     /// Runs the thread over these events and answers what it told the clients and consensus.
+    /// - Parameter stored: a put that is on the disk, and not in the cache.
+    /// - Parameter answerCount: the answers to wait for, if other threads give some.
     private func run(
-        _ events: [ApplyEvent], fail: @escaping @Sendable (any Error) -> Void = { Issue.record("\($0)") }
+        _ events: [ApplyEvent], stored: PutCommand? = nil, answerCount: Int? = nil,
+        onDelivery: @escaping @Sendable (LoopBatch) -> Void = { _ in },
+        fail: @escaping @Sendable (any Error) -> Void = { Issue.record("\($0)") }
     ) async throws -> (answers: [LoopAnswer], consensus: [ConsensusEvent]) {
         let directory = FileManager.default.temporaryDirectory.path + "/gulp-apply-\(UUID().uuidString)"
         defer { try? FileManager.default.removeItem(atPath: directory) }
@@ -32,8 +43,16 @@ import Transport
         let (storage, _) = try MemberStorage.open(
             dataDirectory: directory, newIdentity: MemberIdentity(clusterID: 1, memberID: id),
             initialConfiguration: ConfState(voters: [id]))
+        if let stored {
+            var store = try Store(history: StateDatabase(storage.states.files))
+            _ = try store.apply(.put(stored))
+            try store.history.commit(applied: .zero, term: .zero, configuration: ConfState(voters: [id]))
+        }
         let pipeline = Pipeline()
-        let outlet = Outlet()
+        let outlet = Outlet { batch, total in
+            onDelivery(batch)
+            if total == answerCount { pipeline.apply.enqueue(.stop) }
+        }
         let metrics = Metrics()
         let delegate = PeerDelegate(
             pipeline: pipeline, calm: Calm(), stateDirectory: storage.states, clusterID: ClusterID(1), members: [],
@@ -50,7 +69,12 @@ import Transport
             flushThread: FlushThread(consensus: pipeline.consensus, fail: { _ in }),
             board: StatusBoard(MemberStatus(leadership: LeaderView(term: Term(1), leader: id, isLeader: true))),
             metrics: metrics, logger: logger, fail: fail)
-        for event in events + [.stop] { pipeline.apply.enqueue(event) }
+        for event in events { pipeline.apply.enqueue(event) }
+        if answerCount == nil {
+            pipeline.apply.enqueue(.stop)
+        } else {
+            DispatchQueue.global().asyncAfter(deadline: .now() + 60) { pipeline.apply.enqueue(.stop) }
+        }
         driver.run()
         await transport.shutdown()
         return (outlet.answers.withLockedValue { $0 }, pipeline.consensus.drainMail())
@@ -85,6 +109,51 @@ import Transport
             // Only the first call counts.
             completion.finish(true)
             #expect(!completion.wait())
+        }
+    }
+
+    /// Two batches hold the fetchers up, so the third is fetched only when a compaction has removed its records.
+    @Test func uncachedReadsHoldNoWriteUpAndSeeTheirOwnMoment() async throws {
+        func committed(_ index: UInt64, _ command: StoreCommand) -> ApplyEvent {
+            let proposal = Proposal(origin: MemberID(2), requestID: RequestID(index), command: .store(command))
+            return .committed([Entry(term: Term(1), index: LogIndex(index), kind: .normal, payload: proposal.encoded())]
+            )
+        }
+        func batch(_ operation: ReadOperation, _ calls: Range<UInt64>) -> ReadBatch {
+            ReadBatch(
+                origin: .loop(0), items: calls.map { ReadItem(call: CallID(loop: 0, count: $0), operation: operation) })
+        }
+        let read = ReadOperation.range(RangeQuery(key: [1]))
+        let events: [ApplyEvent] = [
+            .reads(after: .zero, [0..<8, 8..<16, 16..<23, 23..<24].map { batch(read, $0) }),
+            committed(1, .put(PutCommand(key: [1], value: [8]))),
+            committed(2, .compact(CompactCommand(revision: 3))),
+            .afterCompaction(batch(read, 24..<25)),
+        ]
+        let compacted = ConditionLock(value: false)
+        let (answers, _) = try await run(
+            events, stored: PutCommand(key: [1], value: [7]), answerCount: 25,
+            onDelivery: { batch in
+                if batch.answers.contains(where: { $0.call.rawValue == 24 }) {
+                    compacted.lock()
+                    compacted.unlock(withValue: true)
+                } else if batch.answers.count < UncachedReads.leastForHandOver {
+                    return
+                } else if compacted.lock(whenValue: true, timeoutSeconds: 30) {
+                    compacted.unlock()
+                } else {
+                    Issue.record("the reads have held the writes up")
+                }
+            })
+        #expect(answers.map(\.call.rawValue).sorted() == Array(0..<25))
+        for answer in answers {
+            guard case .range(.success(let result)) = answer.body else {
+                Issue.record("answered as \(answer)")
+                continue
+            }
+            let isLate = answer.call.rawValue == 24
+            #expect(result.revision == (isLate ? 3 : 2) && answer.revision == result.revision)
+            #expect(try result.kvs.map { try KeyValueRecord(decoding: $0).value } == [[isLate ? 8 : 7]])
         }
     }
 

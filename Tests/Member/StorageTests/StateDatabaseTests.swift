@@ -129,7 +129,7 @@ import Testing
     @Test func aStateCanBeOpenedAgainAtOnceAfterAScanOfAll() throws {
         for _ in 0..<150 {
             let state = try open()
-            try state.scanAll { _ in }
+            _ = try state.makeIndex()
         }
     }
 
@@ -148,11 +148,15 @@ import Testing
         }
         try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
         var all: [RecordSummary] = []
-        try state.scanAll { all.append($0) }
+        try ReadAhead.scan(state.files, from: Revision(main: 0)) { all.append($0) }
         #expect(all == expected)
         struct Refusal: Error {}
         for last in [2, 700, 9_000] as [Int64] {
-            #expect(throws: Refusal.self) { try state.scanAll { if $0.revision.main == last { throw Refusal() } } }
+            #expect(throws: Refusal.self) {
+                try ReadAhead.scan(state.files, from: Revision(main: 0)) {
+                    if $0.revision.main == last { throw Refusal() }
+                }
+            }
         }
     }
 
@@ -160,7 +164,7 @@ import Testing
         let state = try open()
         state.append(Revision(main: 2), tombstone: false, record: [0x0a, 0x7f])
         try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
-        #expect(throws: CodecError.self) { try state.scanAll { _ in } }
+        #expect(throws: CodecError.self) { try state.makeIndex() }
     }
 
     @Test func aCrashLeavesTheStateAtItsLastFlush() throws {

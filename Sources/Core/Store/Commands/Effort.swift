@@ -1,9 +1,9 @@
-/// A read's remaining budget, counted in keys visited: about 0.1 µs each.
+/// A read's remaining budget, counted in keys visited. Each costs a lookup, and a copy into the answer.
 ///
 /// The store's own thread answers small reads, which is fastest, and leaves those to others that would hold it up.
 struct Effort {
-    /// A record that has to be read from the history takes 5 µs by itself, and less than 1 beside others that lie near it.
-    static let ofColdRecord = 20
+    /// What a record costs on top if it has to be read from the history: docs/decisions/006-large-reads.md.
+    static let ofColdRecord = 4
 
     /// Thrown when it is spent.
     struct Exceeded: Error {}

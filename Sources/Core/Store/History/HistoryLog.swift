@@ -43,8 +43,8 @@ public protocol HistoryLog {
         from first: Revision, through last: Revision,
         _ body: (_ revision: Revision, _ tombstone: Bool, _ record: UnsafeRawBufferPointer) throws -> Bool
     ) throws
-    /// Summarises all records in order. Call it before anything is written, so that a history on a disk can read ahead.
-    func scanAll(_ body: (RecordSummary) throws -> Void) throws
+    /// Indexes all records. Call it before anything is written, so that a history on a disk can read ahead.
+    func makeIndex() throws -> HistoryIndex
     mutating func remove(_ revision: Revision, tombstone: Bool)
     /// A nil value removes the note.
     mutating func setNote(_ key: [UInt8], _ value: [UInt8]?)
@@ -59,11 +59,13 @@ extension HistoryReader {
 }
 
 extension HistoryLog {
-    public func scanAll(_ body: (RecordSummary) throws -> Void) throws {
+    public func makeIndex() throws -> HistoryIndex {
+        var index = HistoryIndex()
         try scan(from: Revision(main: 0), through: Revision(main: .max, sub: .max)) { revision, tombstone, record in
-            try body(RecordSummary(record, at: revision, tombstone: tombstone))
+            try index.add(RecordSummary(record, at: revision, tombstone: tombstone))
             return true
         }
+        return index
     }
 
     public func records(at revisions: [Revision]) throws -> [[UInt8]?] {

@@ -14,19 +14,9 @@ extension StoreCore {
             alarms.activate(try StoreNote.alarm(key, value))
             return true
         }
-        try history.scanAll { record in
-            guard record.revision.main >= revision else {
-                throw CodecError("revision \(record.revision.main) follows \(revision) in the history")
-            }
-            index.restore(
-                record.key, at: record.revision, createRevision: record.createRevision, version: record.version,
-                tombstone: record.tombstone, recordBytes: record.byteCount)
-            leases.detach(record.key)
-            if !record.tombstone, record.lease != 0, leases.contains(record.lease) {
-                leases.attach(record.key, to: record.lease)
-            }
-            revision = record.revision.main
-        }
-        revision = max(revision, compactedRevision)
+        let records = try history.makeIndex()
+        index = records.keys
+        leases.restore(leaseOfKey: records.leaseOfKey)
+        revision = max(records.revision, compactedRevision)
     }
 }

@@ -84,6 +84,14 @@ public struct LeaseTable: Sendable {
         leaseOfKey[key] = id
     }
 
+    /// Attaches the keys of a rebuilt store to those of their leases that exist.
+    mutating func restore(leaseOfKey named: [[UInt8]: Int64]) {
+        leaseOfKey = named
+        for (key, id) in named {
+            if contains(id) { leases[id]?.attach(key) } else { leaseOfKey[key] = nil }
+        }
+    }
+
     mutating func detach(_ key: [UInt8]) {
         if leaseOfKey.isEmpty { return }
         if let id = leaseOfKey.removeValue(forKey: key) { leases[id]?.keys.remove(key) }

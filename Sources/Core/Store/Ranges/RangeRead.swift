@@ -38,16 +38,12 @@ struct RangeRead: Sendable {
     }
 
     func callAsFunction(_ query: RangeQuery, _ source: RecordSource) throws -> Result<RangeResult, StoreError> {
-        var result = RangeResult(revision: currentRevision)
-        if isAtNewest(query), query.rangeEnd.isEmpty, !query.isFiltered, !query.keysOnly {
-            // One key as it is now, which is what most reads ask for.
-            guard let entry = index.entry(query.key), entry.isLive else { return .success(result) }
-            result.count = 1
-            if query.countOnly { return .success(result) }
-            guard let record = try entry.record ?? source([entry.revision])[0] else { return .failure(.compacted) }
-            result.kvs = [record]
-            return .success(result)
+        switch lookUp(query) {
+        case .answered(let result): return .success(result)
+        case .uncached(let revision): return KeyLookup.result(with: try source([revision])[0], at: currentRevision)
+        case nil: break
         }
+        var result = RangeResult(revision: currentRevision)
         switch try visit(query, source, { result.kvs.append($0) }) {
         case .failure(let error): return .failure(error)
         case .success(let extent):
@@ -72,7 +68,7 @@ struct RangeRead: Sendable {
         }
     }
 
-    private func isAtNewest(_ query: RangeQuery) -> Bool { query.revision <= 0 || query.revision == currentRevision }
+    func isAtNewest(_ query: RangeQuery) -> Bool { query.revision <= 0 || query.revision == currentRevision }
 
     private func visitChecked(
         _ query: RangeQuery, _ source: RecordSource, _ emit: ([UInt8]) throws -> Void

@@ -5,13 +5,15 @@ import Storage
 extension ApplyDriver {
     /// How many keys a read may look at here; larger ones are answered on threads of their own. About half a
     /// millisecond: docs/decisions/006-large-reads.md.
-    private static let effort = 4_096
+    private static let effort = 1_024
 
     /// The limit for a read on an event loop. It is lower because other calls wait for the loop.
     private static let effortOnLoop = 256
 
     /// Answers a read on an event loop, from memory: nil when it has to go the usual way.
     func answerAtOnce(_ query: RangeQuery, by caller: Caller) -> Result<RangeResult, StoreError>? {
+        // While many reads miss the cache, most would be looked up in vain here, and then again with their batch.
+        guard fetchesUnderWay == 0 else { return nil }
         if hasFailed || loginsAreOn && machine.refusal(of: .range(query), by: caller) != nil { return nil }
         if !query.serializable {
             guard let index = board.soleReadIndex, index <= machine.applied else { return nil }
@@ -49,6 +51,7 @@ extension ApplyDriver {
         if case .loop(let loop) = batch.origin, outbound[loop].answers.isEmpty {
             outbound[loop].answers.reserveCapacity(batch.items.count)
         }
+        var uncached = UncachedReads(revision: machine.store.revision)
         for item in batch.items {
             if item.operation.needsLeader, !machine.store.leases.isPrimary {
                 handBack(item, from: batch.origin)
@@ -62,6 +65,13 @@ extension ApplyDriver {
                 if let body = renew(lease, for: item, from: batch.origin, now: now) {
                     answer(item, body, to: batch.origin)
                 }
+            } else if case .range(let query) = item.operation, case .loop = batch.origin,
+                let found = machine.lookUp(query)
+            {
+                switch found {
+                case .answered(let result): answer(item, .range(.success(result)), to: batch.origin)
+                case .uncached(let record): uncached.reads.append((item.call, record))
+                }
             } else if case .defragment = item.operation {
                 defragment(for: item, from: batch.origin)
             } else if answerFromCompactionHashes(item, to: batch.origin) {
@@ -72,6 +82,7 @@ extension ApplyDriver {
                 leaveToReaders(item, loop)
             }
         }
+        if case .loop(let loop) = batch.origin, !uncached.reads.isEmpty { try fetch(uncached, forLoop: loop) }
     }
 
     func answer(_ item: ReadItem, _ body: LoopAnswer.Body, to origin: ReadBatch.Origin) {

@@ -20,6 +20,8 @@ enum ApplyEvent: Sendable {
     /// A reader thread has read a part of the history for watches that are far behind.
     case historyRead(WatchCatchUpPart)
     case largeReadDone
+    /// Records for the cache, which another thread has fetched for reads of single keys.
+    case recordsFetched([[UInt8]])
     case hash(HashEvent)
     /// Asks for a view of the whole state. The answer is nil if there is no state yet, or after a failure.
     case snapshotSource(Mailbox<SnapshotSource<StateReader>?>)
@@ -82,6 +84,7 @@ final class ApplyDriver: TurnWorker {
     var waitingCompactions: [ReadBatch] = []
     var largeReads: [(item: ReadItem, loop: Int)] = []
     var largeReadsUnderWay = 0
+    var fetchesUnderWay = 0
 
     var hashes = HashWork()
 
@@ -287,6 +290,9 @@ final class ApplyDriver: TurnWorker {
             answerProgress()
         case .largeReadDone:
             largeReadsUnderWay -= 1
+        case .recordsFetched(let records):
+            fetchesUnderWay -= 1
+            try machine.remember(records)
         case .hash(let event):
             handle(event)
         case .snapshotSource(let reply):
@@ -497,7 +503,7 @@ final class ApplyDriver: TurnWorker {
         defer { metrics.isInstalling.store(false, ordering: .relaxed) }
         flushThread.waitUntilIdle()
         machine.store.history.files.stopCompacting()
-        let state = try StateDatabase(staged.install(), policy: flushPolicy)
+        let state = try StateDatabase(staged.install(), policy: flushPolicy, earlyIndex: staged.takeIndex())
         let spoken = machine.clusterVersion
         let forbidden = try machine.replaceState(
             state, applied: metadata.index, term: metadata.term, configuration: metadata.configuration)

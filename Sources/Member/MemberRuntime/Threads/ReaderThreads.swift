@@ -3,17 +3,20 @@ import Storage
 import Synchronization
 
 /// Threads for reads that would hold the apply thread up: large ranges, hashes, the history for watches far behind.
-/// They read views of the store, and give way to the threads that serve writes.
+/// They read views of the store, and give way to the threads that serve writes. Two more fetch the records of single keys.
 final class ReaderThreads: Sendable {
     /// The limit on concurrent large reads. The pool has one more thread, so that watches need not wait for them.
     static let largeReads = 2
     private let pool = NIOThreadPool(numberOfThreads: largeReads + 1)
     /// The thread for work that may take minutes.
     private let housekeeping = NIOThreadPool(numberOfThreads: 1)
+    /// The threads for records of single keys. Their reads are short, so they keep the normal priority.
+    private let fetchers = NIOThreadPool(numberOfThreads: 2)
     private let isStopping = Atomic(false)
 
     func start() {
         pool.start()
+        fetchers.start()
         housekeeping.start()
     }
 
@@ -21,6 +24,7 @@ final class ReaderThreads: Sendable {
     func stop() {
         isStopping.store(true, ordering: .relaxed)
         try? pool.syncShutdownGracefully()
+        try? fetchers.syncShutdownGracefully()
         try? housekeeping.syncShutdownGracefully()
     }
 
@@ -28,6 +32,11 @@ final class ReaderThreads: Sendable {
     func checkStop() throws { if isStopping.load(ordering: .relaxed) { throw CancellationError() } }
 
     func run(_ work: @escaping @Sendable () -> Void) { run(on: pool, work) }
+
+    /// Runs a short job, which waits neither for large reads nor for writes.
+    func runPromptly(_ work: @escaping @Sendable () -> Void) {
+        fetchers.submit { if $0 == .active { work() } }
+    }
 
     /// Runs long jobs one at a time on a separate thread, so that no read waits for them.
     func runApart(_ work: @escaping @Sendable () -> Void) { run(on: housekeeping, work) }
