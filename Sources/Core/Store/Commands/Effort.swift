@@ -2,7 +2,7 @@
 ///
 /// The store's own thread answers small reads, which is fastest, and leaves those to others that would hold it up.
 struct Effort {
-    /// What a record costs on top if it has to be read from the history: docs/decisions/006-large-reads.md.
+    /// The added cost of a record that has to be read from the history: docs/decisions/006-large-reads.md.
     static let ofColdRecord = 4
 
     /// Thrown when it is spent.

@@ -1,4 +1,4 @@
-/// What a store must know of its history's records. It needs no notes, so it can grow while a snapshot arrives.
+/// The keys, leases and revision of a history's records. It needs no notes, so it can grow while a snapshot arrives.
 public struct HistoryIndex: Sendable {
     private(set) var keys = KeyIndex()
     /// The lease that each live key names, if any.

@@ -1,4 +1,4 @@
-/// What the index alone says to a read of one key as it is now.
+/// The result of looking up a key's current value without reading the history.
 public enum KeyLookup: Sendable, Equatable {
     case answered(RangeResult)
     /// The answer is the history's record at this revision.
