@@ -5,6 +5,8 @@ import Storage
 struct UncachedReads: Sendable {
     /// Fewer reads take less time than the hop to another thread.
     static let leastForHandOver = 4
+    /// Reads of the same record share one copy from this size on. Smaller records are not worth a hash table.
+    static let leastSharedBytes = 4_096
 
     /// The store's revision at the lookups.
     let revision: Int64
@@ -15,9 +17,14 @@ struct UncachedReads: Sendable {
     func fetch(_ source: (Revision) throws -> [UInt8]?) rethrows -> (answers: [LoopAnswer], records: [[UInt8]]) {
         var records: [[UInt8]] = []
         records.reserveCapacity(reads.count)
+        var shared: [Revision: [UInt8]] = [:]
         let answers: [LoopAnswer] = try reads.map { read in
-            let record = try source(read.record)
-            if let record { records.append(record) }
+            var record = shared[read.record]
+            if record == nil, let fetched = try source(read.record) {
+                record = fetched
+                records.append(fetched)
+                if fetched.count >= Self.leastSharedBytes { shared[read.record] = fetched }
+            }
             let result = KeyLookup.result(with: record, at: revision)
             return LoopAnswer(call: read.call, body: .range(result), revision: revision)
         }
