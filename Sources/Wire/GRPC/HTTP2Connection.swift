@@ -35,6 +35,8 @@ final class OutputBuffer {
     fileprivate static let capacity = 64 << 10
     fileprivate static let largestFrameBytes = 9 + (16 << 10)
     fileprivate var bytes = ByteBuffer()
+    /// The connections that have more to write than one drain may.
+    fileprivate let later = LaterTurn()
 }
 
 /// The handler of one HTTP/2 connection, as far as both roles share it: bytes in, bytes out, streams
@@ -246,11 +248,11 @@ class HTTP2Connection: ChannelInboundHandler {
         if session.isFinished { hangUp() }
     }
 
-    /// Drains again when the loop has looked at its sockets. It does so only when nothing is due at once.
+    /// Drains again when the loop has looked at its sockets.
     private func goOnLater() {
         guard !goesOnLater else { return }
         goesOnLater = true
-        eventLoop.assumeIsolated().scheduleTask(in: .microseconds(10)) { [weak self] in
+        output.later.add(on: eventLoop) { [weak self] in
             guard let self else { return }
             goesOnLater = false
             needsDrain()
