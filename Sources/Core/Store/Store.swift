@@ -129,7 +129,7 @@ public struct Store<History: HistoryLog> {
         try core.read(at: core.revision)(query) { try history.records(at: $0) }
     }
 
-    /// Answers a read, unless that takes more than so many keys to look at: then nil, and a view answers it on another thread.
+    /// Answers a read, unless that takes more `Effort`: then nil, and a view answers it on another thread.
     /// Records that were read from the history stay in the cache.
     public mutating func range(_ query: RangeQuery, effort: Int) throws -> Result<RangeResult, StoreError>? {
         let (result, fetched) = try brieflyRead(query, effort)
@@ -137,7 +137,7 @@ public struct Store<History: HistoryLog> {
         return result
     }
 
-    /// Answers a read from memory, unless that takes more than so many keys to look at, or the history: then nil.
+    /// Answers a read from memory, unless that takes more `Effort`, or the history: then nil.
     public func rangeFromMemory(_ query: RangeQuery, effort: Int) -> Result<RangeResult, StoreError>? {
         var read = core.read(at: core.revision)
         read.effort = effort
@@ -169,6 +169,12 @@ public struct Store<History: HistoryLog> {
 
     /// About how many keys a transaction that only reads would look at.
     public func keysRead(by transaction: TransactionCommand) -> Int { core.index.keysRead(by: transaction) }
+
+    /// Whether a transaction that only reads stays within this effort, by its keys and their bytes.
+    public func canRead(_ transaction: TransactionCommand, effort: Int) -> Bool {
+        let keys = keysRead(by: transaction)
+        return keys <= effort && keys + core.index.effortOfCopying(transaction) <= effort
+    }
 
     /// Answers a transaction that writes nothing (`TransactionCommand.isReadOnly`), without a log entry.
     public func readTransaction(_ transaction: TransactionCommand) throws -> Result<TransactionResult, StoreError> {

@@ -55,6 +55,8 @@ extension RPCCall {
     ) {
         guard recordBytes < largestAnswerBytes else { return finish(.answerTooLarge) }
         respond { buffer in
+            // Growing step by step would copy the records again and again. The eighth is for the fields around them.
+            if recordBytes > 4_096 { buffer.reserveCapacity(minimumWritableBytes: recordBytes + recordBytes / 8) }
             header.write(into: &buffer)
             write(&buffer)
         }

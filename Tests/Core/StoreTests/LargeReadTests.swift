@@ -53,6 +53,30 @@ import Testing
         #expect(try store.range(error, effort: 200) == .failure(.compacted))
     }
 
+    @Test func fewLargeValuesAreLeftToAViewToo() throws {
+        var store = try MemoryStore(history: MemoryHistory(), cacheBytes: 64 << 20)
+        for number in 0..<10 { try store.run(put("k\(number)", String(repeating: "v", count: 50_000))) }
+        let all = RangeQuery(key: [0], rangeEnd: [0])
+        var (two, keys, past) = (all, all, all)
+        (two.limit, keys.keysOnly, past.revision) = (2, true, store.revision)
+        func nested(_ query: RangeQuery) -> TransactionCommand {
+            TransactionCommand(success: [.transaction(TransactionCommand(success: [.range(query)]))])
+        }
+
+        #expect(store.rangeFromMemory(all, effort: 200) == nil)
+        #expect(try store.range(all, effort: 200) == nil)
+        #expect(!store.canRead(nested(all), effort: 200))
+        for small in [two, keys] {
+            #expect(try store.range(small, effort: 200) == store.range(small))
+            #expect(store.canRead(nested(small), effort: 200))
+        }
+        #expect(store.canRead(nested(RangeQuery(key: [0], rangeEnd: [0], limit: 1)), effort: 10), "as a lock reads")
+
+        for number in 0..<10 { try store.run(put("k\(number)", "small")) }
+        #expect(try store.range(all, effort: 200) == store.range(all))
+        #expect(try store.range(past, effort: 200) == nil)
+    }
+
     @Test func whatWasReadFromTheHistoryStaysInTheCache() throws {
         let written = try store(seed: 2)
         var store = try MemoryStore(history: written.history)

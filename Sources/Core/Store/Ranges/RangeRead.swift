@@ -98,6 +98,7 @@ struct RangeRead: Sendable {
         try index.visit(range, needsDeleted: !isAtNewest) { _, entry in
             try effort.spend(1)
             var candidate: Candidate
+            var size = entry.size
             if isAtNewest {
                 guard entry.isLive else { return true }
                 candidate = Candidate(
@@ -105,6 +106,7 @@ struct RangeRead: Sendable {
                     record: entry.record)
             } else {
                 guard let found = entry.newest(atOrBelow: query.revision), !found.isTombstone else { return true }
+                size = found.size
                 extent.count += 1
                 if query.countOnly { return true }
                 if taken == room, extent.more || !query.isFiltered {
@@ -127,6 +129,7 @@ struct RangeRead: Sendable {
                 return !isAtNewest
             }
             taken += 1
+            if !query.keysOnly || candidate.record == nil { try effort.spend(Effort.ofCopying(size)) }
             if sorting == nil {
                 try outgoing.append(candidate, fetch, emit)
             } else {

@@ -3,7 +3,7 @@ import Storage
 
 /// Answers the requests that need no log entry.
 extension ApplyDriver {
-    /// How many keys a read may look at here; larger ones are answered on threads of their own. About half a
+    /// How many keys and KiB a read may take here; larger ones are answered on threads of their own. About half a
     /// millisecond: docs/decisions/006-large-reads.md.
     private static let effort = 1_024
 
@@ -101,8 +101,8 @@ extension ApplyDriver {
         switch operation {
         case .range(let query): try machine.range(query, effort: ApplyDriver.effort).map { .range($0) }
         case .transaction(let transaction):
-            machine.store.keysRead(by: transaction) > ApplyDriver.effort
-                ? nil : .command(try machine.store.readTransaction(transaction).map { .transaction($0) })
+            machine.store.canRead(transaction, effort: ApplyDriver.effort)
+                ? .command(try machine.store.readTransaction(transaction).map { .transaction($0) }) : nil
         case .hash, .hashKV, .rangePart: nil
         case .leases: .leases(machine.store.leases.idsByExpiry(now: now))
         case .memberList: .members(machine.members)
