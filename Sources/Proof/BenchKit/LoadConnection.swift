@@ -213,6 +213,8 @@ final class LoadConnection {
                 filled -= start
             }
             if count < input.count / 4, tls?.hasPending != true { return }
+            // A fast server keeps this loop going, and the requests made meanwhile are already being timed.
+            try flush()
         }
     }
 
