@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+from pathlib import Path
 
 import pytest
 from harness import ROOT, built, clean_environment, current_etcd_program, in_venv
@@ -9,10 +10,10 @@ from harness import ROOT, built, clean_environment, current_etcd_program, in_ven
 BRIEF = ["--seconds", "0.3", "--warm-up", "0.1"]
 
 
-def bench(*arguments, etcd=None):
+def bench(*arguments, etcd=None, **variables: str):
     command = [built("bench"), *arguments, "--etcd", etcd or in_venv("etcd")]
     done = subprocess.run(
-        [str(part) for part in command], capture_output=True, text=True, timeout=300, env=clean_environment(), cwd=ROOT
+        [str(part) for part in command], capture_output=True, text=True, timeout=300, env=clean_environment() | variables, cwd=ROOT
     )
     if "only release builds are measured" in done.stderr:
         pytest.skip("these are debug builds, which bench does not measure")
@@ -75,6 +76,24 @@ def test_a_server_that_does_not_serve_voids_the_run(tmp_path):
     done = bench("--rounds", 1, *BRIEF, "range", etcd=broken)
     assert done.returncode == 1
     assert "void: range, etcd, round 1: etcd m1 ended: this is no server" in done.stdout
+
+
+@pytest.mark.parametrize("busy_runs, again, disturbed", [(0, 0, False), (1, 1, False), (2, 1, True)])
+def test_a_busy_host_leads_to_a_retry_and_then_to_a_warning(tmp_path: Path, busy_runs: int, again: int, disturbed: bool) -> None:
+    stat, server = tmp_path / "stat", tmp_path / "gulpd"
+    stat.write_text("cpu  0 0 0 0 0 0 0 0 0 0\n")
+    # Each start of the server adds 75 ticks of work, and 25 stolen ones while the host is busy.
+    server.write_text(f"""#!/bin/sh
+read -r _ work _ _ _ _ _ _ stolen _ < {stat}
+echo "cpu  $((work + 75)) 0 0 0 0 0 0 $((stolen < {25 * busy_runs} ? stolen + 25 : stolen)) 0 0" > {stat}
+exec {built("gulpd")} "$@"
+""")
+    server.chmod(0o755)
+    timing = ["--rounds", 1, "--seconds", 1, "--warm-up", 0]
+    done = bench(*timing, "--retries", 1, "--only", "gulpd", "--gulpd", server, "range", BENCH_PROC_STAT=str(stat))
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.stderr.count("AGAIN range") == again
+    assert ("disturbed: range, gulpd, round 1: the host took 25.0 % of the CPU time" in done.stdout) == disturbed
 
 
 @pytest.mark.parametrize(

@@ -100,6 +100,9 @@ struct Rows: ParsableCommand {
     @Option(help: "How often each row is measured.")
     var rounds = 3
 
+    @Option(help: "How often to repeat a measurement during which this virtual machine's host took its CPUs.")
+    var retries = 0
+
     @Option(help: "How many keys the large data set has.")
     var keys = 1_000_000
 
@@ -117,6 +120,7 @@ struct Rows: ParsableCommand {
             throw ValidationError("there is no row \(unknown); list shows them")
         }
         if rounds < 1 { throw ValidationError("--rounds must be at least 1") }
+        if retries < 0 { throw ValidationError("--retries must be 0 or more") }
         if !(1_000..<100_000_000).contains(keys) { throw ValidationError("--keys must be from 1000 to 99999999") }
     }
 
@@ -124,6 +128,7 @@ struct Rows: ParsableCommand {
         prepareProcess()
         var settings = try common.settings()
         settings.rounds = rounds
+        settings.retries = retries
         settings.keys = keys
         settings.isProfiled = profile
         var runner = Runner(try common.programs(), settings, only.map { [$0] } ?? Contestant.allCases, say: say)
@@ -134,6 +139,7 @@ struct Rows: ParsableCommand {
             "\nmedian (lowest-highest) of \(rounds) rounds of \(seconds(settings.seconds)); \(report.conditions), "
                 + "with the load beside the servers; \(keys) keys in the large data set")
         try common.write(report)
+        for reason in report.disturbed { print("disturbed: \(reason)") }
         for reason in report.void { print("void: \(reason)") }
         if !report.void.isEmpty { throw ExitCode.failure }
     }

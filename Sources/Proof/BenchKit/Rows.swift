@@ -21,6 +21,8 @@ public struct BenchSettings: Codable, Sendable {
     public var seconds = 5.0
     public var warmUp = 2.0
     public var rounds = 3
+    /// How often a measurement that the machine's host has disturbed is made again.
+    public var retries = 0
     /// The number of keys in the large data set.
     public var keys = 1_000_000
     /// Whether gulpd's figures come with the shares of the CPUs that its parts took.

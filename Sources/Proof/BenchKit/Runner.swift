@@ -18,6 +18,8 @@ public struct BenchReport: Codable, Sendable {
     public var rows: [RowResult] = []
     /// Measurements that do not count, and why.
     public var void: [String] = []
+    /// Measurements that count, although the machine's host took much of their CPU time.
+    public var disturbed: [String] = []
 }
 
 func median(_ values: [Double]) -> Double {
@@ -28,6 +30,9 @@ func median(_ values: [Double]) -> Double {
 
 /// Measures both programs in turn.
 public struct Runner {
+    /// A thread that waits for the host holds up all that depend on it, so a few percent lower a rate by much more.
+    private static let mostPercentStolen = 3.0
+
     private var bench: Bench
     private let contestants: [Contestant]
     private let say: (String) -> Void
@@ -72,8 +77,11 @@ public struct Runner {
     private mutating func measure(
         _ stage: Stage, _ contestant: Contestant, _ round: Int, _ first: Int, _ report: inout BenchReport
     ) {
+        let name = "\(stage.rows.map(\.name).joined(separator: ", ")), \(contestant), round \(round)"
         do {
-            for (index, figures) in try stage.run(&bench, contestant).enumerated() {
+            let (results, disturbance) = try attempt(stage, contestant, named: name, retries: bench.settings.retries)
+            if let disturbance { report.disturbed.append(disturbance) }
+            for (index, figures) in results.enumerated() {
                 if contestant == .etcd {
                     report.rows[first + index].etcd.append(figures)
                 } else {
@@ -83,10 +91,24 @@ public struct Runner {
                 say("round \(round)  \(pad(row.name, 16)) \(pad(contestant.rawValue, 6)) \(figures.text(row.unit))")
             }
         } catch {
-            let reason = "\(stage.rows.map(\.name).joined(separator: ", ")), \(contestant), round \(round): \(error)"
+            let reason = "\(name): \(error)"
             report.void.append(reason)
             say("VOID \(reason)")
         }
+    }
+
+    /// Returns the first undisturbed attempt, or else the last. The figures have no say in the choice.
+    private mutating func attempt(_ stage: Stage, _ contestant: Contestant, named name: String, retries: Int) throws
+        -> (results: [Figures], disturbance: String?)
+    {
+        let before = MachineTicks()
+        let results = try stage.run(&bench, contestant)
+        let stolen = MachineTicks().percentStolen(since: before)
+        guard stolen > Self.mostPercentStolen else { return (results, nil) }
+        let disturbance = "\(name): the host took \(short(stolen)) % of the CPU time"
+        guard retries > 0 else { return (results, disturbance) }
+        say("AGAIN \(disturbance)")
+        return try attempt(stage, contestant, named: name, retries: retries - 1)
     }
 }
 
