@@ -174,6 +174,10 @@ async def remove(strike: Strike) -> None:
         check_set_aside(member, old)
     member.kill()
     await add_anew(strike, member)
+    if verb == "demote":
+        # Only this command lifts the demotion, and a later fault may need self-repair to choose the machine.
+        promote = ("gulpctl", "--endpoints", member.url, "member", "promote", member.name)
+        await bed.until(f"gulpctl member promote of {member.name}", lambda: bed.command(*promote))
 
 
 @contextlib.asynccontextmanager
