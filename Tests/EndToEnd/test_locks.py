@@ -4,7 +4,7 @@ import signal
 import subprocess
 
 import pytest
-from gateway import b64, own_values_named, same
+from gateway import Gateway, b64, own_values_named, same
 from harness import clean_environment, in_venv, wait_until
 
 lease = {"TTL": "600", "ID": "77"}
@@ -59,6 +59,16 @@ def test_an_election_goes_as_with_etcd(pair):
     same(pair, "/v3/election/resign", {"leader": leader})
     same(pair, "/v3/election/leader", {"name": name})
     same(pair, "/v3/election/resign", {})
+
+
+def test_a_leader_with_a_large_value_is_named_among_many_candidates(pair: tuple[Gateway, Gateway]) -> None:
+    """So many keys are read on a reader thread, which encodes a client's answer of this size."""
+    grant(pair, lease)
+    value = b64("v" * 1_100_000)
+    same(pair, "/v3/election/campaign", {"name": b64("e"), "lease": "77", "value": value})
+    for batch in range(11):
+        same(pair, "/v3/kv/txn", {"success": [{"requestPut": {"key": b64(f"e/{batch}-{number}")}} for number in range(100)]})
+    assert same(pair, "/v3/election/leader", {"name": b64("e")})[2]["kv"]["value"] == value
 
 
 def test_observers_are_told_as_by_etcd(pair):

@@ -170,17 +170,29 @@ public struct Store<History: HistoryLog> {
     /// About how many keys a transaction that only reads would look at.
     public func keysRead(by transaction: TransactionCommand) -> Int { core.index.keysRead(by: transaction) }
 
-    /// Whether a transaction that only reads stays within this effort, by its keys and their bytes.
-    public func canRead(_ transaction: TransactionCommand, effort: Int) -> Bool {
-        let keys = keysRead(by: transaction)
-        return keys <= effort && keys + core.index.effortOfCopying(transaction) <= effort
-    }
-
     /// Answers a transaction that writes nothing (`TransactionCommand.isReadOnly`), without a log entry.
     public func readTransaction(_ transaction: TransactionCommand) throws -> Result<TransactionResult, StoreError> {
+        try read(transaction, within: nil)
+    }
+
+    /// The same, unless that takes more `Effort`: then nil, and a view answers it on another thread.
+    public func readTransaction(
+        _ transaction: TransactionCommand, effort: Int
+    ) throws -> Result<TransactionResult, StoreError>? {
+        guard keysRead(by: transaction) <= effort else { return nil }
+        do {
+            return try read(transaction, within: Effort(left: effort))
+        } catch is Effort.Exceeded {
+            return nil
+        }
+    }
+
+    private func read(
+        _ transaction: TransactionCommand, within effort: Effort?
+    ) throws -> Result<TransactionResult, StoreError> {
         precondition(transaction.isReadOnly, "a transaction that writes goes through the log")
         var copy = core
-        var write = StoreCore.Write(begin: core.revision)
+        var write = StoreCore.Write(begin: core.revision, effort: effort)
         return try copy.transact(transaction, &write) { try history.records(at: $0) }
     }
 

@@ -21,6 +21,8 @@ struct StoreCore: Sendable {
     struct Write {
         let begin: Int64
         var changes: Int64 = 0
+        /// The budget of the ranges. Only a transaction that changes nothing may have one, because it can be given up halfway.
+        var effort: Effort?
         var next: Revision { Revision(main: begin + 1, sub: changes) }
         /// The revision as the transaction sees it.
         var current: Int64 { changes > 0 ? begin + 1 : begin }

@@ -65,16 +65,18 @@ import Testing
 
         #expect(store.rangeFromMemory(all, effort: 200) == nil)
         #expect(try store.range(all, effort: 200) == nil)
-        #expect(!store.canRead(nested(all), effort: 200))
+        #expect(try store.readTransaction(nested(all), effort: 200) == nil)
         for small in [two, keys] {
             #expect(try store.range(small, effort: 200) == store.range(small))
-            #expect(store.canRead(nested(small), effort: 200))
+            #expect(try store.readTransaction(nested(small), effort: 200) == store.readTransaction(nested(small)))
         }
-        #expect(store.canRead(nested(RangeQuery(key: [0], rangeEnd: [0], limit: 1)), effort: 10), "as a lock reads")
+        let singly = TransactionCommand(success: (0..<10).map { .range(RangeQuery(key: bytes("k\($0)"))) })
+        #expect(try store.readTransaction(singly, effort: 200) == nil)
 
         for number in 0..<10 { try store.run(put("k\(number)", "small")) }
         #expect(try store.range(all, effort: 200) == store.range(all))
         #expect(try store.range(past, effort: 200) == nil)
+        #expect(try store.readTransaction(nested(past), effort: 200) == nil)
     }
 
     @Test func whatWasReadFromTheHistoryStaysInTheCache() throws {

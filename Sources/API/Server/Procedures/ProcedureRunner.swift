@@ -68,7 +68,8 @@ final class ProcedureRunner {
                 } catch {
                     end(call, error)
                 }
-            case .read(let transaction): calls.read(.transaction(transaction), for: call, as: caller(of: call))
+            case .read(let transaction):
+                calls.read(.transaction(transaction, mayEncode: false), for: call, as: caller(of: call))
             case .watch(let request): watch(request, for: call)
             case .send(let answer, let revision):
                 send(answer, calls.header(revision: revision), to: call)

@@ -57,7 +57,9 @@ final class KVService: APIService {
         let command = try TransactionCommand(message: message, operationsAtMost: limit)
         if let error = command.validate(maxTxnOps: limit) { throw GRPCStatus(error) }
         if command.isReadOnly {
-            calls.read(.transaction(command), for: call, command.isSerializable ? .serializable : .linearizable)
+            calls.read(
+                .transaction(command, mayEncode: true), for: call,
+                command.isSerializable ? .serializable : .linearizable)
         } else if command.puts {
             try calls.proposeIfRoom(
                 .transaction(command), for: call, requestBytes: message.readableBytes,

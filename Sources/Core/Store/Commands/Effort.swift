@@ -8,6 +8,9 @@ struct Effort {
     /// The added cost of a record's bytes: one for each KiB.
     static func ofCopying(_ size: RecordSize) -> Int { size.storedBytes >> 10 }
 
+    /// The same for records that were read already.
+    static func ofCopying(_ records: [[UInt8]]) -> Int { records.reduce(0) { $0 + $1.count } >> 10 }
+
     /// Thrown when it is spent.
     struct Exceeded: Error {}
 
@@ -36,27 +39,5 @@ extension KeyIndex {
             case .put, .deleteRange: sum
             }
         }
-    }
-
-    /// About the cost of the bytes in the transaction's ranges of several keys. It visits those keys.
-    ///
-    /// Reads of one record count for nothing, so that locks and elections get their result as a value, and not encoded.
-    func effortOfCopying(_ transaction: TransactionCommand) -> Int {
-        var sum = 0
-        for operation in transaction.success + transaction.failure {
-            switch operation {
-            case .range(let query) where !query.rangeEnd.isEmpty && query.limit != 1 && !query.countOnly:
-                var left = query.limit > 0 ? query.limit : .max
-                visit(KeyRange(key: query.key, rangeEnd: query.rangeEnd), needsDeleted: false) { _, entry in
-                    guard entry.isLive else { return true }
-                    if !query.keysOnly || entry.record == nil { sum += Effort.ofCopying(entry.size) }
-                    left -= 1
-                    return left > 0
-                }
-            case .transaction(let nested): sum += effortOfCopying(nested)
-            case .range, .put, .deleteRange: break
-            }
-        }
-        return sum
     }
 }

@@ -117,7 +117,7 @@ extension StoreCore {
         for operation in transaction.branch(succeeded) {
             switch operation {
             case .range(let query):
-                result.responses.append(.range(try read(at: write.current)(query, source).get()))
+                result.responses.append(.range(try performRange(query, &write, source)))
             case .put(let put):
                 result.responses.append(.put(try performPut(put, &write, source)))
             case .deleteRange(let delete):
@@ -126,6 +126,14 @@ extension StoreCore {
                 result.responses.append(.transaction(try perform(nested, path, &position, &write, source)))
             }
         }
+        return result
+    }
+
+    private func performRange(_ query: RangeQuery, _ write: inout Write, _ source: RecordSource) throws -> RangeResult {
+        var read = read(at: write.current)
+        if let effort = write.effort { read.effort = effort.left }
+        let result = try read(query, source).get()
+        try write.effort?.spend(result.kvs.count + Effort.ofCopying(result.kvs))
         return result
     }
 

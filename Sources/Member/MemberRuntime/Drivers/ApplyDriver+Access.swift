@@ -37,7 +37,7 @@ extension ReadOperation {
         switch self {
         case .range(let query): .range(query)
         case .rangePart(let cursor): .range(cursor.query)
-        case .transaction(let transaction): .command(.transaction(transaction))
+        case .transaction(let transaction, _): .command(.transaction(transaction))
         case .hash, .hashKV: .hash
         case .defragment: .defragment
         case .leases: .leaseList

@@ -100,9 +100,10 @@ extension ApplyDriver {
     private func answer(_ operation: ReadOperation, now: Int64) throws -> LoopAnswer.Body? {
         switch operation {
         case .range(let query): try machine.range(query, effort: ApplyDriver.effort).map { .range($0) }
-        case .transaction(let transaction):
-            machine.store.canRead(transaction, effort: ApplyDriver.effort)
-                ? .command(try machine.store.readTransaction(transaction).map { .transaction($0) }) : nil
+        case .transaction(let transaction, _):
+            try machine.store.readTransaction(transaction, effort: ApplyDriver.effort).map {
+                .command($0.map(CommandResult.transaction))
+            }
         case .hash, .hashKV, .rangePart: nil
         case .leases: .leases(machine.store.leases.idsByExpiry(now: now))
         case .memberList: .members(machine.members)

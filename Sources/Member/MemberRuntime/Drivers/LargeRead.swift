@@ -23,13 +23,12 @@ enum LargeRead {
         case .rangePart(let cursor): try part(cursor, view)
         case .hash: try hash(view, revision: 0, noting: metrics.hashes).map { .hash($0.hash) }.body
         case .hashKV(let revision): .hashKV(try hash(view, revision: revision, noting: metrics.revisionHashes))
-        case .transaction(let transaction):
+        case .transaction(let transaction, let mayEncode):
             switch try view.readTransaction(transaction) {
             case .failure(let error): .command(.failure(error))
             case .success(let result) where result.recordBytes >= largestAnswerBytes: .failed(.answerTooLarge)
-            // A small result stays a value, because the procedures of locks and elections need to read it.
-            case .success(let result) where result.recordBytes < partBytes: .command(.success(.transaction(result)))
-            case .success(let result): .message(BulkMessage { $0.write(result) })
+            case .success(let result) where mayEncode: .message(BulkMessage { $0.write(result) })
+            case .success(let result): .command(.success(.transaction(result)))
             }
         default: preconditionFailure("the apply thread answers \(operation)")
         }

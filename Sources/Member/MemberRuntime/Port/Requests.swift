@@ -30,7 +30,8 @@ package enum ReadOperation: Sendable {
     case range(RangeQuery)
     /// The next part of a range.
     indirect case rangePart(RangeCursor)
-    case transaction(TransactionCommand)
+    /// With `mayEncode`, a large result comes as a finished message. Locks and elections read theirs, and need a value.
+    case transaction(TransactionCommand, mayEncode: Bool)
     /// The hash of the keys at the newest revision.
     case hash
     case hashKV(revision: Int64)
