@@ -106,8 +106,15 @@ def test_one_voter_grows_to_the_wanted_number_and_reports_what_is_missing(server
     revision = proxies[0].revision()
     holds_for(lambda: proxies[0].revision() - revision, 3, "a blocked cluster writes nothing, and promotes nobody")
     assert "g0 is a proxy" in change(first, "demote", "g0")
+    mark = control(proxies[0], "get", "/gulp/demoted/g0", "--print-value-only")
     assert "g0 is a voter" in change(proxies[0], "promote", "g0")
     wait_status(first, voters=["g0", "g1", "g2"], demoted=[], blocker=None, warning=None)
+
+    # An addition by hand leaves the mark of the earlier demotion.
+    control(proxies[0], "put", "/gulp/demoted/g0", mark)
+    wait_status(first, warning="demoted-voter", demotedVoter="g0")
+    assert "WARNING" not in change(proxies[0], "promote", "g0")
+    wait_status(first, warning=None)
 
 
 def test_a_refused_demotion_leaves_nothing_and_a_plain_store_stays_plain(make_cluster: Callable[..., Cluster]) -> None:

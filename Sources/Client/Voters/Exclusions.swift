@@ -1,3 +1,4 @@
+import EtcdClient
 import Foundation
 
 /// A person's order that a machine does not vote.
@@ -32,6 +33,12 @@ package struct Exclusions: Sendable {
         guard let demotion = demoted[standby.name] else { return false }
         // A person has made it a member again since the demotion, so it may be rebuilt.
         return standby.damagedMember == nil || standby.damagedMember == demotion.member
+    }
+
+    /// Whether the machine was demoted before it became this member. A mark with its own id is a demotion under way.
+    func hasEarlierDemotion(of member: ClusterMember) -> Bool {
+        guard retired[member.name] == nil, let demotion = demoted[member.name] else { return false }
+        return demotion.member != HexID(member.id)
     }
 
     /// Whether the leader is to take this member's seat away.

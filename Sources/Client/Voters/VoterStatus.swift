@@ -11,12 +11,14 @@ public struct VoterStatus: Hashable, Sendable, Codable {
         case demoted
     }
 
-    /// Why the number of voters needs a person's attention. The raw values are the labels in `/metrics`.
+    /// Why the voters need a person's attention. The raw values are the labels in `/metrics`.
     public enum Warning: String, Sendable, Codable, CaseIterable {
         case fewerThanWanted = "fewer-than-wanted"
         /// Nobody has set a number, the store survives no failure, and there are proxies that could vote.
         case fewerThanThree = "fewer-than-three"
         case moreThanWanted = "more-than-wanted"
+        /// A demoted machine was added again by hand. If it loses its seat, self-repair will not choose it.
+        case demotedVoter = "demoted-voter"
     }
 
     /// The repair under way.
@@ -44,6 +46,8 @@ public struct VoterStatus: Hashable, Sendable, Codable {
     public var idleProxies: [String]
     /// Also those that do not run.
     public var demoted: [String]
+    /// The voter of ``Warning/demotedVoter``; the first by name if there are several.
+    public var demotedVoter: String?
     public var repair: Progress?
     public var blocker: RepairBlocker?
     public var warning: Warning?
@@ -70,6 +74,10 @@ public struct VoterStatus: Hashable, Sendable, Codable {
             let command = idleProxies.isEmpty ? "promote \(demoted.first ?? "NAME")" : "voters 3"
             return "\(present) beside idle proxies, and stops if a voter fails; run gulpctl member \(command)"
         case .moreThanWanted: return "\(present), and wants \(wanted); choose one for gulpctl member demote NAME"
+        case .demotedVoter:
+            let name = demotedVoter ?? "NAME"
+            return "\(name) votes but is still marked as demoted, so self-repair would not choose it again; "
+                + "run gulpctl member promote \(name)"
         }
     }
 }
@@ -87,6 +95,7 @@ extension VoterStatus {
         // After a restart a proxy has two offers, until the lease of the first ends.
         idleProxies = Set(idle.map(\.name)).sorted()
         demoted = Set(exclusions.demoted.keys).subtracting(taken).sorted()
+        demotedVoter = members.filter { !$0.isLearner && exclusions.hasEarlierDemotion(of: $0) }.map(\.name).min()
         wanted = records.wantedVoters ?? records.repair?.voters ?? voters.count
         isWantedSet = records.wantedVoters != nil
         repair = records.repair.map {
@@ -101,6 +110,8 @@ extension VoterStatus {
             warning = .moreThanWanted
         } else if voters.count < 3, !isWantedSet, !(idleProxies.isEmpty && demoted.isEmpty) {
             warning = .fewerThanThree
+        } else if demotedVoter != nil {
+            warning = .demotedVoter
         }
     }
 

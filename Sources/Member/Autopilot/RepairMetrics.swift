@@ -54,7 +54,7 @@ package final class RepairMetrics: Sendable {
             "gulpd_standbys", .gauge, "The idle proxies that self-repair may make voters.",
             figures.status?.idleProxies.count ?? 0)
         page.add(
-            "gulpd_voters_warning", .gauge, "1 for the reason why the number of voters needs attention.",
+            "gulpd_voters_warning", .gauge, "1 for the reason why the voters need attention.",
             samples("reason", figures.status?.warning))
         page.add(
             "gulpd_self_repair_blocked", .gauge, "1 for the reason why self-repair waits.",

@@ -36,6 +36,15 @@ struct VoterStatusTests {
         #expect(status.wanted == 3 && status.warning == nil && status.repair?.leaving == "m1")
     }
 
+    @Test(arguments: [(nil, true), (9, true), (2, false)] as [(UInt64?, Bool)])
+    func aVoterThatWasAddedAfterItsDemotionIsNamed(demotedAs id: UInt64?, warns: Bool) {
+        let status = status(voters: 3, proxies: []) {
+            $0.exclusions.demoted["m2"] = Exclusion(member: id.map { HexID($0) })
+        }
+        #expect(status.warning == (warns ? .demotedVoter : nil))
+        #expect((status.warningText?.hasSuffix("member promote m2") == true) == warns)
+    }
+
     @Test func eachMachineHasOneRole() {
         let status = status(voters: 2, proxies: ["m2", "twice", "twice", "demoted", "retired"]) {
             $0.exclusions.demoted = ["demoted": Exclusion(), "m1": Exclusion(), "retired": Exclusion()]
