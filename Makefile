@@ -14,13 +14,15 @@ COMPUTING_SUITES = ^(Fuzz|TLS|LocalCredentials|Certificates|ACME|CertificatePlan
 
 # The parts after `--beside` only compute. They run at the lowest priority, in the time in which the others wait.
 # The counts depend on how requests are batched, so nothing runs beside them.
-TEST_PLAN = build conformance packages chaos end-to-end --beside lint layout build-unit unit-computing simulate crash-points \
-	--after unit-waiting counts
+TEST_PLAN = build conformance packages chaos end-to-end unit-waiting \
+	--beside build-unit crash-points lint layout unit-computing simulate --after counts
 
 # `make run` and the tests share the quick build in .build. Packages and measurements get the optimised one.
 QUICK = SWIFT="$(SWIFT)" cluster/quick-swift
 OPTIMISED = $(SWIFT) build -c release --scratch-path .build-optimised
 MEASURED = .build-optimised/release
+# Started directly, because `swift test` first loads the whole package, and its lock would keep two runs apart.
+UNIT_TESTS = "$(CURDIR)/.build/release/gulpPackageTests.xctest" --testing-library swift-testing
 
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-build-unit test-lint test-layout test-unit test-unit-computing test-unit-waiting test-unit-debug \
@@ -58,11 +60,11 @@ test-unit-computing: deps-test $(if $(GULP_BUILT),,test-build-unit)
 	python3 -m unittest --quiet Tests/test_run.py
 	python3 -m unittest discover --quiet --start-directory Tests/Planted
 	SWIFT="$(SWIFT)" python3 Tests/Planted/planted.py --check
-	$(QUICK) test --skip-build --filter '$(COMPUTING_SUITES)'
+	$(UNIT_TESTS) --filter '$(COMPUTING_SUITES)'
 
 # EtcdClient is tested against gulpd and against etcd.
 test-unit-waiting: deps-test $(if $(GULP_BUILT),,test-build-unit)
-	$(QUICK) test --skip-build --skip '$(COMPUTING_SUITES)'
+	$(UNIT_TESTS) --skip '$(COMPUTING_SUITES)'
 
 # A debug build also checks exclusive access, and the assertions of the optimised modules and of SwiftNIO.
 test-unit-debug: deps-test release

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Runs the parts of `make test`, and ends with how long each took and how many tests passed.
 
-    Tests/run.py build conformance end-to-end --beside lint simulate --after unit-waiting
+    Tests/run.py build conformance end-to-end --beside lint simulate --after counts
 
 Each NAME is `make test-NAME`. The first list runs in its order. The list after `--beside` runs meanwhile, once the build
 is done, at the lowest priority; its output is printed when both have ended. The list after `--after` comes last.
+A part that needs one of those beside it (`NEEDS`) waits until that has ended.
 
 A part that fails does not hold up the others, except the build, without which they cannot run. Failures are repeated before the table,
 because a seed that was drawn by chance is lost if only the end of a long log is kept.
@@ -35,6 +36,8 @@ OWN = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?(?: in [\d.]+ 
 FAILURE = re.compile(r"^seed \d+ failed |^ +replay: |^trap in seed |^(?:FAILED|ERROR) |✘ Test .* recorded an issue|: error: ")
 REPEATED_LINES = 12
 REPEATED_WIDTH = 500
+
+NEEDS = {"unit-waiting": "build-unit"}
 
 
 @dataclass
@@ -106,26 +109,29 @@ def as_minutes(seconds: float) -> str:
     return f"{minutes:>3}:{rest:02} min"
 
 
-def run_in_turn(names: list[str], output: TextIO, is_beside: bool = False) -> list[Part]:
-    """Runs these parts one after the other."""
-    parts = [Part(name) for name in names]
-    for part in parts:
-        part.run(output, is_beside)
-    return parts
+def run_part(name: str, output: TextIO, is_beside: bool = False) -> Part:
+    """Runs the part of this name."""
+    part = Part(name)
+    part.run(output, is_beside)
+    return part
 
 
 def run_plan(first: list[str], beside: list[str], after: list[str]) -> list[Part]:
     """Returns the parts that have run."""
-    parts = run_in_turn([name for name in first if name == "build"], sys.stdout)
+    parts = [run_part("build", sys.stdout)] if "build" in first else []
     if any(part.failed for part in parts):
         return parts
     held_back = io.StringIO()
     with ThreadPoolExecutor(1) as pool:
-        meanwhile = pool.submit(run_in_turn, beside, held_back, is_beside=True)
-        parts += run_in_turn([name for name in first if name != "build"], sys.stdout)
-        parts += meanwhile.result()
+        meanwhile = {name: pool.submit(run_part, name, held_back, is_beside=True) for name in beside}
+        for name in first:
+            if NEEDS.get(name) in meanwhile:
+                meanwhile[NEEDS[name]].result()
+            if name != "build":
+                parts.append(run_part(name, sys.stdout))
+        parts += [running.result() for running in meanwhile.values()]
     print(held_back.getvalue(), end="", flush=True)
-    return parts + run_in_turn(after, sys.stdout)
+    return parts + [run_part(name, sys.stdout) for name in after]
 
 
 def main() -> int:

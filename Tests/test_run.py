@@ -22,6 +22,8 @@ test-fine) echo "ERROR is only a word here"; seq 100; echo "5 passed, 0 failed";
 test-build) exit 1;;
 test-waits) timeout 20 sh -c 'until [ -e "$0.mark" ]; do sleep 0.05; done' "$0" && echo "1 passed, 0 failed";;
 test-marks) touch "$0.mark"; echo "priority $(nice)"; echo "2 passed, 0 failed";;
+test-build-unit) sleep 0.3; touch "$0.built";;
+test-unit-waiting) [ -e "$0.built" ] && echo "1 passed, 0 failed";;
 esac
 """
 
@@ -59,6 +61,10 @@ class PlanTests(unittest.TestCase):
         status, end = run("waits", "--beside", "marks")
         self.assertEqual((status, end[-1]), (0, "3 passed, 0 failed"))
         self.assertIn("priority 19", end)
+
+    def test_the_unit_tests_wait_for_their_build(self) -> None:
+        status, end = run("unit-waiting", "marks", "--beside", "build-unit", "waits")
+        self.assertEqual((status, end[-1]), (0, "4 passed, 0 failed"))
 
     def test_a_failure_beside_or_after_the_others_counts(self) -> None:
         for place in ("--beside", "--after"):
