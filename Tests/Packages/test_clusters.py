@@ -99,6 +99,7 @@ def follow(link: str, authority: ssl.SSLContext) -> str:
     return call(url, authority, "session", {"token": token})["token"]
 
 
+@pytest.mark.long
 def test_a_cluster_is_created_grows_heals_shrinks_and_is_destroyed(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
     began = time.monotonic()
     interrupted = laptop.start(*laptop.create, "--machines", "3", until="installing")
