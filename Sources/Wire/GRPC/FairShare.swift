@@ -114,8 +114,7 @@ final class FairShare {
     }
 
     private func addPacer(to connection: ServerConnection) {
-        let options = loop.options.fairShare
-        let pacer = InputPacer(portionBytes: options.portionBytes, pause: options.portionPause)
+        let pacer = InputPacer(portionBytes: loop.options.fairShare.portionBytes, turn: loop.pacedInput)
         try? connection.context?.pipeline.syncOperations.addHandler(pacer, position: .before(connection))
         self.pacer = pacer
     }

@@ -13,21 +13,20 @@ final class InputPacer: ChannelDuplexHandler {
     var pacesUntil = NIODeadline.distantPast
 
     private let portionBytes: Int
-    private let pause: TimeAmount
+    private let turn: LaterTurn
     private var context: ChannelHandlerContext?
     private var unread = CircularBuffer<ByteBuffer>()
-    private var timer: Scheduled<Void>?
+    private var awaitsTurn = false
     private var readIsPending = false
 
-    init(portionBytes: Int, pause: TimeAmount) {
+    init(portionBytes: Int, turn: LaterTurn) {
         self.portionBytes = portionBytes
-        self.pause = pause
+        self.turn = turn
     }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
     func handlerRemoved(context: ChannelHandlerContext) {
-        timer.take()?.cancel()
         unread.removeAll()
         self.context = nil
     }
@@ -38,7 +37,7 @@ final class InputPacer: ChannelDuplexHandler {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        if timer == nil { passPortion() }
+        if !awaitsTurn { passPortion() }
     }
 
     func read(context: ChannelHandlerContext) {
@@ -47,7 +46,7 @@ final class InputPacer: ChannelDuplexHandler {
 
     private func passPortion() {
         guard let context else { return }
-        timer = nil
+        awaitsTurn = false
         if var bytes = unread.popFirst() {
             let portion = .now() < pacesUntil ? bytes.readSlice(length: portionBytes) : nil
             if portion != nil, bytes.readableBytes > 0 { unread.prepend(bytes) }
@@ -55,7 +54,8 @@ final class InputPacer: ChannelDuplexHandler {
         }
         context.fireChannelReadComplete()
         if !unread.isEmpty {
-            timer = context.eventLoop.assumeIsolated().scheduleTask(in: pause) { self.passPortion() }
+            awaitsTurn = true
+            turn.add(on: context.eventLoop) { self.passPortion() }
         } else if exchange(&readIsPending, with: false) {
             context.read()
         }

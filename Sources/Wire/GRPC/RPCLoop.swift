@@ -36,6 +36,8 @@ final class RPCLoop {
     /// reference count the loops would fight over.
     let emptyBody = OutgoingBody(capacity: 1)
     let modestActivity: ModestActivity
+    /// The greedy connections that wait to parse their next portion.
+    let pacedInput: LaterTurn
     /// For each method, the place of its window in a connection's ``FairShare``; nil if it has none.
     let laneOfMethod: [Int?]
 
@@ -59,6 +61,7 @@ final class RPCLoop {
         modestActivity: ModestActivity = ModestActivity()
     ) {
         self.modestActivity = modestActivity
+        pacedInput = LaterTurn(pause: options.fairShare.portionPause)
         let shared = options.fairShare.methods.sorted()
         laneOfMethod = methods.methods.map { $0.clientStreaming ? nil : shared.firstIndex(of: $0.path) }
         counters = CallCounters(methodCount: methods.methods.count, versionField: options.clientVersionField)
