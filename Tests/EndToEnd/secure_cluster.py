@@ -159,7 +159,7 @@ class SecureCluster:
 
     def control(self, *arguments: str, at: Machine | None = None, credentials: Credentials | None = None) -> str:
         """Returns the output of gulpctl. Failures that an election or a busy machine causes are retried."""
-        passing = ["unhealthy cluster", "in sync with leader", "request timed out", "leader changed", "no leader", "not ready yet"]
+        passing = ["unhealthy cluster", "in sync with leader", "request timed out", "leader changed", "no leader"]
 
         def settled() -> subprocess.CompletedProcess | None:
             done = self.attempt(*arguments, at=at, credentials=credentials)

@@ -50,10 +50,14 @@ class Run:
 
     def wait_for(self, *texts):
         def there():
-            assert self.process.poll() is None, f"it ended with {self.process.returncode}:\n{self.text}"
+            assert self.process.poll() is None, f"it ended with {self.process.returncode}"
             return all(text in self.text for text in texts)
 
-        wait_until(there, 120, f"all of {texts} to be shown")
+        try:
+            wait_until(there, 120, f"all of {texts} to be shown")
+        except AssertionError as failure:
+            failure.add_note(self.text)
+            raise
 
     def interrupt(self):
         """Ctrl-C: to the whole group. Returns the exit status."""

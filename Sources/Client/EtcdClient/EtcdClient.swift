@@ -151,6 +151,9 @@ public final class EtcdClient: Sendable {
         _ = try await login.ticket(for: pick, before: deadline)
     }
 
+    /// The time of a call that names none.
+    package var requestTimeout: Duration { options.requestTimeout }
+
     /// The token that calls carry now, with which another client of the same user can start.
     package var currentToken: String? {
         get async { await login.token }

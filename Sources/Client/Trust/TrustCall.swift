@@ -43,8 +43,26 @@ package enum TrustOutcome<Answer: Codable & Sendable>: Codable, Sendable {
 extension EtcdClient {
     /// Asks a voter. It needs no leader unless the call writes.
     ///
+    /// A new cluster serves clients before its authority is ready, so the call waits for that within its time. Open calls do not:
+    /// a voter also refuses them to shed load, and their callers turn to another voter.
+    ///
     /// - Throws: ``TrustRefusal`` or ``EtcdError``.
     package func ask<Call: TrustCall>(_ call: Call, timeout: Duration? = nil) async throws -> Call.Answer {
+        let deadline = ContinuousClock.now + (timeout ?? requestTimeout)
+        var pause = Duration.milliseconds(50)
+        while true {
+            do {
+                return try await askOnce(call, timeout: deadline - .now)
+            } catch let refusal as TrustRefusal where refusal.isTransient && !Call.method.isOpen {
+                // The last attempt needs time too, or a timeout would hide the reason.
+                guard .now + pause * 2 < deadline else { throw refusal }
+                try await Task.sleep(for: pause)
+                pause = min(pause * 2, .milliseconds(500))
+            }
+        }
+    }
+
+    private func askOnce<Call: TrustCall>(_ call: Call, timeout: Duration) async throws -> Call.Answer {
         let method = EtcdMethod<Google_Protobuf_BytesValue, Google_Protobuf_BytesValue>(
             path: Call.method.path, isRepeatable: Call.method.isRepeatable)
         let request = Google_Protobuf_BytesValue(Data(try TrustJSON.bytes(of: call)))

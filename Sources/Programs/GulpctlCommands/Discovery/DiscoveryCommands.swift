@@ -57,12 +57,25 @@ enum DiscoveryCommands {
     private static func base(_ invocation: Invocation, _ connection: any EtcdConnection) async throws -> WebURL {
         var text = invocation.flags.string("base-url")
         if text.isEmpty {
-            let list = try await connection.call(.memberList, Etcdserverpb_MemberListRequest())
-            let members = list.members.filter { $0.id == list.header.memberID } + list.members.filter { !$0.isLearner }
-            text = members.flatMap(\.clientUrls).compactMap { try? MemberURL($0) }.discoveryBase?.text ?? ""
+            let urls = try await clientURLs(connection, within: invocation.options.commandTimeout)
+            text = urls.compactMap { try? MemberURL($0) }.discoveryBase?.text ?? ""
         }
         guard let url = WebURL(text) else { throw CommandFailure("give --base-url as http://HOST:PORT", .badArguments) }
         return url
+    }
+
+    /// Returns the answering member's URLs, and then the voters'. A new cluster lists none until it has a leader, so this waits.
+    private static func clientURLs(_ connection: any EtcdConnection, within time: Duration) async throws -> [String] {
+        let deadline = ContinuousClock.now + time
+        repeat {
+            let list = try await connection.call(.memberList, Etcdserverpb_MemberListRequest())
+            let members = list.members.filter { $0.id == list.header.memberID } + list.members.filter { !$0.isLearner }
+            let urls = members.flatMap(\.clientUrls)
+            if !urls.isEmpty { return urls }
+            try await Task.sleep(for: .milliseconds(100))
+        } while .now < deadline
+        throw CommandFailure(
+            "the cluster has not formed within --command-timeout; start its other founders, or wait longer", .error)
     }
 
     /// etcd and older versions of gulpd would store the token but not serve it.
