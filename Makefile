@@ -27,7 +27,7 @@ UNIT_TESTS = "$(CURDIR)/.build/release/gulpPackageTests.xctest" --testing-librar
 .NOTPARALLEL:
 .PHONY: run test test-long test-build test-build-unit test-lint test-layout test-unit test-unit-computing test-unit-waiting test-unit-debug \
 	test-simulate test-planted test-crash-points test-end-to-end test-slow test-secure test-conformance test-counts test-counts-optimised fuzz \
-	test-packages deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test deps-bench format \
+	test-packages test-upgrade deb soak bench bench-all bench-h2load bench-raft bench-launches bench-proxies bench-pains build release release-run optimised optimised-bench deps deps-test deps-bench format \
 	bench-analytics bench-catch-up bench-door bench-fleet bench-gateway bench-nodes bench-policies lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
@@ -42,7 +42,7 @@ test: deps-test
 test-long:
 	@bash cluster/install-deps.sh long
 	$(QUICK) build --product cloud-call
-	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PLAN) secure unit-debug counts-optimised planted
+	@GULP_LONG=1 GULP_OUTAGE_SECONDS=120 python3 Tests/run.py $(TEST_PLAN) secure upgrade unit-debug counts-optimised planted
 
 test-build: release
 
@@ -109,6 +109,11 @@ test-slow: release deps-test
 test-secure: release release-chaos deps-test
 	GULP_SECURE=1 $(PYTHON) -m pytest $(if $(ONLY),'Tests/EndToEnd/$(ONLY)',Tests/EndToEnd -n $(WORKERS) --dist loadfile -m 'not long')
 	$(if $(ONLY),,$(PYTHON) chaos/run.py --may-skip --secure --seed 1 --rounds 6)
+
+# Today's programs beside those of release 0.1, and in their place. Needs root, and the git history.
+test-upgrade: release deps-test
+	SWIFT="$(SWIFT)" Tests/build-released.sh .build-released
+	GULPD_RELEASED="$(CURDIR)/.build-released/bin/gulpd" $(PYTHON) -m pytest Tests/EndToEnd -m live_upgrade
 
 # The same calls to gulpd and etcd 3.5.16, all answers compared: see Tests/Conformance/conformance.py.
 test-conformance: release deps-test
@@ -267,4 +272,4 @@ lint test-lint: deps-test
 	NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc --config $(PAGE)/Lint/eslint.json $(PAGE)/Files
 
 clean:
-	rm -rf .build .build-etcd .build-optimised .build-packages .build-planted .venv bench-out
+	rm -rf .build .build-etcd .build-optimised .build-packages .build-planted .build-released .venv bench-out

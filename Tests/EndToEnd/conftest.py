@@ -48,6 +48,7 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "gulpd_only(reason): asks for what etcd does differently")
     config.addinivalue_line("markers", "needs_root(reason): runs as root, and is skipped where pytest does not")
     config.addinivalue_line("markers", "long: left out of `make test`; `make test-long` runs it")
+    config.addinivalue_line("markers", "live_upgrade: runs the programs of release 0.1, whose gulpd GULPD_RELEASED names")
     config.addinivalue_line("markers", "slow: listed in slow.txt")
     # No test may reach the cluster that the developer is logged in to.
     for name in ("MEGAM_ENDPOINTS", "MEGAM_GATEWAY", "MEGAM_KEY", "MEGAM_CACERT", "GULP_CREDENTIALS"):
@@ -98,6 +99,8 @@ def pytest_collection_modifyitems(config, items):
         mark = item.get_closest_marker("needs_root")
         if mark and not is_root():
             item.add_marker(pytest.mark.skip(reason=f"needs root: {mark.args[0]}"))
+        if item.get_closest_marker("live_upgrade") and "GULPD_RELEASED" not in os.environ:
+            item.add_marker(pytest.mark.skip(reason="needs the programs of release 0.1: make test-upgrade"))
         has_site = not {"running_site", "site_with_doors"}.isdisjoint(vars(item.module))
         if IS_SECURE and (reason := reason_to_skip(item.path.name, item.originalname, has_site)):
             item.add_marker(pytest.mark.skip(reason=f"not with GULP_SECURE=1: {reason}"))

@@ -254,7 +254,7 @@ def test_there_is_one_analytics_or_none(platform: Platform) -> None:
 
 
 @pytest.mark.needs_root("the released programs connect to the store only as root")
-@pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release")
+@pytest.mark.live_upgrade
 def test_a_released_agent_is_followed_through_its_upgrade(server: Server, programs: Programs, processes: Processes) -> None:
     folder = Path(os.environ["GULPD_RELEASED"]).parent
     released = Programs(*(str(folder / name) for name in ("gulpd", "gulp-guard", "megamd", "megam")))

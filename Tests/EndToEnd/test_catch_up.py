@@ -123,7 +123,7 @@ def test_a_new_leader_does_not_continue_the_snapshot_of_the_old_one(make_cluster
 
 
 @pytest.mark.needs_root("the released gulpd serves clients only as root")
-@pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release")
+@pytest.mark.live_upgrade
 @pytest.mark.parametrize("released", [[0, 1], [2]], ids=["sender", "receiver"])
 def test_a_released_member_takes_part(make_cluster: Callable[..., Cluster], released: list[int]) -> None:
     cluster = make_cluster(3, flags=FLAGS)

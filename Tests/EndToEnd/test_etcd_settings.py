@@ -302,7 +302,7 @@ def test_the_log_goes_to_a_rotated_file_in_columns(make_cluster, processes):
     assert text.endswith("\tstopped\n")
 
 
-@pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release")
+@pytest.mark.live_upgrade
 @pytest.mark.needs_root("the first release serves clients only as root")
 def test_the_cluster_is_3_5_until_its_last_member_is_upgraded(make_cluster, server):
     members = make_cluster(3, server=Server(os.environ["GULPD_RELEASED"], "gulpd")).start().members

@@ -9,7 +9,7 @@ from launch_harness import Programs, running_site
 
 
 @pytest.mark.needs_root("the released programs connect to the store only as root")
-@pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release")
+@pytest.mark.live_upgrade
 def test_an_assembly_runs_on_through_the_upgrade_and_is_updated(server: Server, programs: Programs, processes: Processes) -> None:
     folder = Path(os.environ["GULPD_RELEASED"]).parent
     released = Programs(*(str(folder / name) for name in ("gulpd", "gulp-guard", "megamd", "megam")))

@@ -10,7 +10,7 @@ from writers import Writers, assert_nothing_lost
 
 pytestmark = [
     pytest.mark.needs_root("the first release serves clients only as root"),
-    pytest.mark.skipif("GULPD_RELEASED" not in os.environ, reason="GULPD_RELEASED names no gulpd of an earlier release"),
+    pytest.mark.live_upgrade,
 ]
 NEW_TLS_PEER = ("member", "add", "m4", "--learner", "--peer-urls=https://127.0.0.1:1")
 ROOT_LOGIN = "--user=root:a long password"
