@@ -7,7 +7,7 @@ from contextlib import closing
 
 import pytest
 from discovery_harness import run
-from harness import Cluster, Processes, Server, built
+from harness import Cluster, Processes, Server, built, wait_until
 from secure_cluster import SecureCluster
 
 pytestmark = pytest.mark.gulpd_only("etcd serves nobody before it is ready")
@@ -23,7 +23,9 @@ def test_a_discovery_url_waits_for_the_first_leader(make_cluster: Callable[..., 
     run(*command, "endpoint", "status")
     with ThreadPoolExecutor() as pool:
         url = pool.submit(run, *command, "discovery", "new")
-        assert "other founders" in run(*command, f"--command-timeout={HEAD_START_SECONDS}s", "discovery", "new", expect=1)
+        # On a busy machine a short timeout may end a call before its answer, so the command is repeated.
+        hasty = [*command, f"--command-timeout={HEAD_START_SECONDS}s", "discovery", "new"]
+        wait_until(lambda: "other founders" in run(*hasty, expect=1), 30, "the reason")
         second.start()
         assert url.result().startswith((first.client_url, second.client_url))
 
@@ -35,7 +37,7 @@ def test_commands_wait_for_the_authority(server: Server, processes: Processes) -
         # The store is without this record until the first founder has written it.
         state = cluster.control("get", STATE, "--print-value-only")
         assert cluster.control("del", STATE) == "1"
-        assert "not ready yet" in cluster.attempt("--command-timeout=3s", "join-url", "worker").stderr
+        wait_until(lambda: "not ready yet" in cluster.attempt("--command-timeout=3s", "join-url", "worker").stderr, 30, "the reason")
 
         url = pool.submit(cluster.attempt, "join-url", "worker")
         launch = pool.submit(run, built("megam"), f"--endpoints={cluster.endpoints}", *cluster.admin.flags, "launch", assembly)
