@@ -284,7 +284,8 @@ addWing(
             name: "EtcdClient", dependencies: ["Certificates", "EtcdAPI", "GRPC", "HostPort", "Retry", "TLS"] + nio),
         .target(
             name: "Trust",
-            dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient", "GRPC", "TLS"] + nio),
+            dependencies: ["AtomicFiles", "Certificates", "Digests", "EtcdAPI", "EtcdClient", "GRPC", "Retry", "TLS"]
+                + nio),
         .target(name: "Sealing", dependencies: ["AtomicFiles", "Certificates", "EtcdAPI", "EtcdClient", "Trust"]),
         .target(
             name: "LocalCredentials",

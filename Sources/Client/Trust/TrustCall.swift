@@ -2,6 +2,7 @@ import Certificates
 import EtcdAPI
 import EtcdClient
 import Foundation
+import Retry
 
 /// The methods of the service `gulp.Trust` on a member's client port. Their messages are JSON in a `BytesValue`.
 package enum TrustMethod: String, Sendable, CaseIterable {
@@ -49,15 +50,15 @@ extension EtcdClient {
     /// - Throws: ``TrustRefusal`` or ``EtcdError``.
     package func ask<Call: TrustCall>(_ call: Call, timeout: Duration? = nil) async throws -> Call.Answer {
         let deadline = ContinuousClock.now + (timeout ?? requestTimeout)
-        var pause = Duration.milliseconds(50)
+        var backOff = BackOff(first: .milliseconds(50), longest: .milliseconds(500))
         while true {
             do {
                 return try await askOnce(call, timeout: deadline - .now)
             } catch let refusal as TrustRefusal where refusal.isTransient && !Call.method.isOpen {
+                let pause = backOff.next()
                 // The last attempt needs time too, or a timeout would hide the reason.
                 guard .now + pause * 2 < deadline else { throw refusal }
                 try await Task.sleep(for: pause)
-                pause = min(pause * 2, .milliseconds(500))
             }
         }
     }
