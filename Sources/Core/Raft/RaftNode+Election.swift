@@ -94,6 +94,7 @@ extension RaftNode {
         reset(Term(term.rawValue + 1))
         role = .candidate
         vote = id
+        putOffQuickCampaign()
     }
 
     private mutating func becomeLeader() {
@@ -101,6 +102,7 @@ extension RaftNode {
         reset(term)
         role = .leader
         leader = id
+        quickElection = nil
         if let own = membership.progress.position(of: id) {
             membership.progress.rows[own].becomeReplicate()
             membership.progress.rows[own].isRecentlyActive = true
@@ -133,6 +135,7 @@ extension RaftNode {
         // The answer carries the term it is given for, which for a pre-vote is not this member's.
         send(Message(kind: response, to: request.from, term: request.term))
         if request.kind == .vote {
+            putOffQuickCampaign()
             ticksSinceContact = 0
             vote = request.from
         }

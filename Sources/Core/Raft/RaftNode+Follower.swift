@@ -15,6 +15,7 @@ extension RaftNode {
             leader = message.from
         }
         ticksSinceLeaderHeard = 0
+        quickElection = nil
         switch message.kind {
         case .append: try receiveAppend(message)
         case .heartbeat:
@@ -98,16 +99,5 @@ extension RaftNode {
     /// safety depends on members keeping to their leader.
     public mutating func forgetLeader() {
         if role == .follower, configuration.readOnlyOption != .leaseBased { leader = .none }
-    }
-
-    /// The transport reports that the leader's process has ended: this member forgets the leader, and campaigns within
-    /// `ticks` unless it hears from one before. A wrong report does no harm: members that hear from a leader refuse the
-    /// pre-vote, and the leader's next heartbeat ends the wait. No effect where `forgetLeader()` has none.
-    public mutating func leaderIsGone(campaignWithin ticks: Int) {
-        forgetLeader()
-        guard role == .follower, leader == .none else { return }
-        // Followers that learn of it at the same time must not campaign at the same time.
-        let wait = 1 + random.next(below: max(1, ticks))
-        ticksSinceContact = max(ticksSinceContact, randomizedElectionTimeoutTicks - wait)
     }
 }

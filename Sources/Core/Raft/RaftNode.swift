@@ -22,6 +22,8 @@ public struct RaftNode: Sendable {
     /// Redrawn at every change of role, in `electionTimeoutTicks ..< 2 * electionTimeoutTicks`, so
     /// that candidates rarely meet. (Dissertation, 3.4.)
     package var randomizedElectionTimeoutTicks = 0
+    /// Set from the report that the leader is gone until there is a leader again, or the schedule has ended.
+    var quickElection: QuickElection?
     var random: SplitMix64
     /// The answers a candidate has, sorted by member.
     var votes: [(member: MemberID, granted: Bool)] = []
@@ -83,8 +85,9 @@ public struct RaftNode: Sendable {
         now += 1
         log.freeDropped()
         if role == .leader { return tickLeader() }
-        if isPromotable, ticksSinceContact >= randomizedElectionTimeoutTicks {
+        if isPromotable, ticksSinceContact >= randomizedElectionTimeoutTicks || isQuickCampaignDue {
             ticksSinceContact = 0
+            putOffQuickCampaign()
             // Refused while committed membership changes wait to be applied; the next timeout tries again.
             _ = startElection(configuration.preVote ? .preElection : .election)
         }

@@ -100,44 +100,6 @@ import Testing
         #expect(cluster.appliedPayloads(3) == ["a"])
     }
 
-    @Test func aLeaderWhoseProcessHasEndedIsReplacedBeforeAnElectionTimeout() throws {
-        for seed in 0..<20 {
-            var cluster = try TestCluster(voters: 3)
-            try cluster.elect(1)
-            try cluster.settle()
-            // So that the members' random numbers differ from one cluster to the next.
-            for _ in 0..<seed { _ = cluster[2].random.next(below: 2) }
-            cluster.isolated = [1]
-            for number in 2...3 { cluster[number].leaderIsGone(campaignWithin: 3) }
-            var ticks = 0
-            while cluster[2].status.role != .leader, cluster[3].status.role != .leader, ticks < 9 {
-                for number in 2...3 {
-                    cluster.tick(number)
-                    try cluster.settle()
-                }
-                ticks += 1
-            }
-            #expect(ticks <= 3, "an election timeout has 10 ticks")
-        }
-    }
-
-    @Test func aLeaderThatIsTakenForGoneGoesOnLeading() throws {
-        var cluster = try TestCluster(voters: 3)
-        try cluster.elect(1)
-        try cluster.settle()
-        let term = cluster[1].status.term
-        cluster[2].leaderIsGone(campaignWithin: 3)
-        #expect(cluster[2].status.leader == .none)
-        for _ in 0..<20 {
-            for number in [2, 3, 1] {
-                cluster.tick(number)
-                try cluster.settle()
-            }
-        }
-        #expect(cluster[1].status.role == .leader && cluster[1].status.term == term)
-        #expect(cluster[2].status.leader == 1)
-    }
-
     /// Without pre-vote, a member whose log alone can win must come to campaign, however often others ask it in vain.
     @Test func aRefusedVoteDoesNotPutOffOnesOwnCampaign() throws {
         let entry = Entry(term: 1, index: 1, payload: [1])

@@ -133,7 +133,7 @@ private struct RandomRun {
         switch random.next(below: 4) {
         case 0: cluster.members[index].node.transferLeadership(to: MemberID(UInt64(random.next(below: 5) + 1)))
         case 1: cluster.members[index].node.reportUnreachable(MemberID(UInt64(random.next(below: 5) + 1)))
-        case 2: cluster.members[index].node.forgetLeader()
+        case 2: cluster.members[index].node.leaderIsGone(campaignWithin: 3)
         default: cluster.isolated = random.next(below: 2) == 0 ? [] : [UInt64(random.next(below: 5) + 1)]
         }
     }
