@@ -109,7 +109,7 @@ addWing(
         .target(name: "ServiceRecords", dependencies: ["CResolver", "HostPort"]),
         .target(name: "CChecksum"),
         .target(name: "CRocksDBChecksum", dependencies: ["CChecksum"]),
-        .target(name: "CRocksDBFlush", linkerSettings: [.linkedLibrary("rocksdb")]),
+        .target(name: "CRocksDBHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
         .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
         .target(name: "ByteCoding", dependencies: ["CChecksum"]),
         .target(name: "AtomicFiles"),
@@ -179,7 +179,7 @@ addWing(
 addWing(
     "Member",
     [
-        .target(name: "RocksDB", dependencies: ["CRocksDB", "CRocksDBChecksum", "CRocksDBFlush"], swiftSettings: hot),
+        .target(name: "RocksDB", dependencies: ["CRocksDB", "CRocksDBChecksum", "CRocksDBHooks"], swiftSettings: hot),
         .target(
             name: "Storage", dependencies: ["AtomicFiles", "ByteCoding", "RocksDB", "Raft", "Store"], swiftSettings: hot
         ),

@@ -1,4 +1,5 @@
 import CRocksDB
+import CRocksDBHooks
 import Glibc
 import Synchronization
 
@@ -39,6 +40,10 @@ public final class Database: @unchecked Sendable {
         case persisted
     }
 
+    /// A merge ends a table of this size or more where the keys' first byte changes. Keys that are only appended then share no table
+    /// with keys that every flush changes, and later merges leave them alone. Smaller tables would take too many file descriptors.
+    private static let leastPartitionBytes: UInt64 = 8 << 20
+
     public let path: String
     let handle: OpaquePointer
     let options: OpaquePointer
@@ -59,6 +64,7 @@ public final class Database: @unchecked Sendable {
                 rocksdb_get_options_from_string(base, settings.settings, options, &$0)
             }
             flushHook.install(in: options)
+            gulp_partition_tables(options, Self.leastPartitionBytes)
             rocksdb_options_set_create_if_missing(options, settings.access == .readWrite ? 1 : 0)
             handle = try checkedPointer(path, "open") {
                 settings.access == .readWrite

@@ -1,4 +1,4 @@
-import CRocksDBFlush
+import CRocksDBHooks
 import Synchronization
 
 /// Gets the bytes that a flush has written so far, before it writes more. The flush waits until this returns.

@@ -1,12 +1,8 @@
 #include "rocksdb_flush.h"
 
-#include <rocksdb/options.h>
 #include <rocksdb/rate_limiter.h>
 
-// The C API's handle. No header declares its one member, so DatabaseTests checks that the callback arrives.
-struct rocksdb_options_t {
-    rocksdb::Options rep;
-};
+#include "options_handle.h"
 
 namespace {
 
