@@ -40,24 +40,43 @@ def wait_until(condition, deadline, what):
 _given_ports = set()
 
 
-def free_ports(count):
-    """`count` loopback ports that nothing listens on, below those of the released sample, of agents and of outgoing connections."""
+def _draw_pair() -> tuple[int, int]:
+    """Two ports in a row, below those of the released sample, of agents and of outgoing connections."""
     # Tests that run side by side draw from different ports, because a stopped member's port looks free.
     worker = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
     workers = int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
+    first = random.SystemRandom().randrange(10_000 + 2 * worker, 23_000, 2 * workers)
+    return first, first + 1
+
+
+def _claim(port: int) -> bool:
+    """Notes the port as given, unless it was given before or something listens on it."""
+    if port in _given_ports:
+        return False
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    _given_ports.add(port)
+    return True
+
+
+def free_ports(count: int) -> list[int]:
+    """`count` loopback ports that nothing listens on."""
     ports = []
     while len(ports) < count:
-        port = random.SystemRandom().randrange(10_000 + worker, 23_000, workers)
-        if port in _given_ports:
-            continue
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _given_ports.add(port)
-        ports.append(port)
+        if _claim(port := random.SystemRandom().choice(_draw_pair())):
+            ports.append(port)
     return ports
+
+
+def two_ports_in_a_row() -> int:
+    """The first of two free ports."""
+    while True:
+        first, second = _draw_pair()
+        if _claim(first) and _claim(second):
+            return first
 
 
 def clean_environment(**extra):

@@ -14,7 +14,7 @@ from pathlib import Path
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import READY, ROOT, Server, clean_environment, free_ports, wait_until
+from harness import READY, ROOT, Server, clean_environment, free_ports, two_ports_in_a_row, wait_until
 from platform_harness import Client, program
 
 LINK = re.compile(r"(http://127\.0\.0\.1:\d+)/#/login\?token=(\S+)")
@@ -77,13 +77,6 @@ def page(port, host=None):
             return answer.read().decode()
     except (urllib.error.URLError, OSError):
         return None
-
-
-def two_ports_in_a_row():
-    while True:
-        (port,) = free_ports(1)
-        if page(port + 1) is None:
-            return port
 
 
 @pytest.mark.gulpd_only("etcd has no agent")
