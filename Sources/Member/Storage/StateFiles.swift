@@ -73,10 +73,13 @@ public final class StateFiles: Sendable {
         guard revisions.count > 4, let first = revisions.min(), let last = revisions.max() else {
             return try revisions.map { try record(HistoryKey($0, tombstone: false), of: snapshot) }
         }
+        Database.disableTimersOnThisThread()
+        // Many records that lie close together need most of the blocks between them, so one read fetches several blocks.
+        let isDense = revisions.count >= 64 && last.main - first.main <= 8 * Int64(revisions.count)
         var records = [[UInt8]?](repeating: nil, count: revisions.count)
         var cursor = database.cursor(
             from: HistoryKey(first, tombstone: false).bytes, to: HistoryKey(last, tombstone: false).bytes + [0],
-            of: snapshot)
+            of: snapshot, readBytes: isDense ? 32 << 10 : 0)
         var isInside = try reading { try cursor.advance() }
         for place in revisions.indices.sorted(by: { revisions[$0] < revisions[$1] }) {
             let wanted = HistoryKey(revisions[place], tombstone: false)
