@@ -40,7 +40,7 @@ extension AssemblyRecord {
         public var published: [String: String]?
         /// A digest of the published ``NameRecord``.
         public var publishedNames: String?
-        /// The time of each run's last end and last failed health check that are in the events.
+        /// The time of each run's last end, failure and failed health check that are in the events.
         public var told: [String: Timestamp]?
         public var unrest: Unrest?
         /// The latest completed jobs that revisions have removed.

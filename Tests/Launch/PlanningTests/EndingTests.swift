@@ -150,6 +150,19 @@ import Testing
         #expect(counts == [1, 1])
     }
 
+    @Test(arguments: [["web", "db"], ["db", "web"]])
+    func eachFailedComponentIsToldOnceInAnyOrder(order: [String]) {
+        var world = World()
+        world.launch("shop", component("web"), component("db", count: 2))
+        for instance in order.map({ "\($0).0" }) + ["db.1"] {
+            world.report(.failed, of: "shop.\(instance)", reason: "no program for \(instance)")
+            world.pass(milliseconds: 10_000)
+        }
+        let texts = world.events("shop").map(\.text)
+        #expect(texts.contains { $0.contains("no program for web.0") })
+        #expect(texts.count { $0.contains("no program for db") } == 1)
+    }
+
     @Test func aComponentWithAUserGoesToANodeWhoseAgentCanRunItAsThatUser() {
         var world = World(nodes: ["n1"])
         var web = component()

@@ -21,17 +21,23 @@ extension AssemblyPlanning {
         }
     }
 
-    /// Emits events for failed checks and for ends, and thins the events out while the assembly flaps.
+    /// Emits events for failed checks, ends and failures, and thins the events out while the assembly flaps.
     mutating func emitHealth(_ outcome: inout Outcome) {
         draft.sumUpUnrest(outcome)
         var told: [String: Timestamp] = [:]
+        var failedComponents: Set<String> = []
         for holding in roster.holdings.inOrder.flatMap(\.value) {
             for kind in Incident.allCases {
                 let key = "\(holding.instance)@\(holding.token) \(kind.rawValue)"
                 told[key] = draft.notes.told?[key]
                 guard let (time, cause) = kind.find(in: holding) else { continue }
-                // The state's own event has the answer of the first unhealthy instance.
+                // The state's own event has the cause of the first instance that is stuck.
                 if outcome.reason?.first(cause.kind) == cause { told[key] = time }
+                if kind == .failure {
+                    // The state only counts the others. Instances of a component mostly fail alike, so one stands for all.
+                    let isFirst = failedComponents.insert(holding.instance.component).inserted
+                    guard isFirst, outcome.reason?.first(.severalStuck) != nil else { continue }
+                }
                 guard told[key] != time, draft.admitUnrest(isCounted: false) else { continue }
                 var edit = Edit(holding.instance)
                 edit.emit(cause, holding.node)
@@ -57,19 +63,29 @@ extension AssemblyPlanning {
 /// The raw values are part of the keys of ``AssemblyRecord/Notes/told``.
 private enum Incident: String, CaseIterable {
     case check, end
+    /// A failure without last lines, for which no end is told: a missing program or image, for example.
+    case failure
 
     func find(in holding: Holding) -> (time: Timestamp, cause: Cause)? {
         guard let report = holding.latest else { return nil }
-        guard self == .end else {
+        switch self {
+        case .check:
             return report.unhealthy.map { (report.since, holding.cause(.unhealthy, detail: $0)) }
+        case .end:
+            // After the first few ends in a row, the state says that the instance does not stay up.
+            guard let end = report.lastEnd, !report.isTroubling || report.state == .failed,
+                end.lastLines != nil || report.state == .waiting
+            else { return nil }
+            let cause = Cause(
+                .ended, instance: holding.instance, node: holding.node, detail: end.text, lastLines: end.lastLines)
+            return (end.time, cause)
+        case .failure:
+            // A scheduled run's failure has an event of its own.
+            guard report.state == .failed, report.lastEnd?.lastLines == nil, holding.assignment.scheduled == nil else {
+                return nil
+            }
+            return holding.fault.map { (report.since, $0) }
         }
-        // After the first few ends in a row, the state says that the instance does not stay up.
-        guard let end = report.lastEnd, !report.isTroubling || report.state == .failed,
-            end.lastLines != nil || report.state == .waiting
-        else { return nil }
-        let cause = Cause(
-            .ended, instance: holding.instance, node: holding.node, detail: end.text, lastLines: end.lastLines)
-        return (end.time, cause)
     }
 }
 
