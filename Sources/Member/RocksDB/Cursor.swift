@@ -19,6 +19,7 @@ public struct Cursor: ~Copyable {
         _ database: Database, snapshot: Snapshot?, first: [UInt8], end bound: [UInt8], fillCache: Bool, readBytes: Int
     ) {
         precondition(snapshot == nil || snapshot?.database === database, "the snapshot belongs to another database")
+        Database.disableTimersOnThisThread()
         self.database = database
         self.snapshot = snapshot
         end = .allocate(byteCount: max(bound.count, 1), alignment: 1)

@@ -19,6 +19,8 @@ public final class Database: @unchecked Sendable {
         public var access: Access
         /// RocksDB's option string, `name=value;…`; an unknown name is an error.
         public var settings: String
+        /// If set, a merge ends a table of this size or more where the keys' first byte changes.
+        public var leastPartitionBytes: UInt64?
 
         public init(settings: String, access: Access = .readWrite) {
             self.settings = settings
@@ -40,10 +42,6 @@ public final class Database: @unchecked Sendable {
         case persisted
     }
 
-    /// A merge ends a table of this size or more where the keys' first byte changes. Keys that are only appended then share no table
-    /// with keys that every flush changes, and later merges leave them alone. Smaller tables would take too many file descriptors.
-    private static let leastPartitionBytes: UInt64 = 8 << 20
-
     public let path: String
     let handle: OpaquePointer
     let options: OpaquePointer
@@ -64,7 +62,7 @@ public final class Database: @unchecked Sendable {
                 rocksdb_get_options_from_string(base, settings.settings, options, &$0)
             }
             flushHook.install(in: options)
-            gulp_partition_tables(options, Self.leastPartitionBytes)
+            if let bytes = settings.leastPartitionBytes { gulp_partition_tables(options, bytes) }
             rocksdb_options_set_create_if_missing(options, settings.access == .readWrite ? 1 : 0)
             handle = try checkedPointer(path, "open") {
                 settings.access == .readWrite
@@ -109,6 +107,7 @@ public final class Database: @unchecked Sendable {
     public func destroyWhenClosed() { isDestroyedWhenClosed.store(true, ordering: .relaxed) }
 
     /// Switches RocksDB's per-thread timers off for the calling thread; they cost a quarter of a small write.
+    /// Writes, reads and new cursors do this themselves.
     public static func disableTimersOnThisThread() { rocksdb_set_perf_level(1) }
 
     /// Applies the batch as a whole. The batch is left as it was and may be cleared and used again.
@@ -118,6 +117,7 @@ public final class Database: @unchecked Sendable {
         case .synced: options = writeOptions[0]
         case .unlogged: options = writeOptions[1]
         }
+        Self.disableTimersOnThisThread()
         try checked(path, "write to") { rocksdb_write(handle, options, batch.handle, &$0) }
     }
 
@@ -129,6 +129,7 @@ public final class Database: @unchecked Sendable {
     ) throws -> Result {
         precondition(snapshot == nil || snapshot?.database === self, "the snapshot belongs to another database")
         let options = snapshot?.readOptions ?? (tier == .all ? readOptions : persistedReadOptions)
+        Self.disableTimersOnThisThread()
         let slice = try checked(path, "read from") {
             rocksdb_get_pinned(handle, options, key.characters, key.count, &$0)
         }

@@ -59,12 +59,10 @@ struct DatabaseOpening {
 }
 
 /// Opens a database, making its directory if need be. `what` is what the operator knows it as.
-func openDatabase(
-    _ path: String, settings: String, access: Database.Access = .readWrite, named what: String
-) throws -> Database {
-    if access == .readWrite { try Files.makeDirectory(path) }
+func openDatabase(_ path: String, options: Database.Options, named what: String) throws -> Database {
+    if options.access == .readWrite { try Files.makeDirectory(path) }
     do throws(RocksDBError) {
-        return try Database(path: path, options: .init(settings: settings, access: access))
+        return try Database(path: path, options: options)
     } catch {
         let advice =
             error.isCorruption

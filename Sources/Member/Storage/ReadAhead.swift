@@ -43,7 +43,6 @@ final class ReadAhead: Sendable {
     // MARK: The reading thread
 
     private func read(_ files: StateFiles, from first: Revision) {
-        Database.disableTimersOnThisThread()
         let ending = Result {
             var (part, bytes) = (Part(), 0)
             try files.scan(from: first, through: Revision(main: .max, sub: .max)) { key, record in

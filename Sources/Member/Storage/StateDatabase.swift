@@ -120,7 +120,6 @@ public final class StateDatabase: HistoryLog, StoredState {
         if configuration != applied.configuration { encodedConfiguration = configuration.encoded }
         applied = AppliedMark(index: index, term: term, configuration: configuration)
         batch.put(StateFormat.markKey, applied.encoded(configuration: encodedConfiguration))
-        Database.disableTimersOnThisThread()
         try files.database.write(batch, .unlogged)
         bytesSinceFlush += batch.byteCount
         batch.clear()
@@ -262,8 +261,7 @@ public struct StateReader: HistoryReader, StoredState {
     }
 
     public func record(at revision: Revision, tombstone: Bool) throws -> [UInt8]? {
-        Database.disableTimersOnThisThread()
-        return try files.record(HistoryKey(revision, tombstone: tombstone), of: snapshot)
+        try files.record(HistoryKey(revision, tombstone: tombstone), of: snapshot)
     }
 
     public func records(at revisions: [Revision]) throws -> [[UInt8]?] {

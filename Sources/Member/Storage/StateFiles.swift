@@ -28,7 +28,11 @@ public final class StateFiles: Sendable {
     /// is closed.
     init(path: String, access: Database.Access = .readWrite, flushesWhenClosed: Bool = true) throws {
         let settings = Self.settings + (flushesWhenClosed ? "" : ";avoid_flush_during_shutdown=true")
-        database = try openDatabase(path, settings: settings, access: access, named: "state")
+        var options = Database.Options(settings: settings, access: access)
+        // The history, which is only appended, then shares no table with the mark that every flush changes, and later merges leave
+        // it alone. Smaller tables would take too many file descriptors.
+        options.leastPartitionBytes = 8 << 20
+        database = try openDatabase(path, options: options, named: "state")
     }
 
     /// The applied mark as committed; index 0 in a fresh state.

@@ -96,6 +96,7 @@ public final class StateSnapshot: Sendable {
         }
 
         private mutating func readPairs(maxBytes: Int) throws -> [UInt8] {
+            // The cursor may have been made on another thread.
             Database.disableTimersOnThisThread()
             var cursor = takeCursor()
             var content: [UInt8] = []
