@@ -77,9 +77,9 @@ public final class StateFiles: Sendable {
         guard revisions.count > 4, let first = revisions.min(), let last = revisions.max() else {
             return try revisions.map { try record(HistoryKey($0, tombstone: false), of: snapshot) }
         }
-        Database.disableTimersOnThisThread()
         // Many records that lie close together need most of the blocks between them, so one read fetches several blocks.
-        let isDense = revisions.count >= 64 && last.main - first.main <= 8 * Int64(revisions.count)
+        // A hundred records are too few to pay for the blocks that are read in vain.
+        let isDense = revisions.count >= 256 && last.main - first.main <= 8 * Int64(revisions.count)
         var records = [[UInt8]?](repeating: nil, count: revisions.count)
         var cursor = database.cursor(
             from: HistoryKey(first, tombstone: false).bytes, to: HistoryKey(last, tombstone: false).bytes + [0],
@@ -88,6 +88,7 @@ public final class StateFiles: Sendable {
         for place in revisions.indices.sorted(by: { revisions[$0] < revisions[$1] }) {
             let wanted = HistoryKey(revisions[place], tombstone: false)
             var steps = 0
+            var previous: Int64?
             while isInside {
                 let found = try cursor.withEntry { key, value in
                     guard let key = HistoryKey(key) else { throw damaged("a key of its history is malformed") }
@@ -96,8 +97,10 @@ public final class StateFiles: Sendable {
                 }
                 if found >= wanted { break }
                 steps += 1
-                // A search takes as long as so many steps.
-                let isFar = steps > 8 || wanted.revision.main - found.revision.main > 64
+                // A search takes as long as eight steps. The last step shows how far one goes: compactions leave gaps.
+                let stride = previous.map { max(1, found.revision.main - $0) } ?? 8
+                let isFar = steps > 8 || (wanted.revision.main - found.revision.main) / stride > 8
+                previous = found.revision.main
                 isInside = try reading {
                     try isFar ? wanted.withBytes { try cursor.seek($0) } : cursor.advance()
                 }

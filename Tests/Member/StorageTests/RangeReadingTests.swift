@@ -39,7 +39,7 @@ struct RangeReadingTests {
     }
 
     @Test func scatteredRecordsTakeOneBlockEach() throws {
-        #expect(try growth(of: "rchar", reading: stride(from: 1, to: 10_000, by: 100)) < 100 * 5_000)
+        #expect(try growth(of: "rchar", reading: stride(from: 1, to: 10_000, by: 33)) < 303 * 5_000)
     }
 }
 
