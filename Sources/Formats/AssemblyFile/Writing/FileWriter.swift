@@ -6,7 +6,7 @@ import SecretHiding
 /// It cannot know where an input stood, and does not guess. A value that contains a secret becomes, as a whole, a
 /// secret input of its own. Defaults are left out.
 package struct FileWriter {
-    private typealias Entries = [(String, YAMLText?)]
+    typealias Entries = [(String, YAMLText?)]
 
     /// A written file, with the values that its text leaves out.
     package struct File {
@@ -155,16 +155,6 @@ package struct FileWriter {
         ])
     }
 
-    /// A host that the cluster has chosen is left out, and an update chooses the same one again.
-    private func route(_ own: RouteSpecification) -> YAMLText {
-        .mapping([
-            ("host", own.isAutomatic == true ? nil : value(own.host)), ("path", value(own.path)),
-            ("tcp", number(own.tcp)),
-            ("port", value(own.port)), ("tls", choice(own.tls, unless: .auto)),
-            ("redirect", own.redirects == false ? .text("false") : nil),
-        ])
-    }
-
     private func backup(_ own: BackupSpecification) -> YAMLText {
         func secret(_ name: String?) -> YAMLText? { name.map { .mapping([("secret", .text($0))]) } }
         let keep: Entries = own.keep.sorted { $0.key < $1.key }.map { ($0.key, .text("\($0.value)")) }
@@ -251,39 +241,39 @@ package struct FileWriter {
 
     // MARK: Values
 
-    private func value(_ text: String?) -> YAMLText? { text.map(YAMLText.value) }
+    func value(_ text: String?) -> YAMLText? { text.map(YAMLText.value) }
 
-    private func values(_ texts: [String: String]) -> YAMLText? {
+    func values(_ texts: [String: String]) -> YAMLText? {
         group(texts.sorted { $0.key < $1.key }.map { ($0.key, value($0.value)) })
     }
 
-    private func environment(of own: ComponentSpecification) -> YAMLText? {
+    func environment(of own: ComponentSpecification) -> YAMLText? {
         let templated = Set(own.templatedVariables ?? [])
         let variables = own.environment.sorted { $0.key < $1.key }
         return group(variables.map { ($0.key, templated.contains($0.key) ? .template($0.value) : value($0.value)) })
     }
 
-    private func named<Part>(_ parts: [Part]?, _ entry: (Part) -> (String, YAMLText?)) -> YAMLText? {
+    func named<Part>(_ parts: [Part]?, _ entry: (Part) -> (String, YAMLText?)) -> YAMLText? {
         group(parts?.map(entry) ?? [])
     }
 
-    private func group(_ entries: Entries) -> YAMLText? { YAMLText.mapping(entries).unlessEmpty }
-    private func list(_ texts: [String]) -> YAMLText? { YAMLText.list(texts.compactMap(value)).unlessEmpty }
-    private func names(_ names: [String]) -> YAMLText? { YAMLText.list(names.map { .text($0) }).unlessEmpty }
-    private func decimal(_ number: Double) -> String { Int64(exactly: number).map { "\($0)" } ?? "\(number)" }
+    func group(_ entries: Entries) -> YAMLText? { YAMLText.mapping(entries).unlessEmpty }
+    func list(_ texts: [String]) -> YAMLText? { YAMLText.list(texts.compactMap(value)).unlessEmpty }
+    func names(_ names: [String]) -> YAMLText? { YAMLText.list(names.map { .text($0) }).unlessEmpty }
+    func decimal(_ number: Double) -> String { Int64(exactly: number).map { "\($0)" } ?? "\(number)" }
 
-    private func number(_ number: Int?, unless usual: Int? = nil) -> YAMLText? {
+    func number(_ number: Int?, unless usual: Int? = nil) -> YAMLText? {
         number == usual ? nil : number.map { .text("\($0)") }
     }
 
-    private func duration(_ milliseconds: Int64, unless usual: Int64? = nil) -> YAMLText? {
+    func duration(_ milliseconds: Int64, unless usual: Int64? = nil) -> YAMLText? {
         guard milliseconds != usual else { return nil }
         let units: [(milliseconds: Int64, name: String)] = [(3_600_000, "h"), (60_000, "m"), (1_000, "s")]
         let unit = units.first { milliseconds.isMultiple(of: $0.milliseconds) } ?? (1, "ms")
         return .text(milliseconds == 0 ? "0s" : "\(milliseconds / unit.milliseconds)\(unit.name)")
     }
 
-    private func choice<Choice: RawRepresentable<String>>(_ own: Choice?, unless usual: Choice) -> YAMLText? {
+    func choice<Choice: RawRepresentable<String>>(_ own: Choice?, unless usual: Choice) -> YAMLText? {
         own?.rawValue == usual.rawValue ? nil : own.map { .text($0.rawValue) }
     }
 }
