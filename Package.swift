@@ -454,7 +454,7 @@ addWing(
         .library(
             "Containers",
             imports: """
-                AgentCore ChildProcess ComponentFiles Digests EtcdClient GRPC Guard Isolation LaunchModel
+                AgentCore CGuard ChildProcess ComponentFiles Digests EtcdClient GRPC Guard Isolation LaunchModel
                 NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix NodeKit Retry RunModel Shares TLS Waiting WebClient
                 """),
         .library("DoorCore", imports: "Digests HostModel HostPort LaunchRecords"),

@@ -116,17 +116,22 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None
     reader.edit(".env", "BACKUP_TO=", f"BACKUP_TO=node:{founder}")
     reader.type("secrets set", "for the backups\n")
     reader.type("registries add", LOGIN.partition(":")[2] + "\n")
-    assert "warning" not in reader.type("megam launch")
+    warnings = [line for line in reader.type("megam launch").splitlines() if "warning" in line]
+    assert warnings and all("becomes the volume dir-data" in line for line in warnings)
     reader.type("migrate")
-    assert f"https://{SITE}" in reader.type("megam routes")
+    assert f"https://{SITE}" in reader.type("megam routes add")
     expect(visitor, SITE, "200 Guestbook\n")
     assert visitor.ask(SITE, body="Ada was here") == "200 Thank you.\n"
     before, after = "200 Guestbook\nAda was here\n", "200 Our guests\nAda was here\n"
     expect(visitor, SITE, before)
+    wait_until(lambda: visitor.ask(SITE, path="/about") == "200 Sign our guestbook. Entries: 1\n", "the folder and the worker's file are not served")
 
     reader.edit("guestbook.py", '"Guestbook"', '"Our guests"')
     key = laptop.megam("keys", "add", "ci", "--assembly", "guestbook", "--verb", "update").stdout.strip()
     with visitor.load(SITE) as answers:
+        reader.edit("guestbook.py", "8000", "8001")
+        assert "does not listen" in laptop.megam("update", str(reader.folder / "compose.yaml"), "--wait", code=1).stderr
+        reader.edit("guestbook.py", "8001", "8000")
         reader.type("megam update", key=key)
         wait_until(lambda: answers[-10:] == [after] * 10, "the old release still answers")
     print(f"{len(answers)} requests during the update")
@@ -135,6 +140,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None
     reader.type("backups run")
     lost = database_node(laptop)
     assert lost != founder, "the database is on the machine with its backups"
+    assert [each["instance"] for each in laptop.json("show", "guestbook")["instances"] if each["node"] == lost] == [DATABASE]
     assert {each["machine"]["name"]: each["backups"] for each in laptop.json("machines") if "backups" in each} == {founder: ["guestbook"]}
     machines[lost].kill()
     wait_until(lambda: re.search(rf"(?m)^{lost} +down\b", laptop.megam("nodes", code=None).stdout), f"{lost} is not lost", PATIENCE)

@@ -32,6 +32,11 @@ public struct ComposeFile {
         /// Returns a variable of the shell.
         public var variable: (_ name: String) -> String? = { _ in nil }
 
+        /// The files to merge over it, in order.
+        public var overlays: [String] = []
+        /// Release 0.3 has kept the file. It keeps the meaning that it had then, so that a new input changes nothing else.
+        public var isFirstReading = false
+
         public init() {}
     }
 
@@ -53,10 +58,10 @@ public struct ComposeFile {
     /// Whether a file is meant as a compose file, even if it is broken.
     public static func isMeant(_ bytes: [UInt8]) -> Bool {
         guard bytes.count <= AssemblyFile.maximumBytes, let text = try? TextFile.decode(bytes),
-            text.contains("services")
+            text.contains("services") || text.contains("include")
         else { return false }
         if let keys = try? YAMLReader.read(bytes, file: "").entries().map(\.key) {
-            return keys.contains("services") && !keys.contains("components")
+            return (keys.contains("services") || keys.contains("include")) && !keys.contains("components")
         }
         let lines = text.split(whereSeparator: \.isNewline)
         return lines.contains { $0.hasPrefix("services:") } && !lines.contains { $0.hasPrefix("components:") }
@@ -114,7 +119,8 @@ public struct ComposeFile {
                 bytes, file: file, inputs: inputs.mapValues { $0.value ?? "" }, packFiles: packFiles)
             let all = AssemblyFile.warnings(about: specification, readFrom: bytes, file: file, adviceOnFiles: advice)
             let apt = all.filter {
-                $0.field.hasPrefix("policies.") || [".memory", ".files", ".build"].contains(where: $0.field.hasSuffix)
+                $0.field.hasPrefix("policies.") || [".options.", ".mounts."].contains(where: $0.field.contains)
+                    || [".memory", ".files", ".build"].contains(where: $0.field.hasSuffix)
             }
             return (specification, apt.map(located))
         } catch { throw located(error) }

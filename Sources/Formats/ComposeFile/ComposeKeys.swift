@@ -1,61 +1,56 @@
-/// The keys of Compose that megam takes, and the fix for each one that it refuses.
+/// The keys of Compose that megam takes, those that have no effect, and the fix for each one that it refuses.
 enum ComposeKeys {
-    static let taken = """
-        image build environment volumes ports expose depends_on healthcheck command entrypoint restart user working_dir \
-        container_name networks secrets env_file hostname labels platform stop_signal stop_grace_period deploy stdin_open \
-        tty logging links configs cpus mem_limit mem_reservation network_mode profiles pull_policy scale shm_size develop \
-        attach x-megam
+    static let taken =
+        """
+        image build environment volumes volumes_from ports expose depends_on healthcheck command entrypoint restart user \
+        working_dir container_name networks secrets env_file hostname stop_signal stop_grace_period deploy links configs \
+        cpus mem_limit mem_reservation network_mode profiles pull_policy scale shm_size develop attach init ulimits tmpfs \
+        read_only cap_add cap_drop security_opt pids_limit extra_hosts dns dns_opt dns_search group_add sysctls devices \
+        privileged pid ipc x-megam
         """.split(separator: " ").map(String.init)
 
-    static let refusedInFile = table([
-        "include": "copy those services into this file, as `docker compose config` prints them",
-        "models": "run the model as a service",
+    /// The reason why each has no effect.
+    static let idleInService = table([
+        "platform": "each node pulls the image for its own architecture",
+        "logging": "the nodes keep and rotate the output, and megam logs shows it",
+        "tty": "a container has no terminal, so a bare shell ends at once",
+        "stdin_open": "a container's standard input is empty",
+        "labels label_file annotations": "for a proxy's host name write `x-megam: {routes: [HOST]}`",
+        "domainname external_links mac_address": "the cluster gives containers their names and addresses",
+        "oom_kill_disable oom_score_adj memswap_limit mem_swappiness blkio_config storage_opt cpu_count cpu_percent cpu_period cpu_quota cpu_shares cpuset":
+            "`cpus` and `mem_limit` limit a container",
     ])
 
+    static let refusedInFile = table(["models": "run the model as a service"])
+
     static let refusedInService = table([
-        "extends": "share the keys by an anchor and `<<: *NAME`, or launch what `docker compose config` prints",
-        "privileged cap_add devices device_cgroup_rules gpus pid ipc uts userns_mode cgroup cgroup_parent runtime sysctls use_api_socket":
-            "a container gets no further powers over its node; remove it, or run the program as a process in megam's own form",
-        "cap_drop security_opt read_only group_add":
-            "the cluster decides how containers are confined; remove it, and use a secure cluster",
-        "init": "remove it, and put an init such as tini into the image if the program needs one",
-        "tmpfs": "remove it; each run begins with new files outside its volumes, though on disk",
-        "volumes_from": "each volume belongs to one service; pass the data through a service or a database",
-        "extra_hosts dns dns_opt dns_search domainname external_links mac_address":
-            "the cluster gives containers their names and addresses; remove it, and use the other host's real name",
-        "ulimits pids_limit oom_kill_disable oom_score_adj memswap_limit mem_swappiness blkio_config storage_opt cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpuset":
-            "only `cpus` and `mem_limit` limit a container; remove it, or make it a default of the nodes' engines",
+        "device_cgroup_rules gpus runtime cpu_rt_period cpu_rt_runtime":
+            "name the `devices`, or write `privileged: true`",
+        "uts userns_mode cgroup cgroup_parent": "remove it, or run the program as a process in megam's own form",
+        "use_api_socket": "mount /var/run/docker.sock",
         "post_start pre_stop": "run the command in the entry point, or as a service that others wait for",
-        "annotations label_file credential_spec isolation models provider": "remove it",
+        "credential_spec isolation models provider": "remove it",
     ])
 
     static let refusedInBuild = table([
         "dockerfile_inline": "put the text into a Dockerfile",
         "additional_contexts": "move those files into the context",
-        "secrets ssh entitlements privileged network extra_hosts isolation shm_size ulimits platforms no_cache pull":
+        "secrets ssh entitlements privileged extra_hosts isolation":
             "remove it, or build the image yourself and push it to a registry",
     ])
 
-    static let refusedInDeploy = table([
-        "placement": "write `x-megam: {requirements: {zone: …, labels: {…}}}`",
-        "update_config rollback_config": "write `x-megam: {update: {max-unavailable: 1}}`",
-    ])
+    static let refusedInDeploy = table(["placement": "write `x-megam: {requirements: {zone: …, labels: {…}}}`"])
 
-    static let refusedInVolume = table([
-        "external": "a volume belongs to its assembly; remove it, and copy the data in",
-        "driver_opts": "a volume is a directory on its node; remove it",
-    ])
-
-    static let refusedInNetwork = table([
-        "external": "remove it; another assembly's component is reached as COMPONENT.ASSEMBLY",
-        "internal": "containers can always reach the outside; remove it if that is acceptable",
-        "ipam driver_opts enable_ipv6 ipv4_address ipv6_address link_local_ips mac_address interface_name":
-            "the nodes choose the addresses; remove it, and use the services' names",
+    static let idleInNetwork = table([
+        "external": "another assembly's component is reached as COMPONENT.ASSEMBLY",
+        "internal": "containers can always reach the outside",
+        "ipam driver_opts enable_ipv4 enable_ipv6 ipv4_address ipv6_address link_local_ips mac_address interface_name":
+            "the nodes choose the addresses, so use the services' names",
     ])
 
     private static func table(_ rows: KeyValuePairs<String, String>) -> [String: String] {
-        var fixes: [String: String] = [:]
-        for (keys, fix) in rows { for key in keys.split(separator: " ") { fixes[String(key)] = fix } }
-        return fixes
+        var texts: [String: String] = [:]
+        for (keys, text) in rows { for key in keys.split(separator: " ") { texts[String(key)] = text } }
+        return texts
     }
 }

@@ -35,8 +35,9 @@ final class Translator {
     /// Names need root on the nodes, so a single service gets them only if `x-megam` asks.
     private(set) var needsNames = false
     private var components = OwnForm()
-    /// The service that mounts each named volume.
-    var volumeUsers: [String: String] = [:]
+    /// The further files of the project, and the folders from which their paths start, by their names in errors.
+    var documents: [String: Element] = [:]
+    var folders: [String: String] = [:]
     /// The variables that files of `env_file` name.
     var namedVariables: [String] = []
     /// The further host names of each service.
@@ -48,6 +49,8 @@ final class Translator {
     var networks: [String: Set<String>] = [:]
     /// The `build` of each image that a service builds.
     var builds: [String: Element] = [:]
+    /// The folders that images are built from.
+    var contexts: Set<String> = []
 
     init(file: String, given: [String: String], around: ComposeFile.Surroundings) {
         self.file = file
@@ -57,9 +60,13 @@ final class Translator {
     }
 
     /// Returns the fields of our own form after `name` and `inputs`.
-    func translate(_ root: Element, name: String?) throws -> OwnForm {
-        if let entries = try envFile(".env", at: root.place) { try variables.readDotenv(entries) }
-        let sections = ["volumes", "networks", "secrets", "configs"]
+    func translate(_ first: Element, name: String?) throws -> OwnForm {
+        if let entries = try envFile(".env", at: first.place) { try variables.readDotenv(entries) }
+        let root: Element
+        do { root = try project(of: first, overlays: around.overlays) } catch is UnknownValue {
+            throw variables.missing.min { $0.key < $1.key }?.value ?? first.error("a variable is missing")
+        }
+        let sections = Self.sections
         let top = try keys(
             of: root, known: ["version", "name", "services", "x-megam"] + sections, refused: ComposeKeys.refusedInFile)
         attempt { try chooseName(name, written: top["name"]) }
@@ -113,16 +120,17 @@ final class Translator {
             readProcess(of: service)
             readEnvironment(of: service)
             readNetwork(of: service)
-            readStorage(of: service)
+            readOptions(of: service)
             attempt { try readHealth(of: service) }
             readDeployment(of: service)
             readDependencies(of: service, among: all)
         }
+        readStorage(of: active)
         checkNetworks(of: active)
         writeNames(of: active)
         for service in active {
             for (key, value) in entries(of: service.keys["x-megam"]) {
-                attempt { set(key, to: try ownValue(value), of: service, from: value) }
+                attempt { set(key, to: try ownValue(value, isCommand: key == "command"), of: service, from: value) }
             }
         }
     }
@@ -153,7 +161,9 @@ final class Translator {
         }
         let component = Self.ownName(entry.key)
         if let complaint = Names.complaint(about: component) { throw entry.value.error(complaint) }
-        let keys = try keys(of: entry.value, known: ComposeKeys.taken, refused: ComposeKeys.refusedInService)
+        let keys = try keys(
+            of: entry.value, known: ComposeKeys.taken, refused: ComposeKeys.refusedInService,
+            idle: ComposeKeys.idleInService)
         return Service(name: entry.key, component: component, place: entry.value.place, keys: keys)
     }
 
@@ -203,25 +213,47 @@ final class Translator {
     }
 
     /// Takes a value of `x-megam`, which is our own form already.
-    private func ownValue(_ element: Element) throws -> OwnForm.Value {
-        if element.isList { return .list(try element.items().map(ownValue)) }
+    private func ownValue(_ element: Element, isCommand: Bool = false) throws -> OwnForm.Value {
+        if element.isList { return .list(try element.items().map { try ownValue($0, isCommand: isCommand) }) }
         if element.isNull { return .null }
-        guard element.isMap else { return .text(try text(element).ownForm(isOwnForm: true)) }
+        guard element.isMap else {
+            if isCommand, !around.isFirstReading { try refuseUnsetVariables(in: element) }
+            return .text(try text(element).ownForm(isOwnForm: true))
+        }
         var map = OwnForm()
-        for (key, value) in try element.entries() { map.set(key, try ownValue(value), from: value.place) }
+        for (key, value) in try element.entries() {
+            map.set(key, try ownValue(value, isCommand: ["before", "command"].contains(key)), from: value.place)
+        }
         return .map(map)
+    }
+
+    /// Such a variable is meant for the container's shell. As an empty text it would turn `$FOLDER/*` into `/*`.
+    private func refuseUnsetVariables(in word: Element) throws {
+        for reference in try Template(word.written(), at: word.place).references
+        where reference.action == nil && variables.value(of: reference.name) == nil
+            && reference.name != "COMPOSE_PROJECT_NAME"
+        {
+            throw word.error(
+                "\(reference.name) is not set here; write $$\(reference.name) for the container's variable")
+        }
     }
 
     // MARK: Structure
 
     /// Returns the known keys that have a value, and notes an error for each other one. Extensions, `x-…`, are skipped.
     ///
-    /// - Parameter refused: the fix for each key of Compose that cannot be kept.
-    func keys(of element: Element, known: [String], refused: [String: String] = [:]) throws -> Keys {
+    /// - Parameters:
+    ///   - refused: the fix for each key of Compose that cannot be kept.
+    ///   - idle: the reason for each key that has no effect.
+    func keys(of element: Element, known: [String], refused: [String: String] = [:], idle: [String: String] = [:])
+        throws -> Keys
+    {
         var keys: Keys = [:]
         for (key, value) in try element.entries() {
             try variables.spend(8, at: element.place)
-            if known.contains(key) {
+            if let reason = idle[key] {
+                if !value.isIdle { warn(value, "has no effect; \(reason)") }
+            } else if known.contains(key) {
                 if !value.isNull { keys[key] = value }
             } else if let fix = refused[key] {
                 if !value.isIdle { errors.append(value.error("cannot be kept; \(fix)")) }
@@ -245,16 +277,21 @@ final class Translator {
     }
 
     /// Returns nil if there is no such file.
-    func read(_ path: String, at place: Place) throws -> [UInt8]? {
+    func read(_ path: String, at place: Place, isPrivate: Bool = true) throws -> [UInt8]? {
         let bytes: [UInt8]?
         do { bytes = try around.read(path) } catch { throw place.error("\(path) cannot be read: \(error)") }
         try variables.spend(64 + (bytes?.count ?? 0), at: place)
-        if bytes != nil, let cleaned = FileRequest.cleaned(path) { privateFiles.insert(cleaned) }
+        if isPrivate, bytes != nil, let cleaned = FileRequest.cleaned(path) { privateFiles.insert(cleaned) }
         return bytes
     }
 
     func envFile(_ path: String, at place: Place) throws -> [EnvFile.Entry]? {
-        let folder = path.hasPrefix("/") ? "" : file.lastIndex(of: "/").map { String(file[...$0]) } ?? ""
-        return try read(path, at: place).map { try EnvFile.entries(of: $0, file: folder + path.trimmingPrefix("./")) }
+        try read(path, at: place).map { try EnvFile.entries(of: $0, file: shownName(of: path)) }
+    }
+
+    /// Returns the name in errors of a file of the project.
+    func shownName(of path: String) -> String {
+        (path.hasPrefix("/") ? "" : file.lastIndex(of: "/").map { String(file[...$0]) } ?? "")
+            + path.trimmingPrefix("./")
     }
 }

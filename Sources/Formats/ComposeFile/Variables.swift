@@ -17,6 +17,8 @@ final class Variables {
     private let shell: (String) -> String?
     /// The values of `.env`, each with the variables that it names.
     private var dotenv: [String: (value: String, names: [String])] = [:]
+    /// The names in `dotenv` that come from included projects.
+    private var defaults: Set<String> = []
     private var bytesLeft = 4 * AssemblyFile.maximumBytes
     /// The value of `COMPOSE_PROJECT_NAME`, which is no input.
     var projectName: String?
@@ -41,6 +43,21 @@ final class Variables {
             dotenv[entry.name]?.value = text.string
             // A later line may set the variable again, and only the compose file's own uses make inputs.
             inputs = [:]
+        }
+    }
+
+    /// Takes the `.env` of an included file. The project's own variables win.
+    func readDefaults(_ entries: [EnvFile.Entry]) throws {
+        let known = inputs
+        defer { inputs = known }
+        var own: Set<String> = []
+        for entry in entries where defaults.contains(entry.name) || value(of: entry.name) == nil {
+            let earlier = own.insert(entry.name).inserted ? value(of: entry.name) : nil
+            try readDotenv([entry])
+            defaults.insert(entry.name)
+            guard let earlier, earlier != value(of: entry.name) else { continue }
+            throw entry.place.error(
+                "another included project gives \(entry.name) another value; set it in the main .env")
         }
     }
 

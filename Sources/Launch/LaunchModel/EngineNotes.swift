@@ -19,6 +19,8 @@ extension Assignment {
         public var isPresumedJob: Bool?
         /// The ``Report/since`` of the healthy time that has lasted for `stable-for`.
         public var stableSince: Timestamp?
+        /// The instance serves while the component's only other one is replaced. See ``ComponentSpecification/standIn``.
+        public var standsIn: Bool?
 
         public init() {}
     }

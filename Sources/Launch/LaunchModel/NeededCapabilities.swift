@@ -20,6 +20,18 @@ extension ComponentSpecification {
         if let field = hasNames == true ? "names" : templatedVariables != nil ? "env" : newerContainerField {
             needed += [(field, .namesInEngine), (field, .names)]
         }
+        if let field = fieldOfRelease04 { needed += [(field, .composeFieldsInEngine), (field, .composeFields)] }
         return needed
+    }
+
+    /// The first field that release 0.3 would drop or refuse. It may drop those that only add care, such as `inherit`.
+    private var fieldOfRelease04: String? {
+        if volumes?.contains(where: { $0.isShared || $0.isReadOnly == true || $0.content != nil }) == true {
+            return "volumes"
+        }
+        if container?.mounts?.contains(where: { $0.volume != nil || $0.nodePath != nil }) == true { return "mounts" }
+        if ports?.count ?? 0 > Self.maximumParts { return "ports" }
+        if update?.order != nil { return "update.order" }
+        return container?.options == nil ? nil : "options"
     }
 }

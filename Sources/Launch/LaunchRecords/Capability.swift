@@ -68,8 +68,14 @@ public struct Capability: Hashable, Sendable {
     public static let registries = Capability(name: "registries", program: .agent)
     /// The engine passes ``RegistryLogins`` on to the agents.
     public static let registriesInEngine = Capability(name: "registries", program: .engine)
+    /// The agent knows shared and read-only volumes, their content, their `mounts`, and a container's `options`. Release
+    /// 0.3 lacks this too.
+    public static let composeFields = Capability(name: "compose-fields", program: .agent)
+    /// The engine passes these on to the agents, places the users of a volume together, and knows `update.order`.
+    public static let composeFieldsInEngine = Capability(name: "compose-fields", program: .engine)
 
     private static let all = [
+        composeFields, composeFieldsInEngine,
         limits, limitsInEngine,
         registries, registriesInEngine,
         backups, backupsInEngine,

@@ -39,6 +39,8 @@ public struct NameRecord: Record {
     public var components: [Component]
     /// The addresses of the nodes that have instances of the assembly. They may call the organisation's exposed ports.
     public var hosts: [String]
+    /// The addresses of lost nodes that have had instances of the assembly; nil for none.
+    public var lostHosts: [String]?
 
     public init(organisation: String, components: [Component], hosts: [String] = []) {
         self.organisation = organisation

@@ -131,6 +131,8 @@ public struct Report: Record {
     public var crashes: Crashes?
     /// The run began while the cluster was open, so it has neither a user nor credentials of its own.
     public var isOpenRun: Bool?
+    /// The instance's directory holds the data of its image's `VOLUME`s, so an update should keep it on its node.
+    public var hasImageData: Bool?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

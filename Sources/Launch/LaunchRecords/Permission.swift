@@ -18,6 +18,9 @@ public struct Permission: RawRepresentable, Codable, Hashable, Sendable, Compara
     public static let containerEngine = Permission(rawValue: "container-engine")
     /// A component may reach the cloud's metadata addresses.
     public static let metadata = Permission(rawValue: "metadata")
+    /// A container may have power over its node: capabilities, devices, sysctls, the node's paths and the engine's socket.
+    /// That includes ``containerEngine`` and ``metadata``.
+    public static let privileged = Permission(rawValue: "privileged")
 
     /// A process may run as this user, spelt as in its `user`.
     public static func user(_ name: String) -> Permission {
@@ -25,7 +28,7 @@ public struct Permission: RawRepresentable, Codable, Hashable, Sendable, Compara
     }
 
     /// All permissions but those of single users.
-    public static let fixed = [root, nodeFiles, outsideKeys, containerEngine, metadata]
+    public static let fixed = [root, nodeFiles, outsideKeys, containerEngine, metadata, privileged]
 
     private static let userPrefix = "user:"
 
@@ -56,9 +59,10 @@ public struct Permissions: Record, ExpressibleByArrayLiteral {
     public init(_ permissions: some Sequence<Permission>) { all = Set(permissions).sorted() }
     public init(arrayLiteral permissions: Permission...) { self.init(permissions) }
 
-    /// Whether the permission is granted, by its own name or through ``Permission/root``.
+    /// Whether the permission is granted, by its own name or through ``Permission/root`` or ``Permission/privileged``.
     public func allows(_ permission: Permission) -> Bool {
         all.contains(permission) || (permission.user != nil && all.contains(.root))
+            || ([.containerEngine, .metadata].contains(permission) && all.contains(.privileged))
     }
 
     public init(from decoder: any Decoder) throws { self.init(try [Permission](from: decoder)) }

@@ -62,6 +62,8 @@ public struct MoveOrder: Record {
     public var withoutData: Bool
     /// The content of its volumes on ``node``, which may then be its own node.
     public var seed: VolumeSeed?
+    /// Set if all instances that share its volumes have such an order: the store's revision before they got them.
+    public var groupSince: Int64?
 
     public init(token: Int64, node: String? = nil, withoutData: Bool = false) {
         self.token = token

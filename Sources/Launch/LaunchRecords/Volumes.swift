@@ -29,6 +29,8 @@ public struct VolumeRecord: Record {
     /// The token of the last assignment that used it. The highest token among an instance's volumes marks its newest
     /// data.
     public var token: Int64
+    /// The instance of that assignment, if the volume is shared.
+    public var user: InstanceID?
     /// Its disk use when it was last measured.
     public var bytes: Int64?
     /// The node's disk does not have it any more. Its instance does not start until it is back or a person deletes it.
@@ -41,6 +43,9 @@ public struct VolumeRecord: Record {
         self.token = token
         self.bytes = bytes
     }
+
+    /// Whether the assignment with this token has opened the volume, or a later one that shares it.
+    package func isOpened(under assigned: Int64) -> Bool { token == assigned || (user != nil && token > assigned) }
 
     /// The node that keeps its backups; nil for S3, and without backups.
     package var backupHolder: String? { backups.flatMap { BackupSpecification.holder(of: $0.repository) } }
@@ -105,7 +110,7 @@ public struct BackupStatus: Record {
 
 /// The content with which an instance's volumes begin under a new assignment. Present content is kept under another name.
 public struct VolumeSeed: Record {
-    /// One volume's source. Exactly one of the optional fields is set.
+    /// One volume's source. Exactly one of ``snapshot``, ``upload`` and ``node`` is set.
     public struct Source: Record {
         public var volume: String
         /// A ``BackupStatus/Snapshot`` in the repository of ``VolumeSeed/backup``.
@@ -114,6 +119,9 @@ public struct VolumeSeed: Record {
         public var upload: String?
         /// The node that has the volume.
         public var node: String?
+        /// For a shared volume's snapshot: the instance that has saved it, and the place of its repository.
+        public var saver: InstanceID?
+        public var backup: BackupSpecification?
 
         public init(volume: String, snapshot: BackupStatus.Snapshot? = nil, upload: String? = nil, node: String? = nil)
         {
@@ -127,6 +135,8 @@ public struct VolumeSeed: Record {
     /// Empty if a person has called off an earlier seed.
     public var sources: [Source]
     public var backup: BackupSpecification?
+    /// See ``MoveOrder/groupSince``. A shared volume with a later token has its content.
+    public var groupSince: Int64?
 
     public init(_ sources: [Source], backup: BackupSpecification? = nil) {
         self.sources = sources

@@ -14,7 +14,9 @@ enum Parts {
     static func all(_ context: NodeContext, walled: WalledEngine?, commands: InstanceCommands) throws -> [any AgentPart]
     {
         let files = NodeFiles(context)
-        var always: [any AgentPart] = [files, NodeMessaging(context), try Telemetry(context)]
+        var always: [any AgentPart] = [
+            files, VolumeContents(files: files), NodeMessaging(context), try Telemetry(context),
+        ]
         always.append(NodeCommands(context, commands: commands))
         if let door = Door(context) { always.append(door) }
         always.append(NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })

@@ -40,7 +40,7 @@ extension InstanceMachine {
     /// When the present run counts as running, if it does not yet and has no health check.
     var readyAt: BootTime? {
         guard let record, record.state != .running, let assignment = record.assignment,
-            assignment.component.health == nil, !record.awaitsRunner
+            dueCheck == nil, !record.awaitsRunner
         else { return nil }
         return state.upSince.map { $0 + .milliseconds(assignment.component.readyAfterMilliseconds) }
     }
@@ -254,11 +254,11 @@ extension InstanceMachine {
         } else if component.needsPreparation || authority.isolates {
             return prepare(key, component, volumes, now)
         } else {
-            record.ports = nil
+            (record.ports, record.image) = (nil, nil)
         }
         record.attempt = key.attempt
         record.isPreparing = nil
-        record.volumes = component.volumes?.map(\.name) ?? []
+        record.volumes = component.volumeIDs(of: instance).map(label)
         record.wasUsed = true
         record.isOpenRun = authority.isolates ? false : nil
         record.starts += 1

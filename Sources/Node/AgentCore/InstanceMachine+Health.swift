@@ -2,17 +2,34 @@ import LaunchModel
 import RunModel
 
 extension InstanceMachine {
+    /// The check that the present run must pass: its component's, or else its image's. Without either, each port with a
+    /// route must accept one connection.
+    var dueCheck: HealthCheck? {
+        guard let record, let component = record.assignment?.component else { return nil }
+        if let check = component.health ?? record.image?.check { return check }
+        let routed = Set((component.routes ?? []).compactMap { component.port(of: $0)?.name }).sorted()
+        guard record.state != .running, let port = routed.dropFirst(notes.openRoutePorts).first else { return nil }
+        var check = HealthCheck(.tcp, port: port)
+        // The run never counts as unhealthy for this check, so no policy restarts it.
+        check.graceMilliseconds = Int64(Int32.max) * 1_000
+        return check
+    }
+
     /// Has a run probed for as long as it is up. An adopted run keeps its health until the probes say otherwise.
     mutating func settleChecks(_ now: Now) -> [Effect] {
-        if let key = checked {
-            if case .up(let run, _) = state, run.key == key { return [] }
+        if let (key, openPorts) = checked {
+            guard case .up(let run, _) = state, run.key == key else {
+                checked = nil
+                return [.endChecks(key)]
+            }
+            if openPorts == notes.openRoutePorts { return [] }
             checked = nil
-            return [.endChecks(key)]
+            return [.endChecks(key)] + settleChecks(now)
         }
         guard case .up(let run, let since) = state, let record, let component = record.assignment?.component,
-            let check = component.health
+            let check = dueCheck
         else { return [] }
-        checked = run.key
+        checked = (run.key, notes.openRoutePorts)
         let target = ProbeTarget(check, of: component, numbers: record.ports ?? [:])
         let health = record.state == .running ? .healthy : record.unhealthy.map(Health.unhealthy) ?? .pending(nil)
         return [.check(run.key, HealthJudge(check, health, upSince: since, now.boot), target)]
@@ -20,8 +37,16 @@ extension InstanceMachine {
 
     mutating func healthChanged(_ key: RunKey, to health: Health, _ now: Now) {
         guard case .up(let run, _) = state, run.key == key else { return }
+        let isImplied = record?.assignment?.component.health == nil && record?.image?.check == nil
         switch health {
+        case .healthy where isImplied:
+            notes.openRoutePorts += 1
+            // From here on `ready-after` decides.
+            if record?.state != .running { record?.enter(.starting, now) }
         case .healthy: record?.enter(.running, now)
+        case .pending(let answer) where isImplied:
+            guard record?.state != .running else { return }
+            record?.enter(.starting, now, reason: answer.map { "does not listen at the port of its route: \($0)" })
         case .pending(let answer):
             record?.enter(.starting, now, reason: answer.map { "has not passed its health check yet: \($0)" })
         case .unhealthy(let answer):

@@ -32,12 +32,14 @@ struct InstanceMachine: Sendable {
         /// When to try again after a rebinding has failed.
         var rebindAt: BootTime?
         var lastLines: [String]?
+        /// How many of the ports with routes have accepted a connection.
+        var openRoutePorts = 0
     }
 
     let instance: InstanceID
     var notes = RunNotes()
-    /// The run whose health is being probed.
-    var checked: RunKey?
+    /// The run whose health is being probed, and how many of its ports with routes were open by then.
+    var checked: (key: RunKey, openRoutePorts: Int)?
     var state = InstanceState.idle
     var store = StoreKnowledge()
     /// The part that outlives the agent; nil if the instance has no history on this node.

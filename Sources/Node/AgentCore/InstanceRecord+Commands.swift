@@ -7,6 +7,8 @@ package enum RunPowers: Hashable, Sendable {
     case user(String?)
     /// A container with the engine's usual capabilities.
     case engine(isOnNodeNetwork: Bool)
+    /// A container with power over its node.
+    case privileged
     /// A container that began before the cluster was secured.
     case unchecked
 }
@@ -28,6 +30,7 @@ extension InstanceRecord {
             case .confined: []
             case .user(let name): [.user(name ?? "root")]
             case .engine(isOnNodeNetwork: false): [.containerEngine]
+            case .privileged: [.privileged]
             case .engine, .unchecked: [.containerEngine, .metadata]
             }
         if let assignment {

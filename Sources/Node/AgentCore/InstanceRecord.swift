@@ -46,7 +46,8 @@ package struct InstanceRecord: Record {
     var bound: BoundVariables?
     var rebinding: Rebinding?
     var ports: [String: Int]?
-    /// The names of the last run's volumes; nil if they are not known.
+    var image: ImageTraits?
+    /// The names of the last run's volumes, or the ids of those that another instance holds; nil if they are not known.
     var volumes: [String]?
     /// The answer of a health check that fails.
     var unhealthy: String?
@@ -96,6 +97,7 @@ package struct InstanceRecord: Record {
         report.crashes = crashes
         report.refusals = refusals
         report.isOpenRun = isOpenRun
+        report.hasImageData = image?.dataPaths.isEmpty == false ? true : nil
         return report
     }
 

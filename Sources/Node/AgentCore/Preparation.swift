@@ -53,7 +53,7 @@ extension InstanceMachine {
     /// Whether the store has the records of a prepared run's volumes, by which the engine keeps the instance here.
     func hasPinned(_ preparation: Preparation, _ volumes: Volumes) -> Bool {
         hasUsed(preparation.volumes)
-            || preparation.volumes.allSatisfy { volumes.stored[$0.id]?.token == preparation.key.token }
+            || preparation.volumes.allSatisfy { volumes.stored[$0.id]?.isOpened(under: preparation.key.token) == true }
     }
 
     /// Whether the assignment still wants the run that is being prepared.
@@ -66,11 +66,11 @@ extension InstanceMachine {
     }
 
     private func volumeKeys(of component: ComponentSpecification) -> [VolumeKey] {
-        (component.volumes ?? []).map { VolumeKey(cluster: record?.cluster ?? "", .init(instance, name: $0.name)) }
+        component.volumeIDs(of: instance).map { VolumeKey(cluster: record?.cluster ?? "", $0) }
     }
 
     private func hasUsed(_ keys: [VolumeKey]) -> Bool {
-        keys.allSatisfy { record?.volumes?.contains($0.id.name) == true }
+        keys.allSatisfy { record?.volumes?.contains(label(of: $0.id)) == true }
     }
 
     mutating func preparing(_ key: RunKey, _ step: String, _ now: Now) {
@@ -80,8 +80,9 @@ extension InstanceMachine {
         record?.enter(.starting, now, reason: step)
     }
 
-    mutating func prepared(ports: [String: Int], _ now: Now) {
+    mutating func prepared(ports: [String: Int], _ image: ImageTraits?, _ now: Now) {
         guard state.endPreparation(succeeded: true) else { return }
+        record?.image = image
         record?.ports = ports.isEmpty ? nil : ports
         record?.failedPreparations = nil
         record?.enter(.starting, now)

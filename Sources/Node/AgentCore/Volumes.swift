@@ -60,15 +60,19 @@ struct Volumes: Sendable {
     /// Returns the deletions and measurements that are due.
     mutating func settle(_ machines: Machines, _ now: BootTime) -> [Effect] {
         var effects: [Effect] = []
+        // Any instance of a volume's assembly may share it.
+        let ofAssembly = Dictionary(grouping: onDisk.isEmpty ? [] : Array(machines.values), by: \.instance.assembly)
         for (key, record) in own.sorted(by: { $0.key.id < $1.key.id }) where !removing.contains(key) {
-            let machine = machines[key.id.instance]
-            let isOpen = machine?.mayHaveOpen(key.id.name) ?? false
-            if let order = order(against: key.id, record), !isOpen, machine?.claims(key.id.name, before: order) != true
+            let users = ofAssembly[key.id.instance.assembly] ?? []
+            let isOpen = users.contains { $0.mayHaveOpen(key.id) }
+            if let order = order(against: key.id, record), !isOpen,
+                !users.contains(where: { $0.claims(key.id, before: order) })
             {
                 guard removeAgainAt ?? now <= now else { continue }
                 removing.insert(key)
                 effects.append(.removeVolume(key))
-            } else if beginMeasuring(key, isInUse: isOpen || machine?.record?.state == .waiting, now) {
+            } else if beginMeasuring(key, isInUse: isOpen || machines[key.id.instance]?.record?.state == .waiting, now)
+            {
                 effects.append(.measureVolume(key))
             }
         }
@@ -115,7 +119,7 @@ struct Volumes: Sendable {
             case .volume(let id):
                 let key = VolumeKey(cluster: cluster, id)
                 // An order against a volume in use is dropped. If it waited, it would strike long after it was given.
-                let isRefused = onDisk[key] != nil && machines[id.instance]?.claims(id.name, before: order) == true
+                let isRefused = onDisk[key] != nil && machines.values.contains { $0.claims(id, before: order) }
                 return !removing.contains(key) && (isUnknown(key) || isRefused)
             case .volumes(let assembly):
                 return !own.contains { $0.key.id.instance.assembly == assembly && $0.value.token < order }
@@ -128,22 +132,26 @@ struct Volumes: Sendable {
 }
 
 extension InstanceMachine {
+    /// Returns the text by which ``InstanceRecord/volumes`` names a volume.
+    func label(of id: VolumeRecord.ID) -> String { id.instance == instance ? id.name : "\(id)" }
+
     /// Whether a run or its preparation may be working in a volume.
-    fileprivate func mayHaveOpen(_ name: String) -> Bool {
-        if let preparation = state.preparation { return preparation.volumes.contains { $0.id.name == name } }
+    fileprivate func mayHaveOpen(_ id: VolumeRecord.ID) -> Bool {
+        if let preparation = state.preparation { return preparation.volumes.contains { $0.id == id } }
         // A TOSCA host runs its `delete` operations while its directory is cleared.
         let hasRun = state.run != nil || (state == .clearing && record?.hasRunner == true)
-        return hasRun && record?.volumes?.contains(name) ?? true
+        return hasRun && record?.volumes?.contains(label(of: id)) ?? true
     }
 
     /// Whether an assignment that is older than an order may name a volume.
-    fileprivate func claims(_ name: String, before order: Int64) -> Bool {
-        switch store.wish {
+    fileprivate func claims(_ id: VolumeRecord.ID, before order: Int64) -> Bool {
+        guard instance.assembly == id.instance.assembly else { return false }
+        return switch store.wish {
         case .absent: false
         case .unknown: true
         case .unreadable(let token, _): token < order
         case .assigned(let token, let assignment):
-            token < order && assignment.component.volumes?.contains { $0.name == name } == true
+            token < order && assignment.component.volumeIDs(of: instance).contains(id)
         }
     }
 

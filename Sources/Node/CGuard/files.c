@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <unistd.h>
@@ -34,3 +35,5 @@ int cguard_bind(int descriptor, const char *place) {
 }
 
 int cguard_unbind(const char *place) { return umount2(place, MNT_DETACH | UMOUNT_NOFOLLOW); }
+
+int cguard_move_new(int from, int to, const char *name) { return renameat2(from, name, to, name, RENAME_NOREPLACE); }

@@ -8,6 +8,7 @@
 #include <linux/rtnetlink.h>
 #include <net/route.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,4 +85,14 @@ int cguard_enable_hairpin(int pid) {
                   recv(control, &answer, sizeof answer, MSG_DONTWAIT) == sizeof answer && answer.result.error == 0;
     close(control);
     return is_done ? 0 : -1;
+}
+
+int cguard_enter_network(int pid) {
+    char path[40];
+    snprintf(path, sizeof path, "/proc/%d/ns/net", pid);
+    int network = open(path, O_RDONLY | O_CLOEXEC);
+    if (network < 0) return -1;
+    int result = setns(network, CLONE_NEWNET);
+    close(network);
+    return result;
 }

@@ -1,3 +1,4 @@
+import CGuard
 import Glibc
 
 /// The work on all that is below a folder. It follows no link, and enters no other file system.
@@ -76,6 +77,25 @@ extension ComponentFile {
             unlinkat(entry.folder, entry.name, AT_REMOVEDIR) == 0
         }
         guard rmdir(path) == 0 else { throw FileFailure(cannot: "delete", path) }
+    }
+
+    /// Moves the entries of a folder into this one, which gets its owner and mode. A name that is taken stays as it is.
+    ///
+    /// - Parameter path: no component can change it.
+    package func absorb(_ path: String) throws(FileFailure) {
+        let source = try ComponentFile(path)
+        guard let stream = opendir(path) else { throw FileFailure(cannot: "list", path) }
+        defer { closedir(stream) }
+        while let next = readdir(stream) {
+            let entry = withUnsafeBytes(of: &next.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
+            if entry.elementsEqual(".".utf8) || entry.elementsEqual("..".utf8) { continue }
+            let name = entry.map { CChar(truncatingIfNeeded: $0) } + [0]
+            guard cguard_move_new(source.descriptor, descriptor, name) == 0 || errno == EEXIST else {
+                throw FileFailure(cannot: "fill", self.name)
+            }
+        }
+        if geteuid() == 0 { try give(to: source.status.st_uid, source.status.st_gid) }
+        try setMode(source.status.st_mode & 0o7777)
     }
 
     /// Returns the disk use of the readable files below a directory.

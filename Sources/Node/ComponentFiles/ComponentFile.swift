@@ -70,6 +70,22 @@ package final class ComponentFile: Sendable {
         guard fchmodat(descriptor, ".", 0o700, 0) == 0 else { throw FileFailure(cannot: "close", name) }
     }
 
+    /// Sets the mode of a folder.
+    package func setMode(_ mode: mode_t) throws(FileFailure) {
+        guard fchmodat(descriptor, ".", mode, 0) == 0 else { throw FileFailure(cannot: "set the mode of", name) }
+    }
+
+    /// Makes the missing folders of a path below `top`. Each gets the owner of the folder above it.
+    package static func makeFolders(_ path: String, below top: String) throws(FileFailure) {
+        var above = ""
+        for step in path.split(separator: "/").map(String.init) {
+            let folder = try ComponentFile(top, above)
+            above += "/" + step
+            guard mkdirat(folder.descriptor, step, 0o755) == 0, geteuid() == 0 else { continue }
+            try ComponentFile(top, above).give(to: folder.status.st_uid, folder.status.st_gid)
+        }
+    }
+
     /// Moves an entry of this folder to a path that no component can change. Returns whether it is a folder.
     package func moveOut(_ entry: String, to path: String) -> Bool {
         // The check follows the move, after which only the agent can swap the entry for a link.

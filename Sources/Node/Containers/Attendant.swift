@@ -71,12 +71,13 @@ actor Attendant {
         let imageSignal = image?.stopSignal.flatMap { Int32($0) ?? StopSignal.stored($0).flatMap(StopSignal.number) }
         stopSignal = plan.stopSignal ?? imageSignal ?? SIGTERM
         warnOfUnkeptData(at: image?.volumes?.keys.sorted() ?? [])
-        var pins = MountPins(for: plan.settings)
+        var pins = MountPins(for: plan)
         defer { pins.remove() }
         let settings = try await pins.pin(plan.settings, in: plan.pinFolder, for: engine)
         let id = try await engine.create(settings, named: plan.name)
         self.id = id
         if let user = settings.user ?? image?.user, !user.isEmpty { await handOverMounts(to: user, of: id, pins) }
+        if plan.isConfined != nil { await ImageRoots.add(of: id, on: engine, mounts: plan.settings.hostConfig.mounts) }
         // Attach first, so that the first line is not lost.
         let output = try await copyOutput(of: id)
         try ContainerNote(id: id).write(in: run.path)
@@ -93,7 +94,8 @@ actor Attendant {
     }
 
     private func warnOfUnkeptData(at paths: [String]) {
-        let kept = plan.settings.hostConfig.mounts.map { $0.target.split(separator: "/") }
+        let host = plan.settings.hostConfig
+        let kept = (host.mounts.map(\.target) + (host.tmpfs ?? [:]).keys).map { $0.split(separator: "/") }
         for path in paths where !kept.contains(path.split(separator: "/")) {
             RunLog.say("the image keeps data in \(path), which goes with each run; add `volumes: {NAME: \(path)}`")
         }
@@ -107,10 +109,18 @@ actor Attendant {
         guard let user = ContainerUser(name, passwd: passwd ?? Data(), groups: groups ?? Data()), user.uid != 0 else {
             return
         }
-        for mount in plan.settings.hostConfig.mounts where !mount.readOnly {
+        for mount in plan.settings.hostConfig.mounts
+        where !mount.readOnly && plan.nodeTargets?.contains(mount.target) != true {
             guard let source = try? pins.source(of: mount) else { continue }
+            // The first user of a shared volume keeps it, or each start would take the files from the other containers.
+            let owner = source.status.st_uid
+            if plan.sharedTargets?.contains(mount.target) == true, owner != geteuid(), owner != plan.assemblyUser {
+                continue
+            }
             // The content may come from runs as the assembly's user, before the organisation had its permission.
-            if plan.isConfined == false { try? source.handOver(to: user.uid, user.gid, takesAll: false) }
+            if plan.isConfined == false || plan.filledTargets?.contains(mount.target) == true {
+                try? source.handOver(to: user.uid, user.gid, takesAll: false)
+            }
             guard (try? source.give(to: user.uid, user.gid)) == nil, user.uid != geteuid() else { continue }
             RunLog.say("user \(name) may not write to \(mount.target); only a gulpd that runs as root can hand it over")
         }
@@ -177,6 +187,7 @@ actor Attendant {
         if !wasSeenRunning {
             let pid = Kernel.confirm(state.pid, inContainer: id)
             try run.recordAttended(pid)
+            if let pid, let servers = plan.nameServers { NameServer(inContainer: pid, passingTo: servers).start() }
             if plan.hasNames == true {
                 try ContainerNote(id: id, pid: pid, address: state.address ?? "").write(in: run.path)
             }

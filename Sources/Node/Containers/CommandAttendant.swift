@@ -51,7 +51,7 @@ actor CommandAttendant {
     }
 
     private func run(_ words: [String]) async throws -> Int32 {
-        var pins = MountPins(for: runPlan.settings)
+        var pins = MountPins(for: runPlan)
         defer { pins.remove() }
         let target = try await create(words, &pins)
         self.target = target

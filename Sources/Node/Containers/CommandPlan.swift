@@ -31,6 +31,8 @@ struct CommandPlan: Record {
         settings.env = run.env.filter { variable in !replaced.contains(where: variable.hasPrefix) } + own
         // The credentials and the socket for metrics go with the run.
         settings.hostConfig.mounts.removeAll { $0.readOnly && access($0.source, F_OK) != 0 && errno == ENOENT }
+        // Only the run's attendant answers there.
+        settings.hostConfig.dns?.removeAll { $0 == NameServer.address }
         settings.makeInteractive(hasTerminal: terminal != nil)
         // The permission has been revoked since the run began. Raw sockets could forge the run's MAC address.
         if !reachesMetadata, run.hasMACAddress { settings.hostConfig.capDrop = run.hostConfig.capDrop ?? ["NET_RAW"] }
@@ -48,7 +50,8 @@ extension Containers {
     /// Returns the powers of a container's run.
     package static func powers(of run: RunSpecification) throws -> RunPowers {
         let plan = try ContainerPlan(environment: run.environment)
-        guard let isConfined = plan.isConfined else { return .unchecked }
+        guard let isConfined = plan.isConfined else { return plan.isPrivileged == true ? .privileged : .unchecked }
+        if plan.isPrivileged == true { return .privileged }
         return isConfined ? .confined : .engine(isOnNodeNetwork: plan.settings.hostConfig.networkMode == "host")
     }
 

@@ -22,6 +22,18 @@ struct ContainerPlan: Codable, Sendable {
     var hasNames: Bool?
     /// The folder for ``MountPins``.
     var pinFolder: String?
+    /// The volumes of which a part is mounted, by their real paths.
+    var partlyMounted: [String]?
+    /// The paths in the container whose sources are the node's own, or are used by other containers too.
+    var nodeTargets, sharedTargets: [String]?
+    /// The paths in the container of the volumes that a folder has filled.
+    var filledTargets: [String]?
+    /// The id of its assembly's user, in a secure cluster.
+    var assemblyUser: uid_t?
+    /// Whether it needs the permission `privileged`.
+    var isPrivileged: Bool?
+    /// Set if the attendant answers DNS in the container: the servers that it passes other questions to.
+    var nameServers: [String]?
 
     static let filesInside = "/megam/files"
     private static let planVariable = "GULP_CONTAINER"
@@ -67,6 +79,7 @@ struct ContainerPlan: Codable, Sendable {
         inside.storeAuthorities = nil
         mountDirectories(of: &inside)
         for (source, mount) in mounts { settings.mount(source, at: mount.path, readOnly: mount.isWritable != true) }
+        describe(mounts, of: run)
         settings.hostConfig.shmSize = container.sharedMemoryBytes
         hasNames = component.hasNames
         addHostNames(of: run)
@@ -74,7 +87,8 @@ struct ContainerPlan: Codable, Sendable {
         settings.entrypoint = component.command.isEmpty ? nil : [component.command]
         settings.cmd = component.arguments.isEmpty ? nil : component.arguments
         // An image's own entry point expects the image's directory, and so does a container whose files have their places.
-        let startsInFiles = !component.command.isEmpty && !mounts.contains { $0.mount.file != nil }
+        let startsInFiles =
+            !component.command.isEmpty && !mounts.contains { $0.mount.file != nil && $0.mount.volume == nil }
         settings.workingDir = component.workingDirectory ?? (startsInFiles ? inside.files : nil)
         settings.user = component.user
         settings.env = inside.environment.map { "\($0)=\($1)" }
@@ -85,11 +99,28 @@ struct ContainerPlan: Codable, Sendable {
     /// The plan must fit into one variable. The agent adds the rest of the names when the container runs.
     private mutating func addHostNames(of run: PreparedRun) {
         var bytesLeft = 48 << 10
-        let lines = run.hostNames.map { "\($0.name):\($0.address)" }.prefix { line in
+        let own = run.component.container?.options?.hostname
+        let lines = run.hostNames.filter { $0.name != own }.map { "\($0.name):\($0.address)" }.prefix { line in
             bytesLeft -= line.utf8.count + 3
             return bytesLeft > 0
         }
         settings.hostConfig.extraHosts = lines.isEmpty ? nil : Array(lines)
+    }
+
+    private mutating func describe(_ mounts: [FileMounts.Source], of run: PreparedRun) {
+        func targets(where isMeant: (VolumeSpecification) -> Bool) -> [String] {
+            (run.component.volumes ?? []).filter(isMeant).flatMap { volume in
+                [volume.path ?? "/volumes/\(volume.name)"]
+                    + mounts.filter { $0.mount.volume == volume.name }.map(\.mount.path)
+            }
+        }
+        nodeTargets = mounts.filter { $0.mount.nodePath != nil }.map(\.mount.path)
+        sharedTargets = targets(where: \.isShared)
+        filledTargets = targets { $0.content != nil }
+        partlyMounted = mounts.compactMap { source, mount in
+            mount.volume == nil
+                ? nil : mount.file.map { String(decoding: source.utf8.dropLast($0.utf8.count + 1), as: UTF8.self) }
+        }
     }
 
     private mutating func impose(
@@ -98,6 +129,7 @@ struct ContainerPlan: Codable, Sendable {
         isConfined = limits.isConfined
         lacksOnlyBridge = limits.lacksOnlyBridge
         pinFolder = limits.pinFolder
+        assemblyUser = limits.assemblyUser?.uid
         if limits.isConfined {
             settings.user = "\(owner?.uid ?? geteuid()):\(owner?.gid ?? getegid())"
             settings.hostConfig.capDrop = ["ALL"]
@@ -123,9 +155,14 @@ struct ContainerPlan: Codable, Sendable {
         }
         run.files = run.files.map { mount($0, at: Self.filesInside) }
         for volume in run.component.volumes ?? [] {
+            guard let source = run.volumes.removeValue(forKey: volume.name), run.component.isMountedWhole(volume) else {
+                continue
+            }
             let target = volume.path ?? "/volumes/\(volume.name)"
-            run.volumes[volume.name] = run.volumes[volume.name].map { mount($0, at: target) }
+            settings.mount(source, at: target, readOnly: volume.isReadOnly == true)
+            run.volumes[volume.name] = target
         }
+        for (target, source) in run.imageData.sorted(by: <) { settings.mount(source, at: target) }
     }
 
     private mutating func mount(_ directory: String, at target: String) -> String {

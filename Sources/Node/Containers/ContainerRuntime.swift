@@ -62,16 +62,47 @@ package final class ContainerRuntime: Runtime {
         try await ImagePull(on: engine, images, login: context.registryLogins[run.key.instance], walled: walled)
             .perform(container, progress: progress)
         if container.network == .bridge { try await bridge.prepare(&run) }
+        let image = try await engine.settings(of: container.build) ?? ImageSettings()
         if container.network == .bridge, run.component.hasNames == true {
-            let ofImage = try await engine.settings(of: container.build)?.exposedPorts ?? [:]
-            run.exposedPorts = Self.exposedPorts(of: run.component, image: Array(ofImage.keys))
+            run.exposedPorts = Self.exposedPorts(of: run.component, image: Array((image.exposedPorts ?? [:]).keys))
         }
-        guard run.component.volumes?.contains(where: { $0.isFilledFromImage == true }) == true else { return }
+        run.imageVariables = Set((image.env ?? []).map { String($0.prefix { $0 != "=" }) })
+        try await inherit(from: image, container, &run)
+        guard run.component.volumes?.contains(where: { $0.isFilledFromImage == true }) == true || !run.imageData.isEmpty
+        else { return }
         let fill = VolumeFill(
             engine: engine, agent: String(data.identity.prefix(8)), labels: leftovers.labels(for: run.key))
         try await leftovers.sparing(run.key) { [run] in
             try await fill.fill(run, from: container.build, progress: progress)
         }
+    }
+
+    private func inherit(from image: ImageSettings, _ container: ContainerSpecification, _ run: inout PreparedRun)
+        async throws
+    {
+        guard let inherits = container.inherits else { return }
+        var traits = ImageTraits()
+        if inherits.contains(.health), run.component.health == nil {
+            traits.check = try await engine.healthCheck(of: container.build, image)
+        }
+        if inherits.contains(.volumes) { traits.dataPaths = Self.dataPaths(of: run.component, image: image) }
+        for path in traits.dataPaths {
+            run.imageData[path] = "\(data.folder(of: run.key.instance))/image-data/\(VolumeFill.folderName(of: path))"
+        }
+        run.image = traits
+    }
+
+    /// Returns the image's `VOLUME`s at which the component mounts nothing.
+    static func dataPaths(of component: ComponentSpecification, image: ImageSettings) -> [String] {
+        func cleaned(_ path: String) -> String {
+            "/" + path.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
+        }
+        let mounted =
+            (component.volumes ?? []).compactMap(\.path) + (component.container?.mounts ?? []).map(\.path)
+            + (component.container?.options?.tmpfs ?? [:]).keys
+        let paths = Set((image.volumes ?? [:]).keys.map(cleaned)).subtracting(mounted.map(cleaned) + ["/"])
+        return Array(
+            paths.filter { !($0 + "/").hasPrefix("/megam/") }.sorted().prefix(ComponentSpecification.maximumParts))
     }
 
     /// Returns the ports of `expose` and of the image's `EXPOSE` that are not among the component's `ports`.
@@ -88,8 +119,9 @@ package final class ContainerRuntime: Runtime {
         let key = run.key
         let name = "megam-\(key.instance)-\(key.directoryName)-\(data.identity.prefix(8))"
         var run = run
-        let mounts = try FileMounts.resolve(&run, in: "\(data.folder(of: key.instance))/mounts")
+        let mounts = try FileMounts.resolve(&run, in: "\(data.folder(of: key.instance))/mounts", engine: engine.address)
         var plan = ContainerPlan(run, container, engine: engine.address, name: name, bridge: bridge, mounts: mounts)
+        plan.apply(container.options ?? ContainerOptions(), to: run, nodeAddress: context.configuration.advertiseHost)
         plan.settings.labels = leftovers.labels(for: key)
         // With the marker, the sweep after a guard's death also finds the container's processes.
         plan.settings.env.append("GULP_RUN=\(data.runID(key))")

@@ -1,5 +1,5 @@
 import ComponentFiles
-import Glibc
+import Foundation
 import LaunchModel
 import NodeKit
 
@@ -9,12 +9,23 @@ enum FileMounts {
     typealias Source = (path: String, mount: MountSpecification)
 
     /// Returns the sources. It moves each mounted variable from the run's environment to a file in `folder`.
-    static func resolve(_ run: inout PreparedRun, in folder: String) throws(AgentError) -> [Source] {
+    static func resolve(_ run: inout PreparedRun, in folder: String, engine: String) throws(AgentError) -> [Source] {
         let mounts = run.component.container?.mounts ?? []
         guard !mounts.isEmpty else { return [] }
         do { try removeIfPresent(folder) } catch { throw AgentError("\(error)") }
         var sources: [Source] = []
         for (index, mount) in mounts.enumerated() {
+            if let path = mount.nodePath {
+                if let source = try source(of: mount, onNode: path, engine: engine) { sources.append((source, mount)) }
+                continue
+            }
+            if let volume = mount.volume.flatMap({ run.volumes[$0] }) {
+                do {
+                    try ComponentFile.makeFolders(mount.file ?? "", below: volume)
+                    sources.append((try ComponentFile.realPath(volume) + (mount.file.map { "/" + $0 } ?? ""), mount))
+                } catch { throw AgentError("mounts.\(mount.path): \(error)") }
+                continue
+            }
             guard let variable = mount.variable else {
                 sources.append((try source(of: mount, among: run.files ?? run.work), mount))
                 continue
@@ -28,6 +39,25 @@ enum FileMounts {
         }
         for case let variable? in mounts.map(\.variable) { run.variables[variable] = nil }
         return sources
+    }
+
+    /// Returns nil for a time zone that the node lacks. Any other missing path becomes a folder, as it does with Docker.
+    private static func source(of mount: MountSpecification, onNode path: String, engine: String) throws(AgentError)
+        -> String?
+    {
+        if MountSpecification.engineSockets.contains(path) {
+            guard engine.hasPrefix("unix://") else {
+                throw AgentError(
+                    "mounts.\(mount.path): this node's container engine has no socket; give it a unix:// address")
+            }
+            return String(engine.dropFirst("unix://".count))
+        }
+        if access(path, F_OK) == 0 { return path }
+        if mount.isTimeZone { return nil }
+        do { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) } catch {
+            throw AgentError("mounts.\(mount.path): the node has no \(path), and gulpd cannot make it")
+        }
+        return path
     }
 
     /// Returns the file's path without links. The component can still change it, so the attendant pins it (``MountPins``).

@@ -2,17 +2,18 @@ import ComponentFiles
 import Dispatch
 import Glibc
 
-/// Keeps the engine from following a link that a component has put among its `files`.
+/// Keeps the engine from following a link that a component has put among its `files`, or into a volume.
 ///
-/// A mount of a part of `files` has a path that the component can change until the engine has mounted it. An attendant
+/// A mount of a part of these has a path that the component can change until the engine has mounted it. An attendant
 /// pins each such part before it creates a container, and removes the pins when that has started.
 struct MountPins {
-    private let files: String?
+    /// The real paths of the folders whose parts may be mounted.
+    private let tops: [String]
     private var pins: [PinnedMount] = []
 
-    init(for settings: ContainerSettings) {
-        let whole = settings.hostConfig.mounts.first { $0.target == ContainerPlan.filesInside }
-        files = whole.flatMap { try? ComponentFile.realPath($0.source) }
+    init(for plan: ContainerPlan) {
+        let whole = plan.settings.hostConfig.mounts.filter { $0.target == ContainerPlan.filesInside }
+        tops = whole.compactMap { try? ComponentFile.realPath($0.source) } + (plan.partlyMounted ?? [])
     }
 
     /// Finds the source of one of the plan's mounts.
@@ -57,8 +58,10 @@ struct MountPins {
     }
 
     private func parts(of mount: ContainerSettings.Mount) -> (top: String, entry: String) {
-        guard let files, mount.source.utf8.starts(with: (files + "/").utf8) else { return (mount.source, "") }
-        return (files, String(decoding: mount.source.utf8.dropFirst(files.utf8.count + 1), as: UTF8.self))
+        guard let top = tops.first(where: { mount.source.utf8.starts(with: ($0 + "/").utf8) }) else {
+            return (mount.source, "")
+        }
+        return (top, String(decoding: mount.source.utf8.dropFirst(top.utf8.count + 1), as: UTF8.self))
     }
 
     private static func processWithOwnMounts(of engine: ContainerEngine) async throws -> EngineProcess? {

@@ -1,13 +1,10 @@
 import ComponentFiles
-import Dispatch
+import Digests
 import Foundation
 import LaunchModel
 import NodeKit
 
-/// Fills empty volumes with the image's files.
-///
-/// They arrive in a folder beside the volume, and one rename puts them in its place. So a kill leaves the volume empty or
-/// complete.
+/// Fills empty volumes with the image's files, and makes the directories for the image's own `VOLUME`s.
 struct VolumeFill {
     let engine: ContainerEngine
     /// Tells this agent's containers from those of other agents at the same engine.
@@ -17,36 +14,35 @@ struct VolumeFill {
 
     func fill(_ run: PreparedRun, from image: ImageName, progress: PreparedRun.Progress) async throws {
         for volume in run.component.volumes ?? [] where volume.isFilledFromImage == true {
-            // A gulpd that is not root may be unable to read a volume that it has filled.
-            guard let inside = volume.path, let path = run.volumes[volume.name],
-                (try? ComponentFile(path))?.isEmpty == true
-            else { continue }
-            progress("filling volume \(volume.name) from the image")
-            let staging = path + ".fill"
-            let name = "megam-fill-\(run.key.instance)-\(volume.name)-\(agent)"
-            do {
-                try await DispatchQueue.global().result { try removeIfPresent(staging) }
-                try makeDirectory(staging, mode: 0o700)
-                try await engine.copy(inside, of: image, to: staging, name: name, labels: labels)
-                try await DispatchQueue.global().result { try Self.move(from: staging, to: path, for: run) }
-            } catch {
-                throw AgentError("volume \(volume.name) cannot be filled from \(inside) of the image: \(error)")
-            }
+            guard let inside = volume.path, let path = run.volumes[volume.name] else { continue }
+            try await fill(path, named: volume.name, from: inside, of: image, run, progress)
+        }
+        for (inside, path) in run.imageData.sorted(by: <) {
+            try makeDirectory(String(path[..<(path.lastIndex(of: "/") ?? path.endIndex)]), mode: 0o700)
+            try makeDirectory(path, mode: 0o755)
+            try await fill(path, named: Self.folderName(of: inside), from: inside, of: image, run, progress)
+            try run.takeOver(path)
         }
     }
 
-    private static func move(from staging: String, to volume: String, for run: PreparedRun) throws {
-        // An image may have any device, and its volume outlasts the container that the engine keeps from using it.
-        if run.limits != nil, geteuid() == 0 { try ComponentFile(staging).removeDevices() }
-        if run.owner != nil {
-            // The assembly's user gets all files, which also clears set-user-ID bits.
-            try ComponentFile(staging).closeToOthers()
-            try run.takeOver(staging)
-        }
-        let folder = try ComponentFile(String(volume[..<(volume.lastIndex(of: "/") ?? volume.endIndex)]))
-        try folder.syncFileSystem()
-        guard rename(staging, volume) == 0 else { throw AgentError(cannot: "move \(staging) to", volume) }
-        // The run's data would be lost with a rename that a crash undoes.
-        try folder.syncFileSystem()
+    /// Returns the name of the directory that keeps the data of one of an image's `VOLUME`s.
+    static func folderName(of path: String) -> String {
+        let words = path.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
+        return "\(words.suffix(40))-\(Digest.sha256(Array(path.utf8)).prefix(4).hexadecimal)"
+    }
+
+    private func fill(
+        _ path: String, named volume: String, from inside: String, of image: ImageName, _ run: PreparedRun,
+        _ progress: PreparedRun.Progress
+    ) async throws {
+        do {
+            try await FirstContent.fill(path, for: run) { staging in
+                progress("filling volume \(volume) from the image")
+                // The engine sets the mode only if the image has the folder.
+                try ComponentFile(staging).setMode(ComponentFile(path).status.st_mode & 0o777)
+                let name = "megam-fill-\(run.key.instance)-\(volume)-\(agent)"
+                try await engine.copy(inside, of: image, to: staging, name: name, labels: labels)
+            }
+        } catch { throw AgentError("volume \(volume) cannot be filled from \(inside) of the image: \(error)") }
     }
 }

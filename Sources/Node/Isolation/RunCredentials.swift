@@ -209,8 +209,9 @@ package final class RunCredentials: Sendable {
     private func writeFiles(of identity: InstanceIdentity, to folder: String) throws(AgentError) {
         let authorities = Array(trust.membership.trusted.pem.utf8)
         let system = Self.systemRoots.lazy.compactMap { try? readSmallFile($0) }.first ?? []
+        let ofImage = (try? readSmallFile("\(folder)/\(CredentialFile.imageRoots)", limitBytes: 16 << 20)) ?? []
         let contents: [(name: String, bytes: [UInt8]?)] = [
-            (CredentialFile.authorities, authorities), (CredentialFile.roots, authorities + system),
+            (CredentialFile.authorities, authorities), (CredentialFile.roots, authorities + system + ofImage),
             (CredentialFile.key, Array(identity.key.pem.utf8)),
             (CredentialFile.certificate, identity.certificate.map { Array($0.pem.utf8) }),
         ]

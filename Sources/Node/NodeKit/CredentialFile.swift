@@ -4,6 +4,8 @@ package enum CredentialFile {
     package static let authorities = "ca.crt"
     /// The same and the node's own roots, for programs that take one file for all servers.
     package static let roots = "roots.crt"
+    /// The roots of a container's image, which ``roots`` has too. The container's attendant writes this file.
+    package static let imageRoots = "image.crt"
     package static let certificate = "client.crt"
     package static let key = "client.key"
 

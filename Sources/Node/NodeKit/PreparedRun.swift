@@ -50,6 +50,12 @@ package struct PreparedRun: Sendable {
     package var hostsFile: String?
     /// The volumes' directories, by name. A new one has mode 0700.
     package var volumes: [String: String] = [:]
+    /// nil for a process, and for a container that inherits nothing.
+    package var image: ImageTraits?
+    /// The directories that keep the data of the image's `VOLUME`s, by their paths in the container.
+    package var imageData: [String: String] = [:]
+    /// The names of the image's variables. Its own way to find its authorities stays.
+    package var imageVariables: Set<String> = []
     /// The instance's copy of the component's files.
     package var files: String?
     /// The instance's own working directory.
@@ -86,6 +92,7 @@ package struct PreparedRun: Sendable {
         if let credentials {
             all["MEGAM_STORE_CACERT"] = "\(credentials)/\(CredentialFile.authorities)"
             var defaults = CredentialFile.variables.mapValues { "\(credentials)/\($0)" }
+            for name in imageVariables where !name.hasPrefix("ETCDCTL_") { defaults[name] = nil }
             defaults["ETCDCTL_ENDPOINTS"] = all["MEGAM_ENDPOINTS"]
             all.merge(defaults) { own, _ in own }
         }
@@ -96,7 +103,8 @@ package struct PreparedRun: Sendable {
         for (name, number) in ports where NetworkPort(name) == nil {
             all["MEGAM_PORT_\(Names.variable(name))"] = String(number)
         }
-        if all["PORT"] == nil, let first = component.ports?.first { all["PORT"] = ports[first.name].map(String.init) }
+        let hasOwnPort = all["PORT"] != nil || (image != nil && imageVariables.contains("PORT"))
+        if !hasOwnPort, let first = component.ports?.first { all["PORT"] = ports[first.name].map(String.init) }
         return all
     }
 }

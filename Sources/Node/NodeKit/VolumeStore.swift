@@ -20,6 +20,22 @@ package struct VolumeStore: Sendable {
         var cluster: String
         var since: Timestamp
         var token: Int64
+        var user: InstanceID?
+    }
+
+    /// One of the instances that share a volume.
+    package struct Sharer: Sendable {
+        var instance: InstanceID
+        var backsUp: Bool
+
+        /// Returns nil unless the instance's component shares the volume.
+        package init?(of key: VolumeKey, _ instance: InstanceID, _ component: ComponentSpecification) {
+            guard component.volumes?.contains(where: { $0.name == key.id.name && $0.isShared }) == true else {
+                return nil
+            }
+            self.instance = instance
+            backsUp = component.backedUpVolumes(of: instance).contains { $0.name == key.id.name }
+        }
     }
 
     /// A volume gets this suffix before it is deleted, so that no run ever finds half of one.
@@ -58,25 +74,33 @@ package struct VolumeStore: Sendable {
         // A person may have moved the volume here from another cluster, whose tokens mean nothing to this one.
         let token = note?.cluster == key.cluster ? note?.token ?? 0 : 0
         var record = VolumeRecord(since: note?.since ?? .now, token: token)
+        record.user = note?.user
         record.backups = (try? readSmallFile("\(folder(key))/backups")).flatMap { try? BackupStatus(json: $0) }
         return record
     }
 
     /// Marks a volume as used under `token`. Returns nil if it does not exist and must not be created.
-    package func open(_ key: VolumeKey, token: Int64, mayCreate: Bool, report: Report) throws -> VolumeRecord? {
+    ///
+    /// A shared volume keeps the highest token of its users.
+    package func open(_ key: VolumeKey, token: Int64, as sharer: Sharer? = nil, mayCreate: Bool, report: Report) throws
+        -> VolumeRecord?
+    {
         try Self.changing.withLock { _ in
-            let record = try open(key, token: token, mayCreate: mayCreate)
+            let record = try open(key, token: token, as: sharer, mayCreate: mayCreate)
             report(key, record)
             return record
         }
     }
 
-    private func open(_ key: VolumeKey, token: Int64, mayCreate: Bool) throws(AgentError) -> VolumeRecord? {
-        let found = find(key)
-        guard found?.token != token, found != nil || mayCreate else { return found }
+    private func open(_ key: VolumeKey, token: Int64, as sharer: Sharer?, mayCreate: Bool) throws(AgentError)
+        -> VolumeRecord?
+    {
+        guard case let found = find(key), found != nil || mayCreate else { return nil }
+        let isMarked = found?.token == token && found?.user == sharer?.instance
+        if isMarked || (sharer != nil && found?.user != nil && found?.token ?? 0 > token) { return found }
         let folders = [root, "\(root)/\(key.cluster)", folder(key)]
         for folder in folders { try makeDirectory(folder, mode: 0o711) }
-        let note = Note(cluster: key.cluster, since: found?.since ?? .now, token: token)
+        let note = Note(cluster: key.cluster, since: found?.since ?? .now, token: token, user: sharer?.instance)
         try replaceFile("\(folder(key))/note", note.json, isDurable: true)
         if found == nil {
             try makeDirectory(path(key), mode: 0o700)
@@ -84,8 +108,10 @@ package struct VolumeStore: Sendable {
             for folder in folders + [data.path] { try syncFile(folder) }
         }
         // Another node may have made backups meanwhile, so the repository is read again.
-        unlink("\(folder(key))/backups")
-        return VolumeRecord(since: note.since, token: token, bytes: found == nil ? 0 : nil)
+        if found?.token != token, sharer?.backsUp != false { unlink("\(folder(key))/backups") }
+        var record = find(key)
+        record?.bytes = found == nil ? 0 : nil
+        return record
     }
 
     package func remove(_ key: VolumeKey) throws {
@@ -129,7 +155,7 @@ extension VolumeStore {
     /// Saves the status of a volume's backups, unless another assignment has the volume by now.
     package func save(_ status: BackupStatus, of key: VolumeKey, token: Int64, report: Report) throws {
         try Self.changing.withLock { _ in
-            guard find(key)?.token == token else { return }
+            guard find(key)?.isOpened(under: token) == true else { return }
             try replaceFile("\(folder(key))/backups", status.json, isDurable: true)
             report(key, find(key))
         }
@@ -172,8 +198,11 @@ extension VolumeStore {
 
     /// Puts a complete stage in a volume's place, as used under `token`. The former content becomes the volume
     /// `NAME-replaced-TOKEN`.
-    package func replace(_ key: VolumeKey, by staged: String, token: Int64, report: Report) throws {
-        try replaceFile("\(staged)/note", Note(cluster: key.cluster, since: .now, token: token).json, isDurable: true)
+    package func replace(_ key: VolumeKey, by staged: String, token: Int64, as sharer: Sharer? = nil, report: Report)
+        throws
+    {
+        let note = Note(cluster: key.cluster, since: .now, token: token, user: sharer?.instance)
+        try replaceFile("\(staged)/note", note.json, isDurable: true)
         guard chmod(staged, 0o711) == 0 else { throw AgentError(cannot: "set the rights of", staged) }
         let name = "\(key.id.name.prefix(32))-replaced-\(token)"
         let former = VolumeKey(cluster: key.cluster, .init(key.id.instance, name: name))

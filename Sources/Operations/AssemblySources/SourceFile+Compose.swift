@@ -12,6 +12,10 @@ struct ComposeExcerpt: Record {
     var folders: [String: Bool] = [:]
     /// The shell's variables that the file uses.
     var variables: [String: String] = [:]
+    /// The files that are merged over it, in order; nil for none.
+    var overlays: [String]?
+    /// 2 since release 0.4, which reads some keys in another way.
+    var reading: Int?
 }
 
 /// Reads a file of Docker Compose.
@@ -86,19 +90,44 @@ extension SourceFile {
     }
 
     /// Returns the path of the compose file in a folder; nil if it has none.
-    static func composePath(in folder: String, exists: (String) -> Bool) throws -> String? {
+    static func composePath(in folder: String, exists: (String) -> Bool) -> String? {
         let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
-        guard !["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: exists),
-            let name = ComposeFile.usualNames.first(where: exists)
-        else { return nil }
-        // Compose merges this file when none is named, so passing over it would launch something else.
-        if let extra = ComposeFile.usualNames.map({ $0.replacing(".y", with: ".override.y") }).first(where: exists) {
-            throw SourceError(
-                file: prefix + extra,
-                "\(prefix + extra) cannot be merged; name \(prefix + name) to launch that alone, or launch what "
-                    + "`docker compose config` prints")
+        guard !["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: exists) else { return nil }
+        return ComposeFile.usualNames.first(where: exists).map { prefix + $0 }
+    }
+
+    /// Returns the file that Compose merges over a folder's own when no file is named.
+    static func overrides(exists: (String) -> Bool) -> [String] {
+        Array(ComposeFile.usualNames.map { $0.replacing(".y", with: ".override.y") }.filter(exists).prefix(1))
+    }
+
+    /// Merges further compose files over this one, as `docker compose -f` does. Their paths start at this one's folder.
+    public mutating func merge(_ paths: [String]) throws {
+        guard !paths.isEmpty else { return }
+        guard isCompose, case .assembly(let own) = form else {
+            throw SourceError(file: shownName, "only compose files can be merged; leave -f out")
         }
-        return prefix + name
+        // The revision keeps these names, which must not depend on where the command is given.
+        let folder = Self.steps(to: Self.split(own).folder)
+        overlays += paths.map { path in
+            let (place, name) = Self.split(path)
+            let steps = Self.steps(to: place)
+            let common = zip(folder, steps).prefix { $0 == $1 }.count
+            return (repeatElement("..", count: folder.count - common) + steps.dropFirst(common) + [name]).joined(
+                separator: "/")
+        }
+    }
+
+    private static func steps(to folder: String) -> [String] {
+        URL(fileURLWithPath: folder.isEmpty ? "." : folder).resolvingSymlinksInPath().pathComponents
+    }
+
+    /// Compose reads `.env` beside a link to a file. If only the link's target has one, its folder is the project.
+    static func followingLink(_ path: String) -> String {
+        guard (try? FileManager.default.destinationOfSymbolicLink(atPath: path)) != nil else { return path }
+        let target = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+        func hasVariables(_ file: String) -> Bool { access(split(file).folder + ".env", F_OK) == 0 }
+        return !hasVariables(path) && hasVariables(target) ? target : path
     }
 
     private func refuse(_ errors: [AssemblyFileError]) throws {
@@ -122,10 +151,15 @@ extension SourceFile {
     private var surroundings: ComposeFile.Surroundings {
         var folder = ""
         if case .assembly(let path) = form { folder = Self.split(path).folder }
-        func whole(_ path: String) -> String { path.hasPrefix("/") ? path : "./" + folder + path }
+        func whole(_ path: String) -> String {
+            path.hasPrefix("/") ? path : (folder.hasPrefix("/") ? "" : "./") + folder + path
+        }
         var found = ComposeFile.Surroundings()
+        found.overlays = overlays
         if let received {
             let known = received.compose ?? ComposeExcerpt()
+            found.overlays = known.overlays ?? []
+            found.isFirstReading = known.reading == nil
             found.read = { known.files[$0].map { Array($0) } }
             found.isFolder = { known.folders[$0] }
             found.variable = { known.variables[$0] }
@@ -146,7 +180,9 @@ extension SourceFile {
 
 extension ComposeFile.Surroundings {
     fileprivate func recorded(by recorder: ExcerptRecorder) -> Self {
-        recorder.noteCompose { _ in }
+        recorder.noteCompose {
+            ($0.overlays, $0.reading) = (overlays.isEmpty ? nil : overlays, isFirstReading ? nil : 2)
+        }
         var recording = self
         recording.read = { path in
             let bytes = try read(path)
@@ -170,6 +206,7 @@ extension ComposeFile.Surroundings {
 extension AssemblySpecification {
     /// The bundles that were packed from the user's files.
     var packedFiles: Set<FileBundle> {
-        Set(components.compactMap(\.files) + components.compactMap(\.container?.imageBuild?.context))
+        let contents = components.flatMap { $0.volumes ?? [] }.compactMap(\.content)
+        return Set(components.compactMap(\.files) + components.compactMap(\.container?.imageBuild?.context) + contents)
     }
 }

@@ -16,7 +16,8 @@ extension SourceFile {
         let names = files.list("").filter {
             !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
         }
-        let entry = try entry ?? Self.composePath(in: "", exists: files.exists)
+        let usual = entry == nil ? Self.composePath(in: "", exists: files.exists) : nil
+        let entry = entry ?? usual
         guard entry != nil || hasMetadata || names.count == 1 else {
             let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
             throw SourceError(
@@ -33,6 +34,7 @@ extension SourceFile {
                 self.init(bytes: content, shownName: shown, form: form, tree: tree)
             } else {
                 try self.init(content, at: path, in: tree)
+                if usual != nil { overlays = Self.overrides(exists: files.exists) }
             }
         } else if !hasMetadata, let name = names.first, let content = tree.file(at: wrapper + name),
             try !Self.isTemplate(content, at: name)

@@ -1,5 +1,6 @@
 import AssemblyFile
 import Bundles
+import ComposeFile
 import LaunchModel
 import TOSCA
 
@@ -22,6 +23,8 @@ public struct SourceFile: Sendable {
     /// The files around it; nil if they are on disk.
     let tree: FileTree?
     var isUpload = true
+    /// The compose files to merge over it, by their paths from its folder.
+    var overlays: [String] = []
     /// The folders for a template's imports by URL.
     public var importMap: ImportMap?
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.
@@ -155,10 +158,11 @@ public struct SourceFile: Sendable {
 
 extension SourceFile {
     /// Opens a file of any form, a CSAR, or a folder with an unpacked CSAR or a compose file. `-` is standard input.
-    public init(path: String) throws {
-        let path =
-            try Disk.isFolder(path) ? Self.composePath(in: path, exists: Disk.files(in: path).exists) ?? path : path
+    public init(path given: String) throws {
+        let inFolder = Disk.isFolder(given) ? Self.composePath(in: given, exists: Disk.files(in: given).exists) : nil
+        var path = inFolder ?? given
         let (bytes, shown) = (try Disk.contents(of: path, limit: TOSCA.maximumFileBytes), Disk.shownName(of: path))
+        if inFolder == nil, ComposeFile.isMeant(bytes) { path = Self.followingLink(path) }
         var (form, tree): (Form, FileTree?) = (.assembly(path: path), nil)
         if Disk.isFolder(path) {
             form = .template(root: path, folder: path, entry: nil)
@@ -175,6 +179,7 @@ extension SourceFile {
             form = .template(root: folder, folder: folder, entry: name)
         }
         self.init(bytes: bytes, shownName: shown, form: form, tree: tree, isUpload: false)
+        if inFolder != nil { overlays = Self.overrides(exists: Disk.files(in: given).exists) }
     }
 
     /// Whether a path holds something that ``init(path:)`` takes. A folder counts only if it is an unpacked CSAR.

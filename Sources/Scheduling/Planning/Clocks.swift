@@ -8,6 +8,10 @@ struct Clocks: Sendable {
         case withdrawn(InstanceID, token: Int64)
         /// Some door may still send requests to a withdrawn run.
         case undropped(InstanceID, token: Int64)
+        /// A withdrawn run still has requests of some door.
+        case finishing(InstanceID, token: Int64)
+        /// All instances of a component have started, and not all are healthy.
+        case started(String)
         /// A run has not become healthy or has not taken over.
         case unready(InstanceID, token: Int64, introduced: Int?, generation: Int)
         /// A new run has been healthy since that time of its report.

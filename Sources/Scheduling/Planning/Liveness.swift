@@ -64,7 +64,7 @@ struct Liveness: Sendable {
         return NodesNow(
             alive: alive, lost: lost, seeminglyDead: dead, isBraked: isBraked, heldByBrake: heldByBrake,
             draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty,
-            doors: view.doorRevisions)
+            doors: view.doorRevisions, busyTokens: view.busyTokens)
     }
 
     func forgetNodes(_ view: ClusterView, _ ledger: Ledger, _ now: Planner.Time) -> [Step] {
@@ -102,6 +102,8 @@ struct NodesNow: Sendable {
     var awaitsMachines = false
     /// The revision of the routes that each live door serves.
     var doors: [String: Int64] = [:]
+    /// The tokens of the withdrawn runs at which some door has requests under way.
+    var busyTokens: Set<Int64> = []
 
     /// Returns nil if the node's record is missing or unreadable.
     func address(_ node: String) -> String? { records[node]?.value?.address }

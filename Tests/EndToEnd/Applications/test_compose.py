@@ -86,8 +86,8 @@ def test_a_folder_launches_through_a_gateway_and_its_conversion_wants_the_same(
         viewer = platform.client("viewer@example.org")
         whole = {"base64": archive(SHOP), "name": "my-shop", "inputs": {"COLOUR": "green"}}
         assert viewer.ok("POST", "/v2/convert", json=whole)["text"] == converted.out
-        refused = viewer.post("/v2/convert", json={"text": "name: a\nservices: {a: {image: a, pid: host}}"})
-        assert (refused.status_code, refused.json()["errors"][0]["field"]) == (422, "services.a.pid")
+        refused = viewer.post("/v2/convert", json={"text": "name: a\nservices: {a: {image: a, uts: host}}"})
+        assert (refused.status_code, refused.json()["errors"][0]["field"]) == (422, "services.a.uts")
         assert viewer.post("/v2/assemblies", json=whole | {"name": "other"}).status_code == 403
         assert platform.admin.items("/v2/audit", subject="my-shop")
 

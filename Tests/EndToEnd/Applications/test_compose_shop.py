@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from acme_service import Pebble
+from compose_world import as_root
 from container_harness import ContainerEngine, require_containers
 from debian_images import postgres_image, python_image, redis_image
 from doors import no_request_fails, wrk
@@ -23,10 +24,6 @@ from hosts import Host
 from launch_harness import Programs, agent_flags, wait_for
 
 pytestmark = [pytest.mark.long("applications"), pytest.mark.needs_root("it makes hosts and runs engines"), pytest.mark.gulpd_only("it runs no other store")]
-
-
-def as_root(host: Host) -> list[str]:
-    return ["nsenter", f"--target={host.holder.pid}", "--net", "--uts"]
 
 
 class World:

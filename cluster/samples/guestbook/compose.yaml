@@ -7,6 +7,7 @@ x-app: &app
     PGHOST: db
     PGUSER: guestbook
     PGPASSWORD: ${DB_PASSWORD:?}
+  volumes: [./data:/data]
   depends_on:
     db: {condition: service_healthy}
 services:
@@ -14,10 +15,11 @@ services:
     <<: *app
     command: [python3, guestbook.py, web]
     ports: ["8000"]
-    deploy: {replicas: 2}
+    # Two releases can use the folder at once, so the new one starts before the old one stops.
+    deploy: {update_config: {order: start-first}}
     x-megam:
-      routes: [auto]
-      health: {http: /health, interval: 2s, timeout: 10s}
+      update: {healthy-within: 1m}
+      backup: {schedule: "30 2 * * *", to: "${BACKUP_TO:?}", password: {secret: backup-password}}
   worker:
     <<: *app
     command: [python3, guestbook.py, worker]

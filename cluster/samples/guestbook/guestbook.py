@@ -5,11 +5,14 @@ import sys
 import time
 from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 
 import psycopg2
 
 TITLE = "Guestbook"
 LONGEST_ENTRY = 1000
+# The web service and the worker share this folder.
+DATA = Path("/data")
 
 
 def sql(statement: str, *values: str) -> list[tuple]:
@@ -21,8 +24,8 @@ def sql(statement: str, *values: str) -> list[tuple]:
 
 class Pages(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
-        if self.path == "/health":
-            self.answer("ok")
+        if self.path == "/about":
+            self.answer(" ".join(path.read_text().strip() for path in sorted(DATA.glob("*.txt"))))
         else:
             self.answer_query(TITLE, "SELECT text FROM entries WHERE is_published ORDER BY id")
 
@@ -53,6 +56,8 @@ def publish_entries() -> None:
     while True:
         try:
             sql("UPDATE entries SET is_published = true WHERE NOT is_published")
+            (DATA / "count.new").write_text(f"Entries: {sql('SELECT count(*) FROM entries')[0][0]}")
+            (DATA / "count.new").replace(DATA / "count.txt")
         except psycopg2.Error as error:
             print(error, file=sys.stderr)
         time.sleep(2)

@@ -24,7 +24,7 @@ extension FileReader {
                 known: [
                     "kind", "command", "arguments", "env", "working-directory", "user", "count", "restart",
                     "requirements", "depends-on", "on-disconnect", "ready-after", "stop-grace",
-                    "stop-signal", "schedule",
+                    "stop-signal", "schedule", "only-started",
                 ] + Self.partNames)
         let hasImage = fields["image"]?.isNull == false || fields["build"]?.isNull == false
         let written = try choice(fields["kind"], WrittenKind.self)
@@ -68,6 +68,7 @@ extension FileReader {
         if kind == .container, try optionalText(fields["stop-signal"]) != nil, component.stopSignal == nil {
             component.stopSignal = "SIGTERM"
         }
+        component.awaitsStartOf = try textList(fields["only-started"])
         if written == .job { component.isJob = true }
         component.schedule = try jobSchedule(fields["schedule"])
         try readParts(fields, into: &component)

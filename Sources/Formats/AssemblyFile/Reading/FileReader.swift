@@ -21,6 +21,8 @@ final class FileReader {
     private(set) var declaredSecrets: [String: Bool] = [:]
     /// It is set before the components are read, because their secrets are stored under it.
     var assemblyName = ""
+    /// The first component that has named each shared volume.
+    var volumeHolders: [String: String] = [:]
     private var marks: [String: YAMLMark] = [:]
     private var bytesLeft = AssemblyFile.maximumBytes
     let packFiles: AssemblyFile.FilePacker

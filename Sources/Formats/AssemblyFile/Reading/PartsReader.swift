@@ -9,7 +9,7 @@ extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
         "aliases", "expose", "shm-size", "mounts",
-        "routes", "backup", "build",
+        "routes", "backup", "build", "options", "inherit",
     ]
 
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
@@ -17,7 +17,10 @@ extension FileReader {
         component.container = try container(fields)
         if component.container == nil { component.processLimits = try limits(fields["limits"]) }
         component.health = try fields["health"].map(health)
-        component.volumes = try named(fields["volumes"], volume)
+        component.volumes = try named(fields["volumes"]) {
+            [owner = component.name] name, field throws(AssemblyFileError) in
+            try volume(name, field, of: owner)
+        }
         component.secrets = try named(fields["secrets"], secret)
         component.ports = try named(fields["ports"], port)
         component.binds = try named(fields["binds"], binding)
@@ -52,7 +55,7 @@ extension FileReader {
             throw complaint(at: field.mark, field.path, "does not go with `build`, which makes the image; remove one")
         }
         guard let image = try optionalText(fields["image"]) ?? fields["build"].map({ _ in ImageBuild.imageName }) else {
-            let own = ["network", "pull", "expose", "shm-size", "mounts"]
+            let own = ["network", "pull", "expose", "shm-size", "mounts", "options", "inherit"]
             guard let field = own.compactMap({ fields[$0] }).first else { return nil }
             throw complaint(at: field.mark, field.path, "only a container has this field; add `image`, or remove it")
         }
@@ -62,6 +65,8 @@ extension FileReader {
         container.pull = try choice(fields["pull"]) ?? (container.imageBuild == nil ? container.pull : .never)
         container.sharedMemoryBytes = try quantity(fields["shm-size"], Quantity.bytes)
         container.mounts = try named(fields["mounts"], mount)
+        container.options = try fields["options"].flatMap(options)
+        container.inherits = try fields["inherit"].flatMap(inheritance)
         container.limits = try limits(fields["limits"]) ?? container.limits
         return container
     }
@@ -104,20 +109,36 @@ extension FileReader {
         return check
     }
 
-    private func volume(_ name: String, _ field: Field) throws(AssemblyFileError) -> VolumeSpecification {
+    private func volume(_ name: String, _ field: Field, of component: String) throws(AssemblyFileError)
+        -> VolumeSpecification
+    {
         guard case .mapping = field.node else { return VolumeSpecification(name: name, path: try optionalText(field)) }
-        let fields = try fields(of: field.node, path: field.path, known: ["path", "from-image"])
+        let fields = try fields(
+            of: field.node, path: field.path,
+            known: ["path", "from-image", "from-folder", "read-only", "shared", "named"])
         var volume = VolumeSpecification(name: name, path: try optionalText(fields["path"]))
         volume.isFilledFromImage = try flag(fields["from-image"])
+        volume.content = try fields["from-folder"].flatMap { field throws(AssemblyFileError) in
+            field.isNull ? nil : try files(field)
+        }
+        volume.isReadOnly = try flag(fields["read-only"])
+        volume.isNamed = try flag(fields["named"])
+        if try flag(fields["shared"]) == true {
+            volume.holder = volumeHolders[name] ?? component
+            volumeHolders[name] = volume.holder
+        }
         return volume
     }
 
     private func mount(_ path: String, _ field: Field) throws(AssemblyFileError) -> MountSpecification {
         guard case .mapping = field.node else { return MountSpecification(path: path, file: try optionalText(field)) }
-        let fields = try fields(of: field.node, path: field.path, known: ["file", "variable", "writable"])
-        return MountSpecification(
+        let fields = try fields(
+            of: field.node, path: field.path, known: ["file", "variable", "volume", "node", "writable"])
+        var mount = MountSpecification(
             path: path, file: try optionalText(fields["file"]), variable: try optionalText(fields["variable"]),
             isWritable: try flag(fields["writable"]))
+        (mount.volume, mount.nodePath) = try (optionalText(fields["volume"]), optionalText(fields["node"]))
+        return mount
     }
 
     private func secret(_ variable: String, _ field: Field) throws(AssemblyFileError) -> SecretReference {
@@ -169,7 +190,8 @@ extension FileReader {
 
     private func updateRule(_ field: Field, ofJob isJob: Bool) throws(AssemblyFileError) -> UpdateRule {
         let fields = try fields(
-            of: field.node, path: field.path, known: ["max-unavailable", "healthy-within", "stable-for", "linger"])
+            of: field.node, path: field.path,
+            known: ["max-unavailable", "healthy-within", "stable-for", "linger", "order", "finish-within"])
         var rule = UpdateRule()
         if isJob { rule.healthyWithinMilliseconds = UpdateRule.defaultJobMilliseconds }
         rule.stableForMilliseconds = try quantity(fields["stable-for"], Quantity.duration)
@@ -177,6 +199,8 @@ extension FileReader {
         rule.healthyWithinMilliseconds =
             try quantity(fields["healthy-within"], Quantity.duration) ?? rule.healthyWithinMilliseconds
         rule.lingerMilliseconds = try quantity(fields["linger"], Quantity.duration) ?? rule.lingerMilliseconds
+        rule.order = try choice(fields["order"])
+        rule.finishWithinMilliseconds = try quantity(fields["finish-within"], Quantity.duration)
         return rule
     }
 }

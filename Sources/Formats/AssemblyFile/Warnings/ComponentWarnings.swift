@@ -19,6 +19,7 @@ struct ComponentWarnings {
         checkUpdate()
         checkPorts()
         checkResources()
+        checkPowers()
         checkEnvironment()
         checkCommand([component.command] + component.arguments, field: "command", more: "arguments")
         if let words = component.health?.command { checkCommand(words, field: "health.command") }
@@ -31,6 +32,15 @@ struct ComponentWarnings {
     /// Warns of a field only if the file has it.
     private mutating func warnIfWritten(_ field: String, with related: [String] = [], _ text: String) {
         if written.has(path + field) { warn(field, with: related, text) }
+    }
+
+    private mutating func checkPowers() {
+        for (field, permission) in component.neededPermissions(assembly: "") where permission == .privileged {
+            warn(
+                field,
+                "gives the container power over its node; in a secure cluster it needs the permission \(permission), "
+                    + "which an admin grants by megam organisations grant")
+        }
     }
 
     private mutating func checkForJob() {

@@ -74,13 +74,18 @@ package struct FileWriter {
     private func entries(of own: ComponentSpecification) -> Entries {
         let mounts = named(own.container?.mounts) { mount in
             let isWritable = mount.isWritable == true ? YAMLText.text("true") : nil
-            let source: Entries = [("file", value(mount.file)), ("variable", value(mount.variable))]
+            let source: Entries = [
+                ("file", value(mount.file)), ("variable", value(mount.variable)), ("volume", value(mount.volume)),
+                ("node", value(mount.nodePath)),
+            ]
             return (mount.path, .mapping(source + [("writable", isWritable)]))
         }
         let more: Entries = [
             ("aliases", list(own.aliases ?? [])),
             ("expose", names(own.container?.exposedPorts?.map(\.description) ?? [])),
             ("shm-size", own.container?.sharedMemoryBytes.map { .text("\($0)") }), ("mounts", mounts),
+            ("options", own.container?.options.map(options)),
+            ("inherit", names(own.container?.inherits?.map(\.rawValue) ?? [])),
         ]
         return run(of: own) + parts(of: own) + more
     }
@@ -107,7 +112,7 @@ package struct FileWriter {
             ("count", number(own.count)), ("env", environment(of: own)),
             ("working-directory", value(own.workingDirectory)), ("user", value(own.user)), ("restart", group(restart)),
             ("requirements", group(resources(own.requirements.resources) + place)),
-            ("depends-on", names(own.dependsOn)),
+            ("depends-on", names(own.dependsOn)), ("only-started", names(own.awaitsStartOf ?? [])),
             ("on-disconnect", choice(own.onDisconnect, unless: usual.onDisconnect)),
             ("ready-after", duration(own.readyAfterMilliseconds, unless: usual.readyAfterMilliseconds)),
             ("stop-grace", duration(own.stopGraceMilliseconds, unless: usual.stopGraceMilliseconds)),
@@ -125,8 +130,16 @@ package struct FileWriter {
 
     private func parts(of own: ComponentSpecification) -> Entries {
         let volumes = named(own.volumes) { volume in
-            let filled = YAMLText.mapping([("path", value(volume.path)), ("from-image", .text("true"))])
-            return (volume.name, volume.isFilledFromImage == true ? filled : value(volume.path) ?? .null)
+            let details: Entries = [
+                ("from-image", flag(volume.isFilledFromImage)),
+                ("from-folder", volume.content.map { .text($0.reference) }),
+                ("read-only", flag(volume.isReadOnly)), ("shared", flag(volume.isShared)),
+                ("named", flag(volume.isNamed)),
+            ]
+            let isShort = details.allSatisfy { $0.1 == nil }
+            return (
+                volume.name, isShort ? value(volume.path) ?? .null : .mapping([("path", value(volume.path))] + details)
+            )
         }
         let secrets = named(own.secrets) { ($0.variable, .mapping([($0.source.rawValue, value($0.location))])) }
         let binds = named(own.binds) { ($0.component, .text($0.signal ?? $0.onChange.rawValue)) }
@@ -145,6 +158,16 @@ package struct FileWriter {
             ("files", own.files.map { .text($0.reference) }), ("update", own.update.map(update)),
             ("backup", own.backup.map(backup)), ("routes", own.routes.map { .list($0.map(route)) }),
         ]
+    }
+
+    private func options(_ own: ContainerOptions) -> YAMLText {
+        let single: Entries = [
+            ("hostname", value(own.hostname)), ("init", flag(own.hasInit)), ("read-only", flag(own.isReadOnly)),
+            ("privileged", flag(own.isPrivileged)), ("pids-limit", number(own.pidsLimit)),
+            ("tmpfs", values(own.tmpfs ?? [:])), ("sysctls", values(own.sysctls ?? [:])),
+            ("ulimits", named(own.ulimits) { ($0.name, .text("\($0.soft):\($0.hard)")) }),
+        ]
+        return .mapping(single + ContainerOptions.lists.map { ($0.name, list(own[keyPath: $0.path] ?? [])) })
     }
 
     private func build(_ own: ImageBuild) -> YAMLText {
@@ -193,7 +216,8 @@ package struct FileWriter {
             ("max-unavailable", number(own.maxUnavailable)),
             ("healthy-within", duration(own.healthyWithinMilliseconds)),
             ("stable-for", own.stableForMilliseconds.flatMap { duration($0) }),
-            ("linger", duration(own.lingerMilliseconds)),
+            ("linger", duration(own.lingerMilliseconds)), ("order", own.order.map { .text($0.rawValue) }),
+            ("finish-within", own.finishWithinMilliseconds.flatMap { duration($0) }),
         ])
     }
 
@@ -240,6 +264,8 @@ package struct FileWriter {
     }
 
     // MARK: Values
+
+    func flag(_ isSet: Bool?) -> YAMLText? { isSet == true ? .text("true") : nil }
 
     func value(_ text: String?) -> YAMLText? { text.map(YAMLText.value) }
 

@@ -10,7 +10,9 @@ extension AssemblySpecification {
     package var referencedBundles: [String: FileBundle] {
         var bundles: [String: FileBundle] = [:]
         for component in components {
-            if let files = component.files { bundles[files.reference] = files }
+            for case let files? in [component.files] + (component.volumes ?? []).map(\.content) {
+                bundles[files.reference] = files
+            }
             guard let build = component.container?.imageBuild else { continue }
             bundles[FileRequest.context(build.context.reference, dockerfile: build.dockerfile).key] = build.context
         }
@@ -37,6 +39,11 @@ extension FileWriter.File {
             // The first release did not mark a limit as the user's own, and an update ignores the mark.
             if read.components[index].restart.limit == old.restart.limit {
                 read.components[index].restart.hasOwnLimit = old.restart.hasOwnLimit
+            }
+            // An update finds the component under which a shared volume is kept.
+            for (place, volume) in (old.volumes ?? []).prefix(read.components[index].volumes?.count ?? 0).enumerated()
+            where read.components[index].volumes?[place].isShared == true {
+                read.components[index].volumes?[place].holder = volume.holder
             }
             for (place, route) in (old.routes ?? []).enumerated() where route.isAutomatic == true {
                 expected.components[index].routes?[place].host = nil

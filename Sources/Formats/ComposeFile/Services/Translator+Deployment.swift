@@ -1,7 +1,10 @@
 /// Translates how many instances run, with which resources, when they restart, and in which order they start.
 extension Translator {
     func readDeployment(of service: Service) {
-        let known = ["replicas", "resources", "restart_policy", "mode", "labels", "endpoint_mode"]
+        let known = [
+            "replicas", "resources", "restart_policy", "mode", "labels", "endpoint_mode", "update_config",
+            "rollback_config",
+        ]
         let deploy =
             attempt {
                 try service.keys["deploy"].map { try keys(of: $0, known: known, refused: ComposeKeys.refusedInDeploy) }
@@ -12,33 +15,51 @@ extension Translator {
                 throw mode.error("cannot be kept; write `replicas`, and a policy `apart: node` in x-megam")
             }
         }
-        for element in [deploy["labels"], deploy["endpoint_mode"]].compactMap(\.self) { warn(element, "has no effect") }
+        for element in [deploy["labels"], deploy["endpoint_mode"], deploy["rollback_config"]].compactMap(\.self) {
+            warn(element, "has no effect")
+        }
         if let count = deploy["replicas"] ?? service.keys["scale"] {
             attempt {
-                let number = try number(count)
-                if number > 1, let volume = volumeUsers.filter({ $0.value == service.name }).keys.min() {
-                    throw count.error(
-                        "replicas cannot share the volume \(volume); run one, or keep the data in a database")
-                }
+                _ = try number(count)
                 set("count", to: .init(try text(count)), of: service, from: count)
             }
         }
         attempt { try readResources(deploy["resources"], of: service) }
         attempt { try readRestart(deploy["restart_policy"], of: service) }
+        attempt { try deploy["update_config"].map { try readUpdate($0, of: service) } }
+    }
+
+    private func readUpdate(_ element: Element, of service: Service) throws {
+        let reason = "an update waits until each run is healthy, and goes back if one fails"
+        let keys = try keys(
+            of: element, known: ["order", "parallelism", "monitor"],
+            idle: ["delay": reason, "failure_action": reason, "max_failure_ratio": reason])
+        if let order = keys["order"] { set("update", "order", to: .init(try string(order)), of: service, from: order) }
+        if let count = keys["parallelism"], case let number = try number(count) {
+            // 0 stands for all at once.
+            set(
+                "update", "max-unavailable", to: .text("\(number == 0 ? 1_000 : min(number, 1_000))"), of: service,
+                from: count)
+        }
+        if let time = keys["monitor"] {
+            set("update", "stable-for", to: duration(milliseconds: try milliseconds(time)), of: service, from: time)
+        }
     }
 
     private func readResources(_ element: Element?, of service: Service) throws {
         let groups = try element.map { try keys(of: $0, known: ["limits", "reservations"]) } ?? [:]
-        let refused = [
-            "pids": "remove it", "devices": "a container gets no devices; remove it", "generic_resources": "remove it",
-        ]
+        let refused = ["devices": "name them in the service's `devices`", "generic_resources": "remove it"]
         for (group, field, shortKey) in [
             ("limits", "limits", "mem_limit"), ("reservations", "requirements", "mem_reservation"),
         ] {
             let keys =
-                try groups[group].map { try self.keys(of: $0, known: ["cpus", "memory"], refused: refused) } ?? [:]
+                try groups[group].map { try self.keys(of: $0, known: ["cpus", "memory", "pids"], refused: refused) }
+                ?? [:]
             if let cores = keys["cpus"] ?? (group == "limits" ? service.keys["cpus"] : nil) {
                 set(field, "cores", to: .init(try string(cores)), of: service, from: cores)
+            }
+            if let pids = keys["pids"], let limit = try pidsLimit(pids) {
+                set("options", "pids-limit", to: limit, of: service, from: pids)
             }
             if let memory = keys["memory"] ?? service.keys[shortKey] {
                 set(field, "memory", to: try size(memory), of: service, from: memory)
@@ -83,7 +104,7 @@ extension Translator {
 
     /// - Parameter all: the names of all services, also of the inactive ones.
     func readDependencies(of service: Service, among all: Set<String>) {
-        var awaited: [String] = []
+        var (awaited, onlyStarted): ([String], [String]) = ([], [])
         func depend(on name: String, _ details: Element, _ keys: Keys) throws {
             guard let other = services[name] else {
                 if try truth(keys["required"]) == false { return }
@@ -92,19 +113,16 @@ extension Translator {
                         ? "\(name) is not active; add its profile to COMPOSE_PROFILES"
                         : "there is no service \"\(name)\"")
             }
-            if !awaited.contains(other.component) { awaited.append(other.component) }
+            let isNew = !awaited.contains(other.component)
+            if isNew { awaited.append(other.component) }
             switch try keys["condition"].map(string) ?? "service_started" {
-            case "service_started": break
+            case "service_started": if isNew { onlyStarted.append(other.component) }
             case "service_completed_successfully":
                 guard !["always", "unless-stopped"].contains(try other.keys["restart"].map(string)) else {
                     throw details.error("\(name) never completes, because it is always restarted; remove its `restart`")
                 }
                 set("kind", to: .text("job"), of: other, from: details)
-            case "service_healthy":
-                guard other.keys["healthcheck"] == nil else { break }
-                warn(
-                    details,
-                    "waits only until \(name) runs, because an image's HEALTHCHECK is not run; give it a `healthcheck`")
+            case "service_healthy": break
             default:
                 throw details.error(
                     "its condition must be service_started, service_healthy or service_completed_successfully")
@@ -133,5 +151,7 @@ extension Translator {
         }
         guard !awaited.isEmpty, let origin = service.keys["depends_on"] ?? service.keys["links"] else { return }
         set("depends-on", to: .list(awaited.map(OwnForm.Value.text)), of: service, from: origin)
+        guard !onlyStarted.isEmpty, !around.isFirstReading else { return }
+        set("only-started", to: .list(onlyStarted.map(OwnForm.Value.text)), of: service, from: origin)
     }
 }

@@ -20,9 +20,6 @@ extension Translator {
         for key in ["container_name", "hostname"] {
             guard let element = service.keys[key], let name = attempt({ try string(element) }) else { continue }
             aliases[service.name, default: []].append((name, element.place))
-            if key == "hostname" {
-                warn(element, "only lets other services use this name; the container's own host name differs")
-            }
         }
         attempt { try readNetworks(of: service) }
     }
@@ -90,7 +87,7 @@ extension Translator {
             if name != "default" { _ = try declaration(of: name, in: "networks", usedAt: use) }
             guard list.isMap else { continue }
             let keys = try keys(
-                of: use, known: ["aliases", "priority", "gw_priority"], refused: ComposeKeys.refusedInNetwork)
+                of: use, known: ["aliases", "priority", "gw_priority"], idle: ComposeKeys.idleInNetwork)
             for alias in try keys["aliases"]?.items() ?? [] {
                 aliases[service.name, default: []].append((try string(alias), alias.place))
             }
@@ -104,7 +101,7 @@ extension Translator {
             attempt {
                 let keys = try keys(
                     of: network, known: ["name", "driver", "labels", "attachable"],
-                    refused: ComposeKeys.refusedInNetwork)
+                    idle: ComposeKeys.idleInNetwork)
                 if let driver = keys["driver"], !["bridge", "overlay"].contains(try string(driver)) {
                     throw driver.error("cannot be kept; remove it, and the services get a bridge on each node")
                 }

@@ -1,14 +1,8 @@
+import AssemblyFile
 import SecretHiding
 
 /// Translates what a service runs: its image, command, variables and health check.
 extension Translator {
-    private static let idleKeys: KeyValuePairs = [
-        "platform": "has no effect; each node pulls the image for its own architecture",
-        "logging": "has no effect; the nodes keep and rotate the output, and megam logs shows it",
-        "tty": "has no effect; a container has no terminal, so a bare shell ends at once",
-        "stdin_open": "has no effect; a container's standard input is empty",
-    ]
-
     func readImage(of service: Service) throws {
         // Compose lets a service run the image that another one builds.
         let image = service.keys["image"]
@@ -21,6 +15,9 @@ extension Translator {
         set("image", to: .init(name), of: service, from: image)
         guard let policy = service.keys["pull_policy"] else { return }
         let word = try string(policy)
+        if ["daily", "weekly"].contains(word) || word.hasPrefix("every_") {
+            return warn(policy, "has no effect; each megam update looks the tag up again")
+        }
         guard ["always", "never", "missing", "if_not_present"].contains(word) else {
             throw policy.error("cannot be kept; write always, never or missing")
         }
@@ -28,11 +25,16 @@ extension Translator {
     }
 
     private func readBuild(_ build: Element, of service: Service) throws {
-        let idle = ["cache_from", "cache_to", "labels", "tags"]
+        let idle = [
+            "cache_from", "cache_to", "labels", "tags", "network", "shm_size", "ulimits", "platforms", "no_cache",
+            "pull",
+        ]
         let known = ["context", "dockerfile", "target", "args"] + idle
         let keys =
             build.isMap ? try keys(of: build, known: known, refused: ComposeKeys.refusedInBuild) : ["context": build]
-        set("build", "context", to: .init(try keys["context"].map(string) ?? "."), of: service, from: build)
+        let context = path(try keys["context"].map(string) ?? ".", at: (keys["context"] ?? build).place)
+        if let cleaned = FileRequest.cleaned(context) { contexts.insert(cleaned) }
+        set("build", "context", to: .init(context), of: service, from: build)
         for key in ["dockerfile", "target"] {
             if let value = keys[key] { set("build", key, to: .init(try string(value)), of: service, from: value) }
         }
@@ -40,7 +42,9 @@ extension Translator {
             guard let value = argument.value else { continue }
             set("build", "args", argument.name, to: .init(value), of: service, from: argument.origin)
         }
-        for value in idle.compactMap({ keys[$0] }) { warn(value, "has no effect; the image stays in the cluster") }
+        for value in idle.compactMap({ keys[$0] }) {
+            warn(value, "has no effect; a node builds the image for the cluster")
+        }
     }
 
     func readCommand(of service: Service) throws {
@@ -68,12 +72,6 @@ extension Translator {
         }
         if let grace = service.keys["stop_grace_period"] {
             attempt { set("stop-grace", to: duration(milliseconds: try milliseconds(grace)), of: service, from: grace) }
-        }
-        for (key, text) in Self.idleKeys {
-            if let element = service.keys[key], !element.isIdle { warn(element, text) }
-        }
-        if let labels = service.keys["labels"], !labels.isIdle {
-            warn(labels, "has no effect; for a proxy's host name write `x-megam: {routes: [HOST]}`")
         }
     }
 
@@ -125,7 +123,9 @@ extension Translator {
     {
         let refused = ["format": "remove it, and put the values in single quotes"]
         let keys = item.isMap ? try keys(of: item, known: ["path", "required"], refused: refused) : ["path": item]
-        guard let path = try keys["path"].map(string) else { throw item.error("needs a `path`") }
+        guard let path = try keys["path"].map({ self.path(try string($0), at: item.place) }) else {
+            throw item.error("needs a `path`")
+        }
         guard let entries = try envFile(path, at: item.place) else {
             if try truth(keys["required"]) == false { return [:] }
             throw item.error("there is no file \(path); create it, or write `{path: …, required: false}`")
@@ -144,13 +144,22 @@ extension Translator {
     }
 
     func readHealth(of service: Service) throws {
+        var inherited = ["health", "volumes"]
+        defer {
+            let origin = Element(content: .null, place: service.place)
+            if !around.isFirstReading {
+                set("inherit", to: .list(inherited.map(OwnForm.Value.text)), of: service, from: origin)
+            }
+        }
         guard let check = service.keys["healthcheck"] else { return }
         let keys = try keys(
             of: check, known: ["test", "interval", "timeout", "retries", "start_period", "start_interval", "disable"])
-        if try truth(keys["disable"]) == true { return }
-        guard let test = keys["test"] else {
-            return warn(check, "has no effect without a `test`, because the image's own HEALTHCHECK is not run")
+        let isDisabled = try truth(keys["disable"]) == true
+        guard isDisabled || keys["test"] != nil else {
+            return warn(check, "has no effect without a `test`; the image's HEALTHCHECK is run with its own times")
         }
+        inherited.removeFirst()
+        guard !isDisabled, let test = keys["test"] else { return }
         let words = test.isList ? try test.items().map(text) : [Text("CMD-SHELL"), try text(test)]
         let kind = words.first?.string
         if kind == "NONE" { return }

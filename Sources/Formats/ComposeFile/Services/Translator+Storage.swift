@@ -1,28 +1,106 @@
 import AssemblyFile
 import LaunchModel
 
-/// Translates volumes, bind mounts, secrets and configs.
+/// Decides what each mount becomes: a volume, a copy of the project's files, or a path of the node.
 extension Translator {
-    private struct Mount {
-        var isBind: Bool
-        /// Empty for an anonymous volume.
-        var source: String
-        var target: String
-        var isReadOnly = false
-        var copiesImage = true
+    /// A mount of a volume.
+    private struct Use {
+        var volume: String
+        /// The name, the folder or the path that the volume stands for.
+        var origin: Mount.Source
+        var mount: Mount
     }
 
-    func readStorage(of service: Service) {
-        var files: [String] = []
-        var volumes: Set<String> = []
-        for item in items(of: service.keys["volumes"]) {
-            attempt {
-                let mount = try item.isMap ? longMount(item) : shortMount(item)
-                if mount.isBind { return files.append(try bind(mount, of: service, from: item)) }
-                let name = try addVolume(mount, of: service, from: item)
-                guard volumes.insert(name).inserted else {
-                    throw item.error("the volume \(name) is mounted twice; use two volumes with different names")
+    /// The volume that ties services to the node whose paths they use. It stays empty.
+    private static let nodeTie = "node-paths"
+    /// Every node has these, and they hold no data of a service.
+    private static let systemFolders: Set<Substring> = [
+        "", "bin", "dev", "etc", "lib", "proc", "run", "sbin", "sys", "tmp", "usr",
+    ]
+
+    func readStorage(of active: [Service]) {
+        let all = active.map { (service: $0, mounts: mounts(of: $0)) }
+        let dataFolders = Set(all.flatMap(\.mounts).compactMap(dataFolder))
+        let uses = all.map { service, mounts in (service: service, uses: place(mounts, of: service, dataFolders)) }
+        var users: [String: Set<String>] = [:]
+        var origins: [String: Mount.Source] = [:]
+        for (service, own) in uses {
+            for use in own where use.origin != .anonymous {
+                users[use.volume, default: []].insert(service.name)
+                guard origins.updateValue(use.origin, forKey: use.volume) ?? use.origin != use.origin else { continue }
+                note(use.mount.item.error("another mount becomes the volume \(use.volume) too; rename one"))
+            }
+        }
+        var explained: Set<String> = []
+        for (service, own) in uses {
+            let startsFirst =
+                (try? service.keys["deploy"]?["update_config"]?["order"].map(string)) == "start-first"
+                || (try? service.keys["x-megam"]?["update"]?["order"].map(string)) == "start-first"
+            let hasReplicas =
+                ((try? (service.keys["deploy"]?["replicas"] ?? service.keys["scale"]).map(number)) ?? 1) > 1
+            var written: Set<String> = []
+            // A volume has one path of its own. That is the writable one, if there is one.
+            for use in own.filter({ !$0.mount.isReadOnly }) + own.filter(\.mount.isReadOnly) {
+                let isNamed = use.origin != .anonymous
+                let isShared =
+                    isNamed
+                    ? users[use.volume, default: []].count > 1 || hasReplicas || startsFirst
+                        || own.allSatisfy(\.mount.isReadOnly)
+                    : startsFirst && !hasReplicas
+                let isWhole = use.mount.subpath == nil && written.insert(use.volume).inserted
+                write(use, isWhole: isWhole, isShared: isShared, of: service)
+                if case .project(let folder) = use.origin, explained.insert(folder).inserted {
+                    explain(folder, of: use)
                 }
+            }
+        }
+    }
+
+    /// Returns the folder of a mount that holds data: it is written to, and has neither the compose file nor a build's context.
+    private func dataFolder(of mount: Mount) -> String? {
+        guard case .project(let path) = mount.source, !mount.isReadOnly, !path.hasPrefix("~"),
+            around.isFolder(path) != false
+        else { return nil }
+        let holdsProject = path.split(separator: "/").allSatisfy { $0 == "." || $0 == ".." }
+        return holdsProject || contexts.contains { ($0 + "/").hasPrefix(path + "/") } ? nil : path
+    }
+
+    /// Writes the mounts that are no volumes, and returns the others.
+    private func place(_ mounts: [Mount], of service: Service, _ dataFolders: Set<String>) -> [Use] {
+        var (uses, files): ([Use], [String]) = ([], [])
+        for var mount in mounts {
+            switch mount.source {
+            case .anonymous:
+                uses.append(
+                    Use(volume: Self.ownName(String(mount.target.suffix(63))), origin: .anonymous, mount: mount))
+            case .volume(let name): uses.append(Use(volume: Self.ownName(name), origin: mount.source, mount: mount))
+            case .memory(let options):
+                attempt { try addTmpfs(at: mount.target, options: options, to: service, from: mount.item) }
+            case .node(let path):
+                let isZone = ["/etc/localtime", "/etc/timezone"].contains(path)
+                set("mounts", mount.target, "node", to: .init(path), of: service, from: mount.item)
+                if !mount.isReadOnly, !isZone {
+                    set("mounts", mount.target, "writable", to: .text("true"), of: service, from: mount.item)
+                }
+                let isOfSystem =
+                    Self.systemFolders.contains(path.split(separator: "/").first ?? "")
+                    || ["/var/run/", "/var/log/", "/var/lib/docker/"].contains(where: (path + "/").hasPrefix)
+                guard !isOfSystem, !uses.contains(where: { $0.volume == Self.nodeTie }) else { continue }
+                let tie = Mount(
+                    source: .node(""), target: "/volumes/\(Self.nodeTie)", item: mount.item, isReadOnly: true,
+                    copiesImage: false)
+                uses.append(Use(volume: Self.nodeTie, origin: tie.source, mount: tie))
+            case .project(let path):
+                let isFolder = path.hasPrefix("~") ? nil : around.isFolder(path)
+                let steps = path.split(separator: "/")
+                let above = steps.indices.lazy.map { steps[...$0].joined(separator: "/") }.first(
+                    where: dataFolders.contains)
+                guard let top = isFolder == false ? nil : above ?? (isFolder == nil ? path : nil) else {
+                    files.append(copy(path, isFolder: isFolder == true, for: mount, of: service))
+                    continue
+                }
+                (mount.subpath, mount.copiesImage) = (top == path ? nil : String(path.dropFirst(top.count + 1)), false)
+                uses.append(Use(volume: Self.volumeName(ofFolder: top), origin: .project(top), mount: mount))
             }
         }
         for section in ["secrets", "configs"] {
@@ -30,139 +108,76 @@ extension Translator {
                 attempt { files += try grant(item, in: section, to: service) }
             }
         }
-        guard !files.isEmpty, let origin = service.keys["volumes"] ?? service.keys["configs"] else { return }
-        set("files", to: .list(Set(files).sorted().map { .init($0) }), of: service, from: origin)
-    }
-
-    private func shortMount(_ item: Element) throws -> Mount {
-        let parts = try string(item).split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        guard (1...3).contains(parts.count), !parts.contains("") else {
-            throw item.error("write it as VOLUME:/PATH, or as ./FILE:/PATH:ro")
+        if !files.isEmpty {
+            let origin =
+                service.keys["volumes"] ?? service.keys["configs"] ?? Element(content: .null, place: service.place)
+            set("files", to: .list(Set(files).sorted().map { .init($0) }), of: service, from: origin)
         }
-        guard parts.count > 1 else { return Mount(isBind: false, source: "", target: parts[0]) }
-        let options = parts.count == 3 ? parts[2].split(separator: ",") : []
-        // Labels for SELinux and the options of Docker Desktop change nothing for a copy.
-        let known: Set<Substring> = ["ro", "rw", "nocopy", "z", "Z", "cached", "delegated", "consistent"]
-        guard options.allSatisfy(known.contains) else {
-            throw item.error("its options cannot be kept; write ro, rw or nocopy")
-        }
-        return Mount(
-            isBind: [".", "/", "~"].contains(where: parts[0].hasPrefix), source: parts[0], target: parts[1],
-            isReadOnly: options.last { $0 == "ro" || $0 == "rw" } == "ro", copiesImage: !options.contains("nocopy"))
-    }
-
-    private func longMount(_ item: Element) throws -> Mount {
-        let keys = try keys(
-            of: item, known: ["type", "source", "target", "read_only", "volume", "bind", "tmpfs", "consistency"])
-        let type = try keys["type"].map(string)
-        guard type == "volume" || type == "bind", let target = keys["target"] else {
-            throw item.error("needs a `target`, and the `type` volume or bind; other types cannot be kept")
-        }
-        let refused = ["subpath": "use a volume of its own", "propagation": "remove it", "recursive": "remove it"]
-        let details = try keys[type ?? ""].map {
-            try self.keys(of: $0, known: ["nocopy", "create_host_path", "selinux"], refused: refused)
-        }
-        return try Mount(
-            isBind: type == "bind", source: keys["source"].map(string) ?? "", target: string(target),
-            isReadOnly: truth(keys["read_only"]) ?? false, copiesImage: truth(details?["nocopy"]) != true)
-    }
-
-    /// Returns the volume's name.
-    private func addVolume(_ mount: Mount, of service: Service, from item: Element) throws -> String {
-        if !mount.source.isEmpty {
-            let declared = try declaration(of: mount.source, in: "volumes", usedAt: item)
-            let keys = try keys(
-                of: declared, known: ["name", "driver", "labels"], refused: ComposeKeys.refusedInVolume)
-            if let driver = keys["driver"], try string(driver) != "local" {
-                throw driver.error("cannot be kept; a volume is a directory on its node, so remove it")
-            }
-            if let other = volumeUsers.updateValue(service.name, forKey: mount.source), other != service.name {
-                throw item.error(
-                    "\(other) mounts \(mount.source) too, but a volume belongs to one service; give each its own, "
-                        + "put shared files into the images, or run both programs in one service")
-            }
-        }
-        guard !mount.isReadOnly else { throw item.error("a volume cannot be read-only; remove the option") }
-        let target = try path(inContainer: mount.target, at: item)
-        let name = Self.ownName(mount.source.isEmpty ? String(target.suffix(63)) : mount.source)
-        set("volumes", name, "path", to: .init(target), of: service, from: item)
-        if mount.copiesImage { set("volumes", name, "from-image", to: .text("true"), of: service, from: item) }
-        return name
+        return uses
     }
 
     /// Mounts a copy of a file or folder, and returns the path that must travel.
-    private func bind(_ mount: Mount, of service: Service, from item: Element) throws -> String {
-        if mount.source.hasSuffix(".sock") {
-            throw item.error("a container gets no socket of its node, which would give it the node; remove this mount")
-        }
-        let asVolume = "for data, write NAME:\(mount.target) and declare NAME under the top-level `volumes`"
-        guard let source = FileRequest.cleaned(mount.source) else {
-            throw item.error(
-                "a path of the node cannot be mounted; for your files, write ./PATH:\(mount.target):ro; \(asVolume)")
-        }
-        guard let isFolder = around.isFolder(source) else {
-            throw item.error("there is no \(mount.source); \(asVolume)")
-        }
-        if isFolder, !mount.isReadOnly {
-            throw item.error(
-                "a folder travels as a copy, so writes would be lost; add :ro if the service only reads it; \(asVolume)"
-            )
-        }
-        let target = try path(inContainer: mount.target, at: item)
-        set("mounts", target, "file", to: .init(FileRequest.place(of: source)), of: service, from: item)
-        if !mount.isReadOnly {
-            set("mounts", target, "writable", to: .text("true"), of: service, from: item)
-            warn(item, "travels as a copy, whose changes are lost when the instance moves; add :ro if it is only read")
-        }
-        return source
+    private func copy(_ path: String, isFolder: Bool, for mount: Mount, of service: Service) -> String {
+        set("mounts", mount.target, "file", to: .init(FileRequest.place(of: path)), of: service, from: mount.item)
+        guard !mount.isReadOnly else { return path }
+        set("mounts", mount.target, "writable", to: .text("true"), of: service, from: mount.item)
+        warn(
+            mount.item,
+            isFolder
+                ? "is code, so it travels as a copy that each update replaces; keep data in a volume"
+                : "travels as a copy, whose changes are lost when the instance moves; add :ro if it is only read")
+        return path
     }
 
-    /// Mounts a secret or a config, and returns the paths that must travel. A secret never travels as a file, because
-    /// files are not sealed.
-    private func grant(_ item: Element, in section: String, to service: Service) throws -> [String] {
-        let use = item.isMap ? try keys(of: item, known: ["source", "target", "uid", "gid", "mode"]) : ["source": item]
-        guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
-        for element in ["uid", "gid", "mode"].compactMap({ use[$0] }) {
-            warn(element, "has no effect; the container's user can read the file")
-        }
-        let isSecret = section == "secrets"
-        let written = try use["target"].map(string) ?? name
-        let target = try path(
-            inContainer: written.hasPrefix("/") ? written : (isSecret ? "/run/secrets/" : "/") + written, at: item)
-        let declared = try declaration(of: name, in: section, usedAt: item)
-        let keys = try keys(
-            of: declared, known: ["file", "environment", "name", "labels", isSecret ? "external" : "content"])
-        let variable = "FILE_OF" + Names.variable(target)
-        if try truth(keys["external"]) == true {
-            set("secrets", variable, "secret", to: .init(try keys["name"].map(string) ?? name), of: service, from: item)
-        } else if let file = keys["file"], !isSecret {
-            let mount = Mount(isBind: true, source: try string(file), target: target, isReadOnly: true)
-            return [try bind(mount, of: service, from: file)]
+    private func write(_ use: Use, isWhole: Bool, isShared: Bool, of service: Service) {
+        let (mount, item) = (use.mount, use.mount.item)
+        // Two services may have anonymous volumes at the same path.
+        let name =
+            use.origin == .anonymous && isShared
+            ? Self.ownName(String("\(service.component)-\(use.volume)".suffix(63))) : use.volume
+        func flag(_ field: String) { set("volumes", name, field, to: .text("true"), of: service, from: item) }
+        set("volumes", name, to: .map(OwnForm()), of: service, from: item)
+        if isWhole {
+            set("volumes", name, "path", to: .init(mount.target), of: service, from: item)
+            if mount.copiesImage { flag("from-image") }
+            if mount.isReadOnly { flag("read-only") }
         } else {
-            let value = try content(keys, of: declared, named: name)
-            for input in value.inputs where isSecret { variables.inputs[input]?.isSecret = true }
-            set("env", variable, to: .init(value), of: service, from: item)
+            set("mounts", mount.target, "volume", to: .text(name), of: service, from: item)
+            if let subpath = mount.subpath {
+                set("mounts", mount.target, "file", to: .init(subpath), of: service, from: item)
+            }
+            if !mount.isReadOnly { set("mounts", mount.target, "writable", to: .text("true"), of: service, from: item) }
         }
-        set("mounts", target, "variable", to: .text(variable), of: service, from: item)
-        return []
+        if isShared { flag("shared") }
+        if use.origin != .anonymous, !around.isFirstReading { flag("named") }
+        guard case .project(let folder) = use.origin, isPresent(folder) else { return }
+        set("volumes", name, "from-folder", to: .init(folder), of: service, from: item)
     }
 
-    private func content(_ keys: Keys, of declared: Element, named name: String) throws -> Text {
-        if let content = keys["content"] { return try text(content) }
-        if let variable = keys["environment"] { return try variables.require(string(variable), at: variable.place) }
-        guard let file = keys["file"] else { throw declared.error("needs a `file`, or a variable as `environment`") }
-        let path = try string(file)
-        guard let bytes = try read(path, at: file.place) else {
-            throw file.error("there is no file \(path); create it")
+    private func isPresent(_ folder: String) -> Bool { !folder.hasPrefix("~") && around.isFolder(folder) == true }
+
+    private func explain(_ folder: String, of use: Use) {
+        let (name, mount, item) = (use.volume, use.mount, use.mount.item)
+        if isPresent(folder) {
+            warn(
+                item,
+                "becomes the volume \(name), which begins with the content of \(folder); add :ro if each update should send it"
+            )
+        } else {
+            let looksLikeFile = mount.isReadOnly || folder.split(separator: "/").last?.dropFirst().contains(".") == true
+            let reason = folder.hasPrefix("~") ? "a node has no home folder of yours" : "there is no \(folder)"
+            warn(
+                item,
+                "becomes the empty volume \(name)"
+                    + (looksLikeFile ? ", because \(reason); create it in the project if it should be a file" : ""))
         }
-        guard bytes.count <= 64 << 10, !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) else {
-            throw file.error("a secret is UTF-8 text of at most 64 KiB; encode it as base64")
-        }
-        return variables.secret("secret-\(name)", value: text)
     }
 
-    private func path(inContainer text: String, at item: Element) throws -> String {
-        guard text.hasPrefix("/") else { throw item.error("its path in the container must begin with /") }
-        return "/" + text.split(separator: "/").filter { $0 != "." }.joined(separator: "/")
+    /// The prefix keeps a folder's volume apart from a named one.
+    private static func volumeName(ofFolder path: String) -> String {
+        let words = path.lowercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
+        guard words.isEmpty || words.count > 50 || !path.allSatisfy(\.isASCII) else { return "dir-" + words }
+        let hash = path.utf8.reduce(0x811C_9DC5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
+        return "dir-\(words.suffix(50))-\(String(hash, radix: 16))"
     }
 }

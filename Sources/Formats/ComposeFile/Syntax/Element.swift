@@ -24,11 +24,18 @@ struct Element {
         case map([Entry])
     }
 
+    /// The tags by which a value takes the place of an earlier file's, instead of being merged with it.
+    enum Tag: String {
+        case reset = "!reset"
+        case override = "!override"
+    }
+
     var content: Content
     var place: Place
     /// About the bytes that it takes with its aliases written out.
     var weight = 0
     var depth = 0
+    var tag: Tag?
 
     var isNull: Bool { if case .null = content { true } else { false } }
     var isList: Bool { if case .list = content { true } else { false } }
@@ -61,6 +68,11 @@ struct Element {
             entries[index].value.place.path = place.path.isEmpty ? entry.key : "\(place.path).\(entry.key)"
         }
         return entries
+    }
+
+    /// The value of a key; nil if this is no mapping, or the key has no value.
+    subscript(key: String) -> Element? {
+        (try? entries())?.first { $0.key == key && !$0.value.isNull }?.value
     }
 
     /// Whether it asks for nothing, as `privileged: false` and `cap_add: []` do.

@@ -22,12 +22,13 @@ struct PortMapping: Hashable {
         let outside = parts.popLast() ?? ""
         let published = range(outside)
         guard published != nil || outside.isEmpty || outside == "0" else { throw malformed }
-        guard published?.count ?? targets.count == targets.count else {
+        // Docker chooses among the published ports for a single target, and the first one will do.
+        guard published?.count ?? targets.count == targets.count || targets.count == 1 else {
             throw place.error("its two ranges differ in length; publish one port, or leave the published port out")
         }
-        guard targets.count <= ComponentSpecification.maximumParts else {
+        guard targets.count <= ComponentSpecification.maximumPorts else {
             throw place.error(
-                "a service has at most \(ComponentSpecification.maximumParts) ports; use `network_mode: host`")
+                "a service has at most \(ComponentSpecification.maximumPorts) ports; use `network_mode: host`")
         }
         let address = parts.joined(separator: ":").filter { !"[]".contains($0) }
         let isLoopback = address.hasPrefix("127.") || address == "::1"

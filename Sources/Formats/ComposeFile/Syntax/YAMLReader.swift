@@ -43,7 +43,8 @@ struct YAMLReader {
             let isPlain = isWrittenPlain && tag != "str"
             if isPlain, let complaint = LookAlike.complaint(aboutPlain: text) { throw place.error(complaint) }
             let isNull = isPlain && ["", "~", "null", "Null", "NULL"].contains(text)
-            let element = Element(content: isNull ? .null : .scalar(text), place: place, weight: 64 + text.utf8.count)
+            var element = Element(content: isNull ? .null : .scalar(text), place: place, weight: 64 + text.utf8.count)
+            element.tag = event.tag.flatMap(Element.Tag.init)
             try append(element, anchor: event.anchor, adding: element.weight)
         case .alias(let name):
             guard var element = anchors[name] else {
@@ -54,7 +55,9 @@ struct YAMLReader {
         case .collectionStart(let isMap):
             guard open.count < Self.mostDepth else { throw Self.tooDeep(at: place) }
             try check(tag: event.tag, at: place)
-            open.append((Element(content: isMap ? .map([]) : .list([]), place: place), event.anchor, []))
+            let start = Element(
+                content: isMap ? .map([]) : .list([]), place: place, tag: event.tag.flatMap(Element.Tag.init))
+            open.append((start, event.anchor, []))
         case .collectionEnd:
             guard let (start, anchor, children) = open.popLast() else { return }
             var element = start
@@ -109,7 +112,7 @@ struct YAMLReader {
 
     @discardableResult
     private func check(tag: String?, at place: Place) throws -> String? {
-        guard let tag else { return nil }
+        guard let tag, Element.Tag(rawValue: tag) == nil else { return nil }
         let known = ["str", "int", "float", "bool", "null", "map", "seq", "merge"]
         guard let name = known.first(where: { tag == "tag:yaml.org,2002:\($0)" }) else {
             throw place.error("the tag \(tag.prefix(40)) is not supported; write the value alone")

@@ -8,6 +8,10 @@ extension ComponentSpecification {
         // Docker finds any image by the start of its id, also one that another organisation has built.
         if let container, ImageName(container.image).isID { needed.append(("image", .containerEngine)) }
         if pendingBuild != nil { needed.append(("build", .containerEngine)) }
+        for mount in container?.mounts ?? [] where mount.nodePath != nil && !mount.isTimeZone {
+            needed.append(("mounts.\(mount.path)", .privileged))
+        }
+        needed += container?.options?.powers.map { ("options.\($0.field)", $0.permission) } ?? []
         for secret in secrets ?? [] {
             if secret.source == .file {
                 needed.append(("secrets.\(secret.variable).file", .nodeFiles))

@@ -4,6 +4,11 @@ extension ComponentSpecification {
         backup == nil ? [] : backup?.volumes ?? (volumes ?? []).map { .init(name: $0.name) }
     }
 
+    /// Returns the volumes that one instance backs up. Only the first one saves those that all share.
+    public func backedUpVolumes(of instance: InstanceID) -> [BackupSpecification.Volume] {
+        backedUpVolumes.filter { instance.index == 0 || volumeID($0.name, of: instance).instance == instance }
+    }
+
     func checkBackup() throws(SpecificationComplaint) {
         guard let backup else { return }
         try require(hasVolumes, "backup", "only volumes are backed up; add `volumes: [data]`")

@@ -35,6 +35,15 @@ public struct VolumeSpecification: Record {
     public var path: String?
     /// A new volume begins with the image's files at ``path``; nil for false.
     public var isFilledFromImage: Bool?
+    /// A new volume begins with these files, in place of the image's.
+    public var content: FileBundle?
+    /// The container cannot write at ``path``; nil for false.
+    public var isReadOnly: Bool?
+    /// Set if all instances that name the volume share it. It is kept as that of this component's instance 0, also when
+    /// the assembly no longer has that component.
+    public var holder: String?
+    /// The volume follows its name to another component, as one of Compose does; nil for false.
+    public var isNamed: Bool?
 
     public init(name: String, path: String? = nil) {
         self.name = name
@@ -92,6 +101,11 @@ public struct Binding: Record {
 
 /// How an update or a drain replaces a component's instances.
 public struct UpdateRule: Record {
+    /// Says whether a new run may begin before the old one ends.
+    public enum Order: String, Codable, Sendable, CaseIterable {
+        case startFirst = "start-first"
+        case stopFirst = "stop-first"
+    }
     /// The most instances that are being replaced or are out of service at once. With 0, one is replaced at a time,
     /// and only by a new run that is healthy before the old one stops.
     public var maxUnavailable = 1
@@ -101,7 +115,13 @@ public struct UpdateRule: Record {
     public var lingerMilliseconds: Int64 = 2_000
     /// How long a new run must stay healthy before it counts as updated; nil for the engine's default.
     public var stableForMilliseconds: Int64?
+    /// nil: the old run stops first only if it must. See ``ComponentSpecification/stopsFirst``.
+    public var order: Order?
+    /// How long an old run may finish the requests that the doors have passed to it; nil for the default.
+    public var finishWithinMilliseconds: Int64?
 
+    /// The default of ``finishWithinMilliseconds``.
+    public static let defaultFinishMilliseconds: Int64 = 30_000
     /// The default of ``stableForMilliseconds``, unless megamd is given another.
     public static let defaultStableForMilliseconds: Int64 = 10_000
     /// The default of ``healthyWithinMilliseconds`` for a job, which is stopped if it has not completed by then.
@@ -114,6 +134,8 @@ public struct UpdateRule: Record {
 public struct ContainerSpecification: Record {
     public enum Network: String, Codable, Sendable, CaseIterable { case host, bridge }
     public enum Pull: String, Codable, Sendable, CaseIterable { case missing, always, never }
+    /// An image's `HEALTHCHECK`, and its `VOLUME`s.
+    public enum Inheritance: String, Codable, Sendable, CaseIterable { case health, volumes }
     public var image: String
     public var network = Network.host
     public var pull = Pull.missing
@@ -130,6 +152,10 @@ public struct ContainerSpecification: Record {
     /// The ports that only other components reach, by name. Those that the image exposes count too.
     public var exposedPorts: [NetworkPort]?
     public var mounts: [MountSpecification]?
+    /// nil if it has none.
+    public var options: ContainerOptions?
+    /// The declarations of the image that count; nil for none.
+    public var inherits: [Inheritance]?
 
     public init(image: String) { self.image = image }
 }

@@ -23,15 +23,20 @@ public struct NetworkPort: Record, Comparable, CustomStringConvertible {
     public static func < (a: Self, b: Self) -> Bool { (a.number, a.protocolName) < (b.number, b.protocolName) }
 }
 
-/// A file or folder that a container sees at a chosen path. Exactly one of ``file`` and ``variable`` is set.
+/// A file or folder that a container sees at a chosen path. Its source is a ``file``, a ``variable``, a
+/// ``volume`` or a ``nodePath``.
 public struct MountSpecification: Record {
     /// The absolute path inside the container.
     public var path: String
-    /// A path among the component's ``ComponentSpecification/files``; `.` for all of them.
+    /// A path among the component's ``ComponentSpecification/files``; `.` for all of them. With ``volume``, a folder in that.
     public var file: String?
     /// A variable of `env` or `secrets`. Its value becomes a read-only file, and leaves the environment.
     public var variable: String?
-    /// The container may change its instance's copy of ``file``; nil for false.
+    /// The name of one of the component's volumes.
+    public var volume: String?
+    /// An absolute path of the node.
+    public var nodePath: String?
+    /// The container may change the source; nil for false. Of `files` it changes its instance's copy.
     public var isWritable: Bool?
 
     public init(path: String, file: String? = nil, variable: String? = nil, isWritable: Bool? = nil) {
@@ -60,6 +65,7 @@ extension ComponentSpecification {
                 volume.path != nil, "volumes.\(volume.name).from-image",
                 "needs a container, and the `path` at which its image has the files")
         }
+        try checkOptions()
         let mounts = container?.mounts ?? []
         try requireDistinct(mounts.map(\.path), "mounts")
         for mount in mounts { try check(mount) }
@@ -81,8 +87,18 @@ extension ComponentSpecification {
         try require(
             hasNames != true || !["/etc", "/etc/hosts"].contains(mount.path), field,
             "would hide the names of the other components; choose another path")
-        try require((mount.file == nil) != (mount.variable == nil), field, "needs exactly one of `file` and `variable`")
-        if let file = mount.file {
+        try require(
+            [mount.volume ?? mount.file, mount.variable, mount.nodePath].count { $0 != nil } == 1, field,
+            "needs exactly one of `file`, `variable`, `volume` and `node`")
+        if let volume = mount.volume {
+            try require(volumes?.contains { $0.name == volume } == true, field, "\(volume) is none of the `volumes`")
+            try require(
+                mount.file.map(isPlain) ?? true, field, "its `file` must be a path within the volume, without `..`")
+        } else if let path = mount.nodePath {
+            try require(
+                path == "/" || (path.hasPrefix("/") && isPlain(path.dropFirst())), field,
+                "its `node` must be an absolute path, without `..` or a slash at its end")
+        } else if let file = mount.file {
             try require(files != nil, field, "needs `files`, the folder that has \(file)")
             try require(file == "." || isPlain(file), field, "\"\(file)\" must be a path within `files`, without `..`")
         } else if let variable = mount.variable {

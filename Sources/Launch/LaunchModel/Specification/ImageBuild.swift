@@ -88,7 +88,9 @@ extension ComponentSpecification {
     public var pendingBuild: ImageBuild? { container?.imageId == nil ? container?.imageBuild?.recipe : nil }
 
     /// The bundles that a node needs to run it.
-    public var neededBundles: [FileBundle] { (files.map { [$0] } ?? []) + (container?.imageBuild?.archive ?? []) }
+    public var neededBundles: [FileBundle] {
+        ([files] + (volumes ?? []).map(\.content)).compactMap(\.self) + (container?.imageBuild?.archive ?? [])
+    }
 }
 
 extension AssemblySpecification {

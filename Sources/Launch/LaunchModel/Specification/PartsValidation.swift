@@ -1,7 +1,9 @@
 /// Checks the optional parts of a component.
 extension ComponentSpecification {
-    /// The most volumes, ports, secrets or bindings of one component.
+    /// The most volumes, secrets or bindings of one component.
     public static let maximumParts = 64
+    /// The most ports of one component.
+    public static let maximumPorts = 512
 
     func checkParts() throws(SpecificationComplaint) {
         try checkContainer()
@@ -19,7 +21,7 @@ extension ComponentSpecification {
         try require(
             isJob != true || restart.when != .always, "restart",
             "a job that is always restarted never completes; write `never` or `on-failure`, or remove `kind: job`")
-        if let files {
+        for files in ([files] + (volumes ?? []).map(\.content)).compactMap(\.self) {
             let isDigest =
                 files.digest.utf8.count == 64 && files.digest.utf8.allSatisfy("0123456789abcdef".utf8.contains)
             try require(isDigest && files.bytes >= 0, "files", "the digest or size is invalid; launch with megam")
@@ -30,8 +32,10 @@ extension ComponentSpecification {
         if !holds { throw SpecificationComplaint(component: name, field: field, text()) }
     }
 
-    func requireDistinct(_ names: [String], _ field: String) throws(SpecificationComplaint) {
-        try require(names.count <= Self.maximumParts, field, "a component has at most \(Self.maximumParts) of them")
+    func requireDistinct(_ names: [String], _ field: String, atMost most: Int = maximumParts)
+        throws(SpecificationComplaint)
+    {
+        try require(names.count <= most, field, "a component has at most \(most) of them")
         var seen: Set<String> = []
         for name in names { try require(seen.insert(name).inserted, field, "\(name) is there twice; remove one") }
     }
@@ -74,13 +78,14 @@ extension ComponentSpecification {
     }
 
     private func checkPorts() throws(SpecificationComplaint) {
-        try requireDistinct(ports?.map(\.name) ?? [], "ports")
+        try requireDistinct(ports?.map(\.name) ?? [], "ports", atMost: Self.maximumPorts)
         func text(_ number: Int?, _ port: PortSpecification) -> String? {
             number.map { port.isUDP == true ? "\($0)/udp" : "\($0)" }
         }
-        try requireDistinct(ports?.compactMap { text($0.number, $0) } ?? [], "ports")
+        try requireDistinct(ports?.compactMap { text($0.number, $0) } ?? [], "ports", atMost: Self.maximumPorts)
         if hasNames == true, container?.network != .bridge {
-            try requireDistinct(ports?.compactMap { text($0.inside ?? $0.number, $0) } ?? [], "ports")
+            try requireDistinct(
+                ports?.compactMap { text($0.inside ?? $0.number, $0) } ?? [], "ports", atMost: Self.maximumPorts)
         }
         for port in ports ?? [] {
             let field = "ports.\(port.name)"
@@ -163,6 +168,9 @@ extension ComponentSpecification {
                 Names.complaint(about: volume.name) == nil, field,
                 "a volume needs a name of lower-case letters, digits and hyphens: write [data], or `data: /PATH` "
                     + "for a container")
+            try require(
+                volume.isReadOnly != true || kind == .container, "\(field).read-only",
+                "only a container's volume can be read-only; remove it")
             guard let path = volume.path else { continue }
             try require(
                 kind == .container, field,
@@ -204,6 +212,11 @@ extension ComponentSpecification {
         try require(
             update.maxUnavailable > 0 || !stopsFirst, "update.max-unavailable",
             "must be at least 1: with a volume, a fixed port or `on-disconnect: stop` the old run stops first")
+        try require(
+            update.order != .startFirst || !stopsFirst || allowsStandIn, "update.order",
+            "two runs can overlap only if all volumes are `shared` and fixed ports are on a bridge, and not for a job, "
+                + "an own machine or `on-disconnect: stop`; remove it")
+        try requireDuration(update.finishWithinMilliseconds ?? 0, atLeast: 0, "update.finish-within")
         try requireDuration(update.healthyWithinMilliseconds, atLeast: 1, "update.healthy-within")
         try requireDuration(update.lingerMilliseconds, atLeast: 0, "update.linger")
         try requireDuration(update.stableForMilliseconds ?? 0, atLeast: 0, "update.stable-for")

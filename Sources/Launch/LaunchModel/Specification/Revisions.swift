@@ -88,14 +88,21 @@ extension ComponentSpecification {
         other.routes = routes
         other.backup = backup
         other.dependsOn = dependsOn
+        other.awaitsStartOf = awaitsStartOf
         other.aliases = aliases
+        for (index, volume) in (volumes ?? []).prefix(other.volumes?.count ?? 0).enumerated() {
+            other.volumes?[index].isNamed = volume.isNamed
+            other.volumes?[index].content = volume.content
+        }
         // A changed context may give the same image.
         if container?.imageId != nil { other.container?.imageBuild = container?.imageBuild }
         return other == self
     }
 
-    /// Whether an old run must end before the run that replaces it begins.
-    public var stopsFirst: Bool { hasVolumes || !fixedPorts.isEmpty || onDisconnect == .stop }
+    /// Whether an old run must end before the run that replaces it begins. A stand-in may serve meanwhile.
+    public var stopsFirst: Bool {
+        hasVolumes || !fixedPorts.isEmpty || onDisconnect == .stop || update?.order == .stopFirst
+    }
 
     public var hasVolumes: Bool { volumes?.isEmpty == false }
 

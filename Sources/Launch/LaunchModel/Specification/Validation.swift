@@ -21,7 +21,8 @@ extension AssemblySpecification {
         }
         for component in components {
             if let complaint = component.complaint { return complaint }
-            for dependency in component.prerequisites where !seen.contains(dependency) {
+            for dependency in component.prerequisites + (component.awaitsStartOf ?? []) where !seen.contains(dependency)
+            {
                 return SpecificationComplaint(
                     component: component.name, field: component.field(naming: dependency),
                     "there is no component \"\(dependency)\"; the components are \(seen.sorted().joined(separator: ", "))"
@@ -41,6 +42,7 @@ extension AssemblySpecification {
                 "the components wait for each other: \((cycle + [cycle[0]]).joined(separator: " → ")); remove one of these"
             )
         }
+        do { try checkSharedVolumes() } catch { return error }
         do { try checkRoutes() } catch { return error }
         do { try checkSchedules() } catch { return error }
         do { try checkPolicies() } catch { return error }

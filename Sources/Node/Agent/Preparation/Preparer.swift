@@ -1,5 +1,6 @@
 import AgentCore
 import AgentParts
+import ComponentFiles
 import Dispatch
 import Isolation
 import LaunchModel
@@ -31,7 +32,7 @@ final class Preparer: Sendable {
             do {
                 let run = try await prepare(order)
                 results.withLock { $0[instance] = run }
-                emit(.prepared(instance, ports: run.ports))
+                emit(.prepared(instance, ports: run.ports, image: run.image))
             } catch {
                 let reason = Redaction(of: instance, in: context.data).hiding("\(error)", limitBytes: 1_000)
                 if !Task.isCancelled {
@@ -119,7 +120,10 @@ final class Preparer: Sendable {
         run.ports = try ports.assign(order.component.ports ?? [], to: instance, last: order.ports)
         let store = VolumeStore(data: context.data)
         for key in order.volumes {
-            let record = try store.open(key, token: order.key.token, mayCreate: order.newVolumes.contains(key)) {
+            let sharer = VolumeStore.Sharer(of: key, instance, order.component)
+            let record = try store.open(
+                key, token: order.key.token, as: sharer, mayCreate: order.newVolumes.contains(key)
+            ) {
                 emit(.volumeOpened($0, $1))
             }
             guard record != nil else {
@@ -127,7 +131,15 @@ final class Preparer: Sendable {
                     "volume \(key.id.name) is missing from this node's disk; restore \(store.path(key)), or start "
                         + "empty with \"megam volumes rm \(key.id)\"")
             }
-            try run.takeOver(store.path(key))
+            let volume = order.component.volumes?.first { $0.name == key.id.name }
+            // As with Docker, a container's programs can enter it under any of their users.
+            if record?.bytes == 0, run.owner == nil, run.component.kind == .container,
+                volume?.isNamed == true || sharer != nil
+            {
+                try ComponentFile(store.path(key)).setMode(0o755)
+            }
+            // A reader must not take the files from the user that writes them.
+            if volume?.isReadOnly != true || run.limits?.isConfined == true { try run.takeOver(store.path(key)) }
             run.volumes[key.id.name] = store.path(key)
         }
         return run

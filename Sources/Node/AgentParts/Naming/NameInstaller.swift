@@ -91,7 +91,10 @@ struct NameInstaller: Sendable {
                         HostsFile.merge(entries, into: ofNode)
                     }
                 } else if let pid = places[instance]?.pid {
-                    rewrite(openHostsFile(inContainer: pid)) { HostsFile.merge(entries, into: $0) }
+                    let others = entries.map { entry in
+                        HostsFile.Entry(address: entry.address, names: entry.names.filter { $0 != member.hostname })
+                    }
+                    rewrite(openHostsFile(inContainer: pid)) { HostsFile.merge(others, into: $0) }
                 }
             }
         }

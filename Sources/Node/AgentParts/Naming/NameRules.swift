@@ -36,6 +36,8 @@ struct NameRules: Hashable {
     }
 
     private(set) var services: [IPAddress: Service] = [:]
+    /// For each virtual address, the lost nodes to which it no longer leads.
+    private(set) var abandoned: [IPAddress: [IPAddress]] = [:]
     /// By organisation.
     private(set) var fences: [String: Fence] = [:]
 
@@ -53,6 +55,11 @@ struct NameRules: Hashable {
                     service.add(target, at: state.address(ofHost: target.host), on: node)
                 }
                 if service != Service() { services[address] = service }
+                // Two nodes may share an address, and a node may be lost while its runs answer.
+                let lost = Set((record.lostHosts ?? []).compactMap(state.address))
+                    .subtracting(component.targets.compactMap { state.address(ofHost: $0.host) }).subtracting(
+                        node.localAddresses)
+                if !lost.isEmpty, !component.targets.isEmpty { abandoned[address] = lost.sorted() }
             }
         }
     }
@@ -80,8 +87,12 @@ struct NameRules: Hashable {
             chain("translate_\(hook)", hook: "nat hook \(hook) priority -110", ["\(match) jump translate"])
         }
         // The kernel translates at priority -100, so these see only packets that have no destination.
+        // A connection to a lost node is reset at its next packet, so that the client need not wait for TCP's timeouts.
+        let resets = abandoned.sorted { $0.key < $1.key }.map { address, lost in
+            "ct original ip daddr \(address) ip daddr { \(lost.map(\.description).joined(separator: ", ")) } jump refuse"
+        }
         for hook in ["output", "forward"] {
-            chain("refuse_\(hook)", hook: "filter hook \(hook) priority -10", ["\(isVirtual) jump refuse"])
+            chain("refuse_\(hook)", hook: "filter hook \(hook) priority -10", ["\(isVirtual) jump refuse"] + resets)
         }
         // Answers must come back through this node, also from a container on the caller's own bridge.
         chain("answers", hook: "nat hook postrouting priority 90", ["ct original \(isVirtual) masquerade"])

@@ -9,6 +9,8 @@ struct NameState: Record {
         var isContainer: Bool
         /// The ports at the node's address that only other components may call.
         var privatePorts: [NetworkPort] = []
+        /// A container's own host name, which must keep leading to its own address.
+        var hostname: String?
     }
 
     /// By assembly.
@@ -50,7 +52,10 @@ struct NameState: Record {
 
     /// The addresses of all nodes in the visible records, as these write them.
     var hosts: Set<String> {
-        Set(visible.flatMap { $0.record.hosts + $0.record.components.flatMap(\.targets).map(\.host) })
+        Set(
+            visible.flatMap {
+                $0.record.hosts + ($0.record.lostHosts ?? []) + $0.record.components.flatMap(\.targets).map(\.host)
+            })
     }
 
     /// Gives each visible component an address. It follows from the name, so it is the same on all nodes and after a

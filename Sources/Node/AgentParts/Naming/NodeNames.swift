@@ -200,6 +200,8 @@ extension NameState.Member {
         let ports = run.exposedPorts.compactMap { port in
             run.ports["\(port)"].map { NetworkPort($0, isUDP: port.isUDP) }
         }
-        self.init(run: run.key.directoryName, isContainer: run.component.kind == .container, privatePorts: ports)
+        self.init(
+            run: run.key.directoryName, isContainer: run.component.kind == .container, privatePorts: ports,
+            hostname: run.component.container?.options?.hostname)
     }
 }

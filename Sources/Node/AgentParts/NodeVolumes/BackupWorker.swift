@@ -1,4 +1,5 @@
 import AgentCore
+import ComponentFiles
 import Isolation
 import LaunchModel
 import Logging
@@ -21,12 +22,17 @@ struct BackupWorker: Sendable {
     let backup: BackupSpecification
 
     private var instance: InstanceID { assignment.instance }
-    private var volumes: [BackupSpecification.Volume] { assignment.component.backedUpVolumes }
+    private var volumes: [BackupSpecification.Volume] { assignment.component.backedUpVolumes(of: instance) }
+
+    private func key(_ name: String) throws(AgentError) -> VolumeKey {
+        try node.key(assignment.component.volumeID(name, of: instance).instance, name)
+    }
 
     /// Whether a worker of one assignment serves for the other too.
     static func worksAlike(_ old: Assignment, _ new: Assignment) -> Bool {
         old.run == new.run && old.component.backup == new.component.backup
             && old.component.backedUpVolumes == new.component.backedUpVolumes
+            && old.component.volumeIDs(of: old.instance) == new.component.volumeIDs(of: new.instance)
     }
 
     func run(backsUpNow: Bool) async {
@@ -68,9 +74,9 @@ struct BackupWorker: Sendable {
     /// Returns nil until this assignment has opened all volumes. Before that they may be old ones, or wait for a restore.
     private func resume() async -> Statuses? {
         let stored = try? await blocking {
-            try volumes.map { try node.key(instance, $0.name) }.map { (key: $0, record: node.store.find($0)) }
+            try volumes.map { try key($0.name) }.map { (key: $0, record: node.store.find($0)) }
         }
-        guard let stored, stored.allSatisfy({ $0.record?.token == token }) else { return nil }
+        guard let stored, stored.allSatisfy({ $0.record?.isOpened(under: token) == true }) else { return nil }
         let isComplete = stored.allSatisfy { $0.record?.backups?.repository == backup.to }
         var statuses: Statuses = stored.map {
             ($0.key, BackupAgenda.resume(isComplete ? $0.record?.backups : nil, repository: backup.to, at: .now))
@@ -107,7 +113,7 @@ struct BackupWorker: Sendable {
             }
         }
         do {
-            let sources = try volumes.map { try node.key(instance, $0.copy ?? $0.name) }
+            let sources = try volumes.map { try key($0.copy ?? $0.name) }
             var limits = ToolLimits()
             // This also checks that each is a directory. All have the run's user.
             for source in sources.reversed() {
@@ -116,8 +122,9 @@ struct BackupWorker: Sendable {
             try await Repository.open(backup, of: node.owner(instance), under: limits, on: node) { repository in
                 if step == .list || last?.listedAt == nil { await note(try repository.snapshotsOrCreate(), &statuses) }
                 guard step != .list else { return }
-                if last?.failure != nil || last?.attemptedAt == nil { try await repository.unlock() }
+                try await repository.unlock()
                 try await runBefore()
+                try await requireContent(in: sources)
                 try await upload(sources, at: start, to: repository, &statuses)
             }
             return nil
@@ -157,6 +164,20 @@ struct BackupWorker: Sendable {
             statuses[index].status.snapshots = snapshots[statuses[index].key.id.name] ?? []
         }
         await change(&statuses) { $0.listedAt = .now }
+    }
+
+    /// An empty backup would count as a success, and in time push the good ones out.
+    private func requireContent(in sources: [VolumeKey]) async throws {
+        let isEmpty = try await blocking {
+            try sources.map { try ComponentFile(node.store.folder($0), "data").isEmpty }
+        }
+        if let copy = zip(volumes, isEmpty).first(where: { $0.copy != nil && $1 })?.0.copy {
+            throw BackupStatus.Failure(
+                step: "before", detail: "the command has written nothing into the volume \(copy)")
+        }
+        guard isEmpty.allSatisfy(\.self) else { return }
+        throw BackupStatus.Failure(
+            step: "upload", detail: "there is nothing to save: \(volumes.map(\.name).joined(separator: ", ")) is empty")
     }
 
     private func runBefore() async throws {

@@ -12,15 +12,16 @@ extension NodeVolumes {
             throw AgentError("the volume \(key.id) is no directory on this node's disk")
         }
         // Once the instance has left the node, no component could make a file readable for its user any more.
-        let assignment = assignment(of: key.id.instance)
-        let hasLeft = assignment == nil && context.openRuns[key.id.instance] == nil
+        let assignment = users(of: key.id).first ?? assignment(of: key.id.instance)
+        let hasLeft = assignment == nil && runner(in: key) == nil
         return try await limits(for: hasLeft ? nil : owner, granted: assignment?.permissions ?? [], callsOut: callsOut)
     }
 
     /// Returns the limits of the tool that unpacks an import. The next run takes the files over.
     func limits(forImportOf key: VolumeKey) async throws -> ToolLimits {
         let owner = user(of: key).flatMap { $0.uid == 0 ? nil : $0 } ?? ComponentUser(uid: 65_534, gid: 65_534)
-        return try await limits(for: owner, granted: assignment(of: key.id.instance)?.permissions ?? [])
+        let assignment = users(of: key.id).first ?? assignment(of: key.id.instance)
+        return try await limits(for: owner, granted: assignment?.permissions ?? [])
     }
 
     func limits(for owner: ComponentUser?, granted: Permissions, callsOut: Bool = false) async throws -> ToolLimits {

@@ -9,23 +9,36 @@ import NodeKit
 extension NodeVolumes {
     /// Gives volumes the content that their assignment names, unless they have it. No run of the instance is alive.
     ///
-    /// A volume with the assignment's token has it. All content is gathered before the first volume is replaced, so a
+    /// A volume with the assignment's token has it, and so has one that another instance of the order has filled. All content is gathered before the first volume is replaced, so a
     /// failure leaves them all as they were.
     ///
     /// - Parameter owner: the user of the run.
     package func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         guard let seed = order.seed else { return }
+        try await VolumeTurns.shared.take(order.volumes.map(store.path)) {
+            try await fill(order, from: seed, owner: owner, progress: progress)
+        }
+    }
+
+    private func fill(
+        _ order: Preparation, from seed: VolumeSeed, owner: ComponentUser?, progress: PreparedRun.Progress
+    )
+        async throws
+    {
         var staged: [(key: VolumeKey, folder: String, isImport: Bool)] = []
         do {
             for source in seed.sources {
                 guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
-                    store.find(key)?.token != order.key.token
+                    case let token = store.find(key)?.token ?? 0, token != order.key.token,
+                    token <= seed.groupSince ?? token
                 else { continue }
+                if let runner = runner(in: key) { throw AgentError("\(runner) still runs with \(source.volume)") }
+                let backup = source.backup ?? seed.backup
                 let folder = source.upload.map { store.importFolder(key, $0) } ?? store.stage(key, VolumeStore.partial)
                 staged.append((key, folder, source.upload != nil))
-                let callsOut = source.snapshot != nil && seed.backup?.holder == nil
+                let callsOut = source.snapshot != nil && backup?.holder == nil
                 let limits = try await limits(for: owner, granted: order.permissions ?? [], callsOut: callsOut)
-                try await gather(source, seed.backup, for: key, in: folder, under: limits, progress)
+                try await gather(source, backup, for: key, in: folder, under: limits, progress)
             }
         } catch {
             for (_, folder, isImport) in staged where !isImport { try? await blocking { try removeIfPresent(folder) } }
@@ -36,7 +49,8 @@ extension NodeVolumes {
         try Task.checkCancellation()
         try await blocking { [self, staged] in
             for (key, folder, _) in staged {
-                try store.replace(key, by: folder, token: order.key.token, report: services.report)
+                let sharer = VolumeStore.Sharer(of: key, order.key.instance, order.component)
+                try store.replace(key, by: folder, token: order.key.token, as: sharer, report: services.report)
             }
         }
     }
@@ -55,7 +69,8 @@ extension NodeVolumes {
         }
         if let snapshot = source.snapshot, let backup {
             progress("restoring volume \(source.volume) from the backup of \(snapshot.time)")
-            try await restore(snapshot, backup, of: key.id.instance, into: folder, under: limits)
+            let saver = source.saver.flatMap { $0.assembly == key.id.instance.assembly ? $0 : nil }
+            try await restore(snapshot, backup, of: saver ?? key.id.instance, into: folder, under: limits)
         } else if let node = source.node {
             progress("copying volume \(source.volume) from \(node)")
             try await copy(key.id, from: node, into: folder, under: limits)

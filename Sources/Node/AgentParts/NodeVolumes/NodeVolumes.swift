@@ -102,7 +102,9 @@ package final class NodeVolumes: AgentPart {
         -> Task<Void, Never>?
     {
         old?.cancel()
-        guard let backup = assignment.component.backup else { return old }
+        guard let backup = assignment.component.backup,
+            !assignment.component.backedUpVolumes(of: assignment.instance).isEmpty
+        else { return old }
         let worker = BackupWorker(node: self, token: token, assignment: assignment, backup: backup)
         return Task {
             await old?.value
@@ -142,6 +144,24 @@ package final class NodeVolumes: AgentPart {
             instance: instance, organisation: context.tenants[instance]?.organisation, name: "\(instance)",
             secretInputs: (assignment?.secretValues ?? []) + bound
         ) { [services] in try await services.secret($0, instance.assembly) }
+    }
+
+    /// Returns the assignments that mount a volume, in the order of their instances.
+    func users(of id: VolumeRecord.ID) -> [Assignment] {
+        held.withLock { $0.values.map(\.assignment) }.filter { $0.component.volumeIDs(of: $0.instance).contains(id) }
+            .sorted { $0.instance < $1.instance }
+    }
+
+    /// Returns an instance whose run may write to a volume.
+    func runner(in key: VolumeKey) -> InstanceID? {
+        let isShared = store.find(key)?.user != nil
+        return context.openRuns.keys.sorted().first { instance in
+            guard instance != key.id.instance else { return true }
+            guard instance.assembly == key.id.instance.assembly, isShared else { return false }
+            let assignment =
+                assignment(of: instance) ?? context.data.record(at: context.data.state(of: instance))?.assignment
+            return assignment?.component.volumeIDs(of: instance).contains(key.id) ?? true
+        }
     }
 
     func assignment(of instance: InstanceID) -> Assignment? { held.withLock { $0[instance]?.assignment } }

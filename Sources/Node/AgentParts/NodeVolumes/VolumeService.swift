@@ -67,7 +67,7 @@ extension NodeVolumes {
             guard let borrower = store.borrower(of: key), worker ?? borrower == borrower else {
                 throw RPCError(.permissionDenied, "permission denied: no move takes \(key.id) from here to that node")
             }
-            guard context.openRuns[call.instance] == nil else { throw AgentError("\(call.instance) still runs there") }
+            if let runner = runner(in: key) { throw AgentError("\(runner) still runs there") }
         case .listFiles, .readFile, .writeFile, .deleteFile:
             guard let worker else {
                 // A voter of release 0.3 names no organisation.
@@ -121,7 +121,7 @@ extension NodeVolumes {
             let key = try volume()
             try await transfers.beginExport(
                 call.name, of: key, at: store.path(key), under: limits(forReading: key),
-                isInUse: context.openRuns[call.instance] != nil)
+                isInUse: runner(in: key) != nil)
         case .read:
             let piece = try await transfers.read(call.name, of: volume(), at: call.offset)
             if piece.isEmpty { try await transfers.end(call.name, of: volume()) }

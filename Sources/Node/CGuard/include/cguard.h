@@ -49,6 +49,12 @@ int cguard_route_to_loopback(uint32_t network, uint32_t mask);
 /// Lets a bridge send frames back to the container that they came from. `pid` is a process of that container.
 int cguard_enable_hairpin(int pid);
 
+/// Moves the calling thread into the network of a process. It must be a thread that does nothing else.
+int cguard_enter_network(int pid);
+
+/// Moves an entry from one folder to another, unless that has the name already.
+int cguard_move_new(int from, int to, const char *name);
+
 /// Makes everything durable that was written to the file system of an open file.
 int cguard_sync_file_system(int descriptor);
 

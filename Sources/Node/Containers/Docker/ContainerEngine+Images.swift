@@ -10,6 +10,9 @@ package struct ImageSettings: Decodable, Sendable {
     package var volumes: [String: [String: String]?]?
     /// The keys are the ports that the image listens on, such as `5432/tcp`.
     package var exposedPorts: [String: [String: String]?]?
+    /// Each as `NAME=VALUE`.
+    var env: [String]?
+    var healthcheck: ImageHealth?
 }
 
 /// An image that the engine has.

@@ -10,6 +10,19 @@ package struct ContainerSettings: Codable, Sendable {
         package var readOnly: Bool
     }
 
+    /// A device of the machine that the container may use.
+    struct Device: Codable, Sendable {
+        var pathOnHost, pathInContainer, cgroupPermissions: String
+
+        /// Reads `PATH[:PATH INSIDE[:rwm]]`.
+        init(_ text: String) {
+            let parts = text.split(separator: ":").map(String.init)
+            pathOnHost = parts.first ?? ""
+            pathInContainer = parts.dropFirst().first ?? pathOnHost
+            cgroupPermissions = parts.dropFirst(2).first ?? "rwm"
+        }
+    }
+
     /// The settings that concern the machine. A limit of 0 is none.
     package struct Host: Codable, Sendable {
         package var networkMode = "host"
@@ -24,6 +37,13 @@ package struct ContainerSettings: Codable, Sendable {
         package var extraHosts: [String]?
         /// Whether the engine's own small init is the first process.
         package var `init`: Bool?
+        var readonlyRootfs, privileged: Bool?
+        var tmpfs, sysctls: [String: String]?
+        var ulimits: [ContainerOptions.Limit]?
+        var pidsLimit: Int?
+        var groupAdd, capAdd, dns, dnsSearch, dnsOptions: [String]?
+        var devices: [Device]?
+        var pidMode, ipcMode: String?
         var memorySwap: Int64 = 0
         var cpuPeriod: Int64 = 0
         var cpuQuota: Int64 = 0
@@ -42,6 +62,7 @@ package struct ContainerSettings: Codable, Sendable {
     package var labels: [String: String] = [:]
     package var hostConfig = Host()
     var exposedPorts: [String: [String: String]] = [:]
+    var hostname: String?
     var tty: Bool?
     var openStdin: Bool?
     var stdinOnce: Bool?

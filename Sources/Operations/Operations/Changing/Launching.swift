@@ -25,6 +25,7 @@ extension LaunchStore {
         let name = specification.name
         try await requireSealedSecrets(in: specification, from: source, replacing: nil)
         var specification = try await namingRoutes(of: specification, after: nil)
+        _ = try await keepVolumes(of: &specification, after: nil)
         try specification.requireSound()
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
         if let field = specification.firstNewerField { try await requireUpgrade(for: field) }

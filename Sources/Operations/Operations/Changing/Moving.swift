@@ -25,10 +25,11 @@ extension LaunchStore {
     /// - Parameters:
     ///   - mayStay: the instance keeps its node, unless that is lost or drained, or `node` names another.
     ///   - avoided: a node to choose only if no other fits.
-    ///   - seed: gets the inventory that the order rests on, and the node that the instance will be on.
+    ///   - seed: gets the inventory that the order rests on, the node that the instance will be on, and all
+    ///     instances that go with it. It returns the seed of each.
     package func reseed(
         _ instance: InstanceID, to node: String?, mayStay: Bool, avoiding avoided: String? = nil,
-        seed: (Inventory, _ node: String) async throws -> (seed: VolumeSeed, warnings: [String])
+        seed: (Inventory, _ node: String, [Member]) async throws -> (seed: (Member) -> VolumeSeed, warnings: [String])
     ) async throws -> Moving {
         try await requireEngine(with: .backupsInEngine, for: "this")
         return try await order(instance) { assembly, inventory, dryRun in
@@ -39,9 +40,9 @@ extension LaunchStore {
                 throw OperationError(
                     .refused, "this needs a newer gulpd on \(route.to); upgrade it", cause: .init(.upgradeNeeded))
             }
-            let chosen = try await seed(inventory, route.to)
+            let chosen = try await seed(inventory, route.to, route.members)
             route.order = MoveOrder(token: route.order.token, node: route.to, withoutData: true)
-            route.order.seed = chosen.seed
+            route.seed = chosen.seed
             route.warnings = chosen.warnings
             if assembly.isStopped {
                 route.warnings.append("\(assembly.name) is stopped; this is done at megam start \(assembly.name)")
@@ -65,7 +66,13 @@ extension LaunchStore {
                 let held = InstanceID(instance).map(dryRun.holdings) ?? []
                 return held.isEmpty || held.contains { $0.token == order.token }
             }
-            moves["\(instance)"] = route.order
+            let since = route.members.contains { $0.component.sharesVolumes } ? inventory.revision : nil
+            for member in route.members {
+                var order = route.order
+                (order.token, order.groupSince, order.seed) = (member.token, since, route.seed?(member))
+                order.seed?.groupSince = since
+                moves["\(member.instance)"] = order
+            }
             wanted.moves = moves
             var request = newRequest(.move, name)
             (request.instance, request.organisation) = (instance, assembly.organisation)
@@ -73,11 +80,26 @@ extension LaunchStore {
                 .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
                 .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1)
             ).then(.put(Keys.wanted(name), wanted.json(keepingUnknownFieldsOf: inventory.wanted[name]?.bytes)))
-            guard let request = try await submit(request, with: write) else { continue }
+            // A sharer that the engine assigns meanwhile would have no order.
+            let whole = since.map { write.and([.modRevision(.key(Keys.state(name)), .less, $0 + 1)]) } ?? write
+            guard let request = try await submit(request, with: whole) else { continue }
+            let others = route.members.map(\.instance).filter { $0 != instance }.map(\.description)
+            let note =
+                others.isEmpty ? [] : ["these share its volumes, and go with it: \(others.joined(separator: ", "))"]
             return Moving(
-                instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings)
+                instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings + note)
         }
     }
+}
+
+/// An instance that a move, a restore or an import concerns: the one that was named, or one that shares its volumes.
+package struct Member {
+    var instance: InstanceID
+    var component: ComponentSpecification
+    /// The token of its assignment, or else of its newest volume.
+    var token: Int64
+
+    var volumeIDs: [VolumeRecord.ID] { component.volumeIDs(of: instance) }
 }
 
 /// A move that is possible now.
@@ -85,6 +107,8 @@ private struct Route {
     var from: String
     var to: String
     var order: MoveOrder
+    var members: [Member]
+    var seed: ((Member) -> VolumeSeed)?
     var warnings: [String] = []
 
     init(
@@ -119,6 +143,27 @@ private struct Route {
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
         from = origin.node
+        members = [Member(instance: instance, component: component, token: origin.token)]
+        for other in assembly.steered.volumeGroup(of: component) {
+            for id in (0..<max(0, other.count)).map({
+                InstanceID(assembly: assembly.name, component: other.name, index: $0)
+            })
+            where id != instance {
+                let held = dryRun.holdings(of: id).last
+                if held?.hasEnded != true {
+                    members.append(Member(instance: id, component: other, token: held?.token ?? 0))
+                }
+            }
+        }
+        if component.sharesVolumes, assembly.settledRevision != nil,
+            assembly.settledRevision != assembly.specification.revisionNumber,
+            inventory.presences[from] != nil, !assembly.isStopped
+        {
+            throw OperationError(
+                .refused,
+                "\(assembly.name) is being updated, and \(instance) shares its volumes; try again when that is done",
+                cause: .init(.conflict, .instance, "\(instance)"))
+        }
         // The instance gets a new assignment, which a drained node would not take.
         if mayStay, node ?? from == from, inventory.presences[from] != nil, inventory.drains[from] == nil {
             to = from

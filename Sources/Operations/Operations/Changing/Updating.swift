@@ -54,6 +54,7 @@ extension LaunchStore {
         draft.pinWarnings = try await pinImages(
             of: &draft.specification, replacing: current, organisation: assembly.organisation,
             keepingBuilds: keepingBuilds)
+        draft.pinWarnings += try await keepVolumes(of: &draft.specification, after: current)
         draft.specification = draft.specification.keepingRestarts(of: current)
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)

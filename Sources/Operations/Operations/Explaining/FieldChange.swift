@@ -77,7 +77,8 @@ extension ComponentSpecification {
         var fields = flatten(whole)
         fields["expose"] = container?.exposedPorts.map { "\($0)" }
         for mount in container?.mounts ?? [] {
-            let source = mount.file ?? "the variable \(mount.variable ?? "")"
+            let inVolume = mount.volume.map { "the volume \($0)" + (mount.file.map { ", at \($0)" } ?? "") }
+            let source = inVolume ?? mount.nodePath ?? mount.file ?? "the variable \(mount.variable ?? "")"
             fields["mounts.\(mount.path)"] = source + (mount.isWritable == true ? " (writable)" : "")
         }
         fields["build.context"] = container?.imageBuild.map {
@@ -109,13 +110,17 @@ extension JSONTree {
     private static let spellings = [
         "environment": "env", "resources": "", "container": "", "millicores": "cores", "memoryBytes": "memory",
         "number": "", "imageBuild": "build", "hasNames": "names", "sharedMemoryBytes": "shm-size", "isUDP": "udp",
-        "isFilledFromImage": "from-image", "isAutomatic": "auto",
+        "isFilledFromImage": "from-image", "isAutomatic": "auto", "isReadOnly": "read-only", "isNamed": "named",
+        "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
+        "inherits": "inherit",
+        "awaitsStartOf": "only-started",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {
         switch self {
         case .object(let children):
-            let hasUsersKeys = parent == "env" || parent == "requirements.labels" || parent == "build.args"
+            let hasUsersKeys = ["env", "requirements.labels", "build.args", "options.tmpfs", "options.sysctls"]
+                .contains(parent)
             for (key, child) in children {
                 let place = path(parent, hasUsersKeys ? key : Self.spelling(of: key))
                 if case .whole(let number) = child {

@@ -33,11 +33,16 @@ extension Assembly {
             warnings.append(
                 "\(idle.name) has no instance then; these run on without it: \(users.joined(separator: ", "))")
         }
+        let shared = Set(
+            next.components.flatMap { $0.volumes ?? [] }.compactMap { volume in
+                volume.holder.map { volume.id(for: InstanceID(assembly: name, component: $0, index: 0)) }
+            })
         for (old, now) in zip(specification.components, steered.components) {
             let component = next.component(old.name)
             for volume in old.volumes ?? [] {
                 let isKept = component?.volumes?.contains { $0.name == volume.name } ?? false
-                guard !isKept || component?.count ?? 0 < now.count else { continue }
+                let id = volume.id(for: InstanceID(assembly: name, component: old.name, index: 0))
+                guard !isKept || component?.count ?? 0 < now.count, !shared.contains(id) else { continue }
                 let users = isKept ? "the removed instances of \(old.name)" : old.name
                 warnings.append("volume \(volume.name) of \(users) stays, unused, until megam volumes rm deletes it")
             }

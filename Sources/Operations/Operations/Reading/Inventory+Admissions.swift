@@ -25,8 +25,11 @@ extension Inventory {
             counts(Keys.report(slot.node, slot.instance), about: slot.instance, on: slot.node)
         }
         for (node, records) in volumes {
-            for id in records.keys where !counts(Keys.volume(node, id), about: id.instance, on: node) {
-                checked.foreignKeys.insert(Keys.volume(node, id))
+            for (id, record) in records {
+                let user = record.voucher(for: id, in: specifications[id.instance.assembly]?.value)
+                if !counts(Keys.volume(node, id), about: user, on: node) {
+                    checked.foreignKeys.insert(Keys.volume(node, id))
+                }
             }
         }
         for (node, directories) in kept {

@@ -5,7 +5,9 @@ extension Inventory {
     package func backupStatus(of instance: InstanceID, _ component: ComponentSpecification, on node: String)
         -> BackupStatus?
     {
-        let status = component.backedUpVolumes.first.flatMap { volumes[node]?[.init(instance, name: $0.name)]?.backups }
+        let status = component.backedUpVolumes(of: instance).first.flatMap {
+            volumes[node]?[component.volumeID($0.name, of: instance)]?.backups
+        }
         return status?.repository == component.backup?.to ? status : nil
     }
 }

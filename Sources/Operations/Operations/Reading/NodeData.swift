@@ -75,10 +75,19 @@ extension Inventory {
         return isDoomed(id, on: node) ? .deleting : volume.isMissing == true ? .missing : .kept
     }
 
+    /// Returns the first instance whose assignment mounts a volume, on this node or on any.
+    func user(of volume: VolumeRecord.ID, on node: String? = nil) -> InstanceID? {
+        assignments.lazy.filter { slot, stored in
+            slot.instance.assembly == volume.instance.assembly && slot.node == node ?? slot.node
+                && stored.value.component.volumeIDs(of: slot.instance).contains(volume)
+        }.map(\.key.instance).min()
+    }
+
     private func isInUse(_ volume: VolumeRecord.ID, on node: String) -> Bool {
         let slot = Slot(instance: volume.instance, node: node)
         let assignment = assignments[slot]?.value
-        if assignment?.component.volumes?.contains(where: { $0.name == volume.name }) == true { return true }
+        if assignment?.component.volumeIDs(of: volume.instance).contains(volume) == true { return true }
+        if volumes[node]?[volume]?.user != nil, user(of: volume, on: node) != nil { return true }
         // A run that has not ended yet may still have a volume that its assignment has lost.
         guard let report = reports[slot], report.state == .running || report.state == .starting else { return false }
         return assignment == nil || assignment?.revision ?? 1 != report.revision ?? 1

@@ -67,27 +67,45 @@ extension LaunchStore {
     public func finish(import id: String, of volume: VolumeRecord.ID) async throws -> Moving {
         let node = try await importingNode(volume, id)
         try await withAgent(of: node) { _ = try await $0.send(VolumeCall(.finish, volume, name: id)) }
-        return try await reseed(volume.instance, to: nil, mayStay: true) { _, target in
+        return try await reseed(user(of: volume), to: nil, mayStay: true) { _, target, _ in
             guard target == node else {
                 throw OperationError(.refused, "\(volume.instance) has left \(node) meanwhile; import again")
             }
             let note = "the present content of \(volume.name) stays on \(node) until megam volumes rm"
-            return (VolumeSeed([.init(volume: volume.name, upload: id)]), [note])
+            let source = VolumeSeed.Source(volume: volume.name, upload: id)
+            return ({ VolumeSeed($0.volumeIDs.contains(volume) ? [source] : []) }, [note])
         }
+    }
+
+    /// Returns an instance that mounts a volume. A shared one may be kept under a component that is gone, or has ended.
+    private func user(of volume: VolumeRecord.ID) async throws -> InstanceID {
+        let specification = try await assembly(volume.instance.assembly).steered
+        let users = specification.components.filter { component in
+            component.count > 0
+                && component.volumes?.contains { $0.isShared && $0.id(for: volume.instance) == volume } == true
+        }
+        guard let user = users.first(where: { $0.isJob != true }) ?? users.first else { return volume.instance }
+        return InstanceID(assembly: specification.name, component: user.name, index: 0)
     }
 
     private func importingNode(_ volume: VolumeRecord.ID, _ id: String) async throws -> String {
         guard VolumeCall.isID(id) else {
             throw OperationError(.invalid, "the id of an import has 8 to 63 lower-case letters, digits and hyphens")
         }
-        let (component, _, inventory) = try await component(of: volume.instance)
+        let user = try await user(of: volume)
+        let (component, _, inventory) = try await component(of: user)
         let names = component.volumes?.map(\.name) ?? []
         guard names.contains(volume.name) else {
             throw OperationError.missing(
                 "\(component.name) has no volume", volume.name, as: .volume, among: names,
                 otherwise: "it has \(names.joined(separator: ", "))")
         }
-        guard let node = inventory.node(of: volume.instance) ?? inventory.places(of: volume).first?.node else {
+        guard component.volumeIDs(of: user).contains(volume) else {
+            throw OperationError(
+                .invalid,
+                "\(user) shares that volume, which is \(component.volumeID(volume.name, of: user)); name that one")
+        }
+        guard let node = inventory.node(of: user) ?? inventory.places(of: volume).first?.node else {
             throw OperationError(
                 .refused, "\(volume.instance) is on no node; see megam why \(volume.instance.assembly)")
         }

@@ -58,8 +58,8 @@ extension Inventory {
     /// Returns the snapshots of each volume that has any, as the volume's latest node has listed them.
     func snapshots(of instance: InstanceID, _ component: ComponentSpecification) -> [String: [BackupStatus.Snapshot]] {
         var found: [String: [BackupStatus.Snapshot]] = [:]
-        for volume in component.backedUpVolumes {
-            let statuses = places(of: .init(instance, name: volume.name)).compactMap(\.record.backups)
+        for volume in component.backedUpVolumes(of: instance) {
+            let statuses = places(of: component.volumeID(volume.name, of: instance)).compactMap(\.record.backups)
             let listed = statuses.first { $0.repository == component.backup?.to && $0.listedAt != nil }
             if listed?.snapshots.isEmpty == false { found[volume.name] = listed?.snapshots }
         }
@@ -72,7 +72,9 @@ extension LaunchStore {
     public func backups(of name: String) async throws -> [InstanceBackups] {
         let (assembly, inventory) = try await read(name, with: Self.volumeRanges)
         return assembly.steered.instances.compactMap { instance in
-            guard let component = assembly.steered.component(instance.component), let backup = component.backup else {
+            guard let component = assembly.steered.component(instance.component), let backup = component.backup,
+                !component.backedUpVolumes(of: instance).isEmpty
+            else {
                 return nil
             }
             return InstanceBackups(instance, component, backup, in: inventory)
@@ -92,51 +94,79 @@ extension LaunchStore {
         return StartedBackup(instance: instance, node: node, time: time ?? .now)
     }
 
-    /// Starts an instance again from a backup: on its node, or elsewhere if that is lost.
+    /// Starts an instance again from a backup: on its node, or elsewhere if that is lost. The instances that share its
+    /// volumes go with it, and get their own backups too.
     ///
     /// - Parameter limit: the newest backup up to this time is taken; nil for the newest of all.
     public func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving {
-        let (component, _, _) = try await component(of: instance)
-        let backup = try Self.requireBackup(component)
-        return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder) { inventory, target in
-            let snapshots = inventory.snapshots(of: instance, component)
-            let status = inventory.node(of: instance).flatMap {
-                inventory.backupStatus(of: instance, component, on: $0)
-            }
-            guard let (time, sources) = Self.choose(among: snapshots, upTo: limit) else {
-                let isUnread = snapshots.isEmpty && status?.listedAt == nil
-                let reach =
-                    isUnread
-                    ? " that is known, because its node has not read the repository yet"
-                    : limit.map { " up to \($0)" } ?? ""
-                throw OperationError(
-                    .notFound, "\(instance) has no backup\(reach); see megam backups list \(instance.assembly)",
-                    cause: .init(.notFound, .volume))
-            }
-            if let holder = backup.holder { try inventory.requireUp(holder, with: "the backup") }
-            var notes = ["\(instance) goes back to \(time.description.prefix(19))Z"]
-            if let status, let failure = status.failure, failure.step == "incomplete",
-                status.attemptedAt.map({ $0.milliseconds / 1_000 }) == time.milliseconds / 1_000
-            {
-                notes.append("this backup lacks files, and --from chooses an earlier one: \(failure.detail)")
-            }
-            for volume in component.volumes ?? [] {
-                let places = inventory.places(of: .init(instance, name: volume.name))
-                if sources.contains(where: { $0.volume == volume.name }) {
-                    if let place = places.first {
-                        notes.append(
-                            "the present content of \(volume.name) stays on \(place.node) until megam volumes rm")
-                    }
-                } else if !component.backedUpVolumes.contains(where: { $0.copy == volume.name }) {
-                    let fate = places.contains { $0.node == target } ? "stays as it is on \(target)" : "begins empty"
-                    notes.append("the volume \(volume.name) is not in the backup, and \(fate)")
+        let (component, assembly, _) = try await component(of: instance)
+        let saver = ([component] + assembly.steered.volumeGroup(of: component)).first { $0.backup != nil }
+        let backup = try Self.requireBackup(saver ?? component)
+        return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder) {
+            inventory, target, members in
+            var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
+            var notes: [String] = []
+            for member in members where !member.component.backedUpVolumes(of: member.instance).isEmpty {
+                let chosen = try Self.backup(of: member, upTo: limit, in: inventory)
+                notes += chosen.notes
+                for source in chosen.sources {
+                    sources[member.component.volumeID(source.volume, of: member.instance)] = source
                 }
             }
-            // The order is not sealed, and the command may have a secret input.
-            var place = backup
-            place.before = nil
-            return (VolumeSeed(sources, backup: place), notes)
+            guard !sources.isEmpty else {
+                throw OperationError(
+                    .refused, "no instance that runs backs up the volumes of \(instance)",
+                    cause: .init(.notFound, .volume))
+            }
+            let copies = Set(members.flatMap(\.component.backedUpVolumes).compactMap(\.copy))
+            var seen: Set<VolumeRecord.ID> = []
+            for id in members.flatMap(\.volumeIDs) where seen.insert(id).inserted {
+                let places = inventory.places(of: id)
+                if sources[id] != nil {
+                    notes += places.prefix(1).map {
+                        "the present content of \(id.name) stays on \($0.node) until megam volumes rm"
+                    }
+                } else if !copies.contains(id.name) {
+                    let fate = places.contains { $0.node == target } ? "stays as it is on \(target)" : "begins empty"
+                    notes.append("the volume \(id.name) is not in the backup, and \(fate)")
+                }
+            }
+            return (
+                { member in
+                    VolumeSeed(member.volumeIDs.compactMap { sources[$0] }, backup: member.component.backup?.place)
+                }, notes
+            )
         }
+    }
+
+    private static func backup(of member: Member, upTo limit: Timestamp?, in inventory: Inventory) throws -> (
+        sources: [VolumeSeed.Source], notes: [String]
+    ) {
+        let (instance, component) = (member.instance, member.component)
+        let snapshots = inventory.snapshots(of: instance, component)
+        let status = inventory.node(of: instance).flatMap { inventory.backupStatus(of: instance, component, on: $0) }
+        guard case (let time, var sources)? = choose(among: snapshots, upTo: limit) else {
+            let isUnread = snapshots.isEmpty && status?.listedAt == nil
+            let reach =
+                isUnread
+                ? " that is known, because its node has not read the repository yet"
+                : limit.map { " up to \($0)" } ?? ""
+            throw OperationError(
+                .notFound, "\(instance) has no backup\(reach); see megam backups list \(instance.assembly)",
+                cause: .init(.notFound, .volume))
+        }
+        if let holder = component.backup?.holder { try inventory.requireUp(holder, with: "the backup") }
+        var notes = ["\(instance) goes back to \(time.description.prefix(19))Z"]
+        if let status, let failure = status.failure, failure.step == "incomplete",
+            status.attemptedAt.map({ $0.milliseconds / 1_000 }) == time.milliseconds / 1_000
+        {
+            notes.append("this backup lacks files, and --from chooses an earlier one: \(failure.detail)")
+        }
+        // Whichever sharer starts first fills the volume.
+        for index in sources.indices where component.sharesVolumes {
+            (sources[index].saver, sources[index].backup) = (instance, component.backup?.place)
+        }
+        return (sources, notes)
     }
 
     /// Chooses the newest time at which all volumes were saved. A volume does not count before its first backup.
@@ -154,5 +184,14 @@ extension LaunchStore {
     private static func requireBackup(_ component: ComponentSpecification) throws -> BackupSpecification {
         if let backup = component.backup { return backup }
         throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and megam update FILE")
+    }
+}
+
+extension BackupSpecification {
+    /// All that a restore needs. Its order is not sealed, and the command may have a secret input.
+    fileprivate var place: BackupSpecification {
+        var place = self
+        place.before = nil
+        return place
     }
 }

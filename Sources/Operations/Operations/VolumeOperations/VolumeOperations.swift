@@ -68,39 +68,40 @@ extension LaunchStore {
         if try await assembly(instance.assembly).specification.component(instance.component)?.hasVolumes != true {
             return try await move(instance, to: node)
         }
-        let (component, assembly, _) = try await component(of: instance)
+        let (_, assembly, _) = try await component(of: instance)
         guard assembly.wanted?.state != .stopped else {
             throw OperationError(.refused, "\(assembly.name) is stopped, so nothing would be copied; start it first")
         }
-        return try await reseed(instance, to: node, mayStay: false) { inventory, target in
-            var sources: [VolumeSeed.Source] = []
-            for id in (component.volumes ?? []).map({ VolumeRecord.ID(instance, name: $0.name) }) {
+        return try await reseed(instance, to: node, mayStay: false) { inventory, target, members in
+            var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
+            for id in Set(members.flatMap(\.volumeIDs)).sorted() {
                 guard let origin = inventory.places(of: id).first(where: { $0.state != .deleting })?.node,
                     origin != target
                 else { continue }
                 try inventory.requireUp(origin, with: "\(id)")
                 try await withAgent(of: origin) { _ = try await $0.send(VolumeCall(.lend, id, name: target)) }
-                sources.append(.init(volume: id.name, node: origin))
+                sources[id] = .init(volume: id.name, node: origin)
             }
-            let note = sources.first?.node.map {
+            let note = sources.values.compactMap(\.node).min().map {
                 "\(instance) is down while its volumes are copied; they also stay on \($0) until megam volumes rm"
             }
-            return (VolumeSeed(sources), note.map { [$0] } ?? [])
+            return ({ VolumeSeed($0.volumeIDs.compactMap { sources[$0] }) }, note.map { [$0] } ?? [])
         }
     }
 
     /// Gives up a restore, an import or a move that has not filled the volumes yet.
     public func cancelSeed(of instance: InstanceID) async throws -> Moving {
         let (component, assembly, inventory) = try await component(of: instance)
-        let places = (component.volumes ?? []).flatMap { inventory.places(of: .init(instance, name: $0.name)) }
+        let places = component.volumeIDs(of: instance).flatMap(inventory.places)
         let newest = places.filter { $0.state != .deleting }.max { $0.record.token < $1.record.token }
         let isAssigned = inventory.assignments.contains { $0.key.instance == instance && $0.value.value.seed != nil }
         let order = assembly.wanted?.moves?["\(instance)"]
-        guard isAssigned || (order?.seed != nil && newest?.record.token ?? 0 <= order?.token ?? 0) else {
+        guard isAssigned || (order?.seed != nil && newest?.record.token ?? 0 <= order?.groupSince ?? order?.token ?? 0)
+        else {
             throw OperationError(
                 .refused, "no restore, import or move of \(instance) is under way",
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
-        return try await reseed(instance, to: newest?.node, mayStay: true) { _, _ in (VolumeSeed([]), []) }
+        return try await reseed(instance, to: newest?.node, mayStay: true) { _, _, _ in ({ _ in VolumeSeed([]) }, []) }
     }
 }

@@ -15,7 +15,8 @@ extension Launches {
             .json(
                 .post, "\(one)/grant", "Grants permissions.", access: .admin, parameters: [Self.owner],
                 body: PermissionChoice.self, handler: grantPermissions
-            ).described("They are root, user:NAME, node-files, outside-keys, container-engine and metadata."),
+            ).described(
+                "They are root, user:NAME, node-files, outside-keys, container-engine, metadata and privileged."),
             .json(
                 .post, "\(one)/revoke", "Revokes permissions.", access: .admin, parameters: [Self.owner],
                 body: PermissionChoice.self, handler: revokePermissions

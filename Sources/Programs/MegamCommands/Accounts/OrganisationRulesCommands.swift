@@ -5,7 +5,7 @@ import Operations
 /// The commands for permissions and quotas. These are in the store, so the commands also work without a gateway.
 extension OrganisationsCommand {
     private static let permissionHelp: ArgumentHelp =
-        "root, user:NAME, node-files, outside-keys, container-engine or metadata."
+        "root, user:NAME, node-files, outside-keys, container-engine, metadata or privileged."
 
     struct Show: StoreCommand {
         static let configuration = command("show", "Show an organisation's permissions, quota and usage.")
@@ -41,6 +41,7 @@ extension OrganisationsCommand {
             case .nodeFiles: "node-files lets components read any file of their node, also its key"
             case .containerEngine: "container-engine lets containers run as root, and builds as root on the voters"
             case .metadata: "metadata lets components and builds read their machine's cloud credentials and user data"
+            case .privileged: "privileged lets containers take over their node, with its key and all that runs there"
             default: nil
             }
         }

@@ -3,8 +3,8 @@ import AssemblySources
 
 /// FILE, `--name` and the inputs, for the commands that need a file.
 struct AssemblySource: ParsableArguments {
-    @Argument(help: "The assembly's file; - reads standard input.")
-    var file: String
+    @Argument(help: ArgumentHelp("The assembly's file; - reads standard input.", valueName: "file"))
+    var path: String?
 
     @Option(help: "The assembly's name, in place of the file's.")
     var name: String?
@@ -12,7 +12,12 @@ struct AssemblySource: ParsableArguments {
     @OptionGroup var inputs: InputOptions
     @OptionGroup var imports: ImportOptions
 
-    func validate() throws { try inputs.validate(besides: file) }
+    var file: String { path ?? imports.files.first ?? "" }
+
+    func validate() throws {
+        guard path != nil || !imports.files.isEmpty else { throw ValidationError("Missing expected argument '<file>'") }
+        try inputs.validate(besides: file)
+    }
 
     func open() throws -> GivenFile {
         let source = try imports.open(file)
@@ -22,13 +27,18 @@ struct AssemblySource: ParsableArguments {
     var shownName: String { Words.file(file) }
 }
 
-/// `--import-map`.
+/// `--import-map` and `-f`.
 struct ImportOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Read a TOSCA template's imports below a URL from a folder; may be given several times.",
             valueName: "url-prefix=folder"))
     var importMap: [String] = []
+
+    @Option(
+        name: .customShort("f"),
+        help: ArgumentHelp("Merge a compose file over those before it; may be given several times.", valueName: "file"))
+    var files: [String] = []
 
     func validate() throws {
         do { _ = try ImportMap(importMap) } catch { throw ValidationError("--import-map \(error)") }
@@ -37,6 +47,8 @@ struct ImportOptions: ParsableArguments {
     func open(_ path: String) throws -> SourceFile {
         var source = try SourceFile(path: path)
         source.importMap = try ImportMap(importMap)
+        // As with Compose, the first -f may name the main file.
+        try source.merge(Array(files.drop { $0 == path }))
         return source
     }
 }

@@ -45,6 +45,7 @@ struct UpdateSource: ParsableArguments {
             return .file(file)
         }
         let name = subject ?? name ?? ""
+        guard imports.files.isEmpty else { throw ValidationError("-f needs the first compose file as the argument") }
         guard imports.importMap.isEmpty else {
             throw CommandFailure(
                 .usage, "--import-map needs a file; the file that \(name) keeps has its imports with it")

@@ -92,7 +92,7 @@ extension AssemblyPlanning {
         }
         if let node = departure.order?.node, nodes.draining.contains(node) { return Cause.nodeDrained(node: node) }
         switch departure {
-        case .drain, .misplaced, .noSpace: return old.runsOnlyOnce
+        case .drain, .misplaced, .noSpace: return component.isService ? nil : old.runsOnlyOnce
         case .ordered, .remedy: return nil
         }
     }
@@ -113,7 +113,7 @@ extension AssemblyPlanning {
         let instance = old.instance
         let component = turn.awaited == nil ? turn.component : old.component
         let pin = pin(of: old, component)
-        guard pin != old.node else {
+        guard pin != old.node, objectionToJoining(instance, component) == nil else {
             progress.refusals[instance] = Cause.lostWithVolumes(
                 of: old, because: volumesStay(of: instance, on: old.node))
             return
@@ -147,11 +147,17 @@ func volumesStay(of instance: InstanceID, on node: String) -> Cause {
     Cause.tiedToVolumes(instance: instance, node: node)
 }
 
+extension ComponentSpecification {
+    /// Whether it is meant to serve, and so is no job although it may never be restarted.
+    var isService: Bool { routes != nil || update?.order == .startFirst }
+}
+
 extension Holding {
     /// Says why a job is left to finish where it is; nil for any other run.
     var runsOnlyOnce: Cause? {
         if isScheduled { return Cause.runStays(of: self) }
-        return assignment.run && component.restart.when == .never ? Cause.runsOnlyOnce(of: self) : nil
+        return assignment.run && component.restart.when == .never && !component.isService
+            ? Cause.runsOnlyOnce(of: self) : nil
     }
 }
 

@@ -36,6 +36,8 @@ extension AssemblyPlanning {
         }
         let hosts = Set(held.compactMap { nodes.address($0.node) }).sorted()
         var record = NameRecord(organisation: allowance.organisation, components: components, hosts: hosts)
+        let lost = nodes.lost.intersection(draft.formerNodes.union(held.map(\.node))).compactMap(nodes.address)
+        record.lostHosts = lost.isEmpty ? nil : Set(lost).sorted()
         while record.json.count > Directory.maximumBytes, record.components.contains(where: { $0.targets.count > 1 }) {
             for index in record.components.indices {
                 record.components[index].targets.removeLast(record.components[index].targets.count / 2)

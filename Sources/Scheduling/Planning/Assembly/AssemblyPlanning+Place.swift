@@ -66,11 +66,16 @@ extension AssemblyPlanning {
             progress.refusals[instance] = refusal
             return false
         }
+        if let objection = objectionToJoining(instance, component) {
+            progress.refusals[instance] = objection
+            return false
+        }
         let volume = view.newestVolume(of: instance, component)
         // Without an assignment, an order to move names the token of the volume.
         let plain = goal.wanted.moves?["\(instance)"].flatMap { $0.withoutData && $0.token == volume?.token ? $0 : nil }
-        let order = seedOrder(for: instance, component) ?? plain
-        let pin = order == nil ? volume?.node : nil
+        let order =
+            seedOrder(for: instance, component) ?? volumeGroups[component.name]?.pendingOrders[instance] ?? plain
+        let pin = order == nil ? home(of: instance, component) : nil
         let left = order != nil && order?.node == nil ? volume?.node : nil
         switch findNode(for: instance, component, only: pin ?? order?.node ?? preferred, leaving: left) {
         case .failure(let refusal):
@@ -112,9 +117,10 @@ extension AssemblyPlanning {
 
     /// Returns the node to which volumes tie an instance that is to run `component`.
     func pin(of holding: Holding, _ component: ComponentSpecification) -> String? {
-        let names = Set(holding.component.volumes?.map(\.name) ?? [])
-        let isInUse = !holding.isCompleted && component.volumes?.contains { names.contains($0.name) } == true
-        return isInUse ? holding.node : view.newestVolume(of: holding.instance, component)?.node
+        let open = Set(holding.isCompleted ? [] : holding.component.volumeIDs(of: holding.instance))
+        let tying = (component.volumes ?? []).filter { $0.isShared == component.sharesVolumes }
+        let isInUse = tying.contains { open.contains($0.id(for: holding.instance)) }
+        return isInUse ? holding.node : home(of: holding.instance, component)
     }
 
     /// Creates an assignment that does not run yet.

@@ -3,7 +3,7 @@ import LaunchModel
 /// Replaces one run by another. Updates, drains and moves share these steps.
 extension AssemblyPlanning {
     /// Withdraws a run's address, and returns whether the run may end now. It waits until the doors have dropped it. Then
-    /// it lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
+    /// it finishes its requests and lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
     mutating func letGo(_ holding: Holding) -> Bool {
         let isCalled = holding.component.ports?.isEmpty == false || holding.component.hasNames == true
         guard holding.isServing, isCalled else { return true }
@@ -17,6 +17,13 @@ extension AssemblyPlanning {
             directory.awaitingFollowers.contains(holding.instance.component) ? rule.healthyWithinMilliseconds : 0
         let mayEnd = draft.clocks.hasHeld(
             .withdrawn(holding.instance, token: holding.token), for: max(rule.lingerMilliseconds, patience))
+        if nodes.busyTokens.contains(holding.token), holding.component.ports != nil,
+            !draft.clocks.hasHeld(
+                .finishing(holding.instance, token: holding.token),
+                for: rule.finishWithinMilliseconds ?? UpdateRule.defaultFinishMilliseconds)
+        {
+            return false
+        }
         if mayEnd, !behind.isEmpty {
             roster.emit(
                 of: holding,
@@ -47,13 +54,18 @@ extension AssemblyPlanning {
     /// Returns why the old run must end before a run of `component` starts, if it must.
     func reasonAgainstOverlap(_ old: Holding, _ component: ComponentSpecification) -> Cause? {
         guard old.isRunning else { return old.isCompleted ? Cause.completedBefore : Cause.notRunning }
-        if old.component.restart.when == .never || old.isJob || component.isJob == true { return Cause.jobRunsAlone }
-        guard let first = [component, old.component].first(where: \.stopsFirst) else {
+        if (old.component.restart.when == .never && !component.isService) || old.isJob || component.isJob == true {
+            return Cause.jobRunsAlone
+        }
+        var former = old.component
+        former.update = component.update
+        guard let first = [component, former].first(where: \.stopsFirst) else {
             return allowance.refusal(of: old.instance, running: component, beside: old) == nil
                 ? nil : Cause.noQuotaForSecondRun
         }
-        return first.hasVolumes
-            ? Cause.hasVolume : first.fixedPorts.isEmpty ? Cause.stopsOnDisconnect : Cause.hasFixedPort
+        if first.hasVolumes { return Cause.hasVolume }
+        if !first.fixedPorts.isEmpty { return Cause.hasFixedPort }
+        return first.onDisconnect == .stop ? Cause.stopsOnDisconnect : Cause.stopsFirstByRule
     }
 
     /// Gives an instance a run on another node: beside the old one if that is allowed, and otherwise after its end.

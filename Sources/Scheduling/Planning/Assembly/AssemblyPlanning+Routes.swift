@@ -94,6 +94,11 @@ extension ClusterView {
         }.sorted()
     }
 
+    var busyTokens: Set<Int64> {
+        guard hasDoorReports, doors.values.contains(where: { $0.value?.busyTokens != nil }) else { return [] }
+        return Set(doorNodes.flatMap { doors[$0]?.value?.busyTokens ?? [] })
+    }
+
     /// The revision that each live door serves. A door that has not reported yet may serve its files of any age.
     package var doorRevisions: [String: Int64] {
         guard hasDoorReports else { return [:] }

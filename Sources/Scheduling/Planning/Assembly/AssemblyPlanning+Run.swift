@@ -2,7 +2,11 @@ import LaunchModel
 
 /// Goes through the components in the order of their prerequisites, and brings each instance a step closer to the goal.
 extension AssemblyPlanning {
+    /// How long a component waits for the health of one that need only have started. That one's check may need it.
+    private static let longestHealthWaitMilliseconds: Int64 = 30_000
+
     mutating func reconcile() {
+        let isAwaitedOnlyToStart = Set(goal.specification.components.flatMap { $0.awaitsStartOf ?? [] })
         dropFormerSchedules()
         keepJobsCompleted()
         markJobs()
@@ -20,6 +24,13 @@ extension AssemblyPlanning {
             directory.refresh(component.name, from: roster, adding: instances)
             if instances.allSatisfy({ roster[$0].contains(where: \.isSatisfied) }) {
                 progress.running.insert(component.name)
+            }
+            if isAwaitedOnlyToStart.contains(component.name), component.isJob != true,
+                !progress.running.contains(component.name),
+                instances.allSatisfy({ roster[$0].contains { $0.report?.startedAt != nil } }),
+                draft.clocks.hasHeld(.started(component.name), for: Self.longestHealthWaitMilliseconds)
+            {
+                progress.started.insert(component.name)
             }
             if component.prerequisites.allSatisfy(progress.updated.contains), instances.allSatisfy(isUpdated) {
                 progress.updated.insert(component.name)
@@ -70,8 +81,11 @@ extension AssemblyPlanning {
     mutating func beginTurn(of component: ComponentSpecification, _ instances: [InstanceID]) -> Turn {
         var turn = Turn(
             component: component, rule: goal.rule(for: component), smallestBatch: configuration.smallestBatch)
-        turn.missing = component.prerequisites.first { !progress.running.contains($0) }
-        turn.awaited = turn.missing ?? component.prerequisites.first { !progress.updated.contains($0) }
+        let needed = component.prerequisites.filter {
+            !progress.started.contains($0) || component.awaitsStartOf?.contains($0) != true
+        }
+        turn.missing = needed.first { !progress.running.contains($0) }
+        turn.awaited = turn.missing ?? needed.first { !progress.updated.contains($0) }
         for instance in instances {
             timeTrial(of: instance)
             let held = roster[instance]
@@ -150,6 +164,8 @@ extension AssemblyPlanning {
                 }
             } else if let reason = formerRun(of: instance, holding.component, on: holding.node) {
                 progress.waits[instance] = reason
+            } else if !holding.isCompleted, let other = user(inTheWayOf: holding) {
+                progress.waits[instance] = Cause.waitsForVolume(instance: instance, holder: other)
             } else if !holding.isCompleted, let missing = allowance.missingPermission(of: holding.component) {
                 progress.refusals[instance] = missing
             } else {
@@ -177,7 +193,11 @@ extension AssemblyPlanning {
                 let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnTrial($0)) }
                 // The withdrawal restarts the components that bind this one, which must not call it off again.
                 let hasBegun = roster[instance].contains { $0.wasWithdrawn && $0.notes.dismissedBy == goal.number }
-                if isIdle || hasBegun || (isTime && !needed.contains(name)) {
+                let isStandingIn = roster[instance].contains {
+                    $0.notes.standsIn == true && $0.isUnreported && nodes.alive.contains($0.node) && !isTime
+                }
+                if progress.standIns.contains(instance) || isStandingIn { continue }
+                if isIdle || hasBegun || progress.inTheWay.contains(instance) || (isTime && !needed.contains(name)) {
                     dismiss(instance)
                 } else {
                     followBindings(of: instance, &turn)
@@ -191,7 +211,8 @@ extension AssemblyPlanning {
     mutating func dismiss(_ instance: InstanceID) {
         let held = roster[instance]
         let reason =
-            goal.components[instance.component].map { Cause.scaledDown(component: $0.name, count: $0.count) }
+            (held.last?.notes.standsIn == true ? Cause.standInEnded : nil)
+            ?? goal.components[instance.component].map { Cause.scaledDown(component: $0.name, count: $0.count) }
             ?? Cause.componentRemoved(component: instance.component, revision: goal.number)
         for holding in held {
             roster.change(holding) { $0.notes.dismissedBy = goal.number }

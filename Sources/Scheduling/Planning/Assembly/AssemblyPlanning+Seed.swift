@@ -5,7 +5,7 @@ extension AssemblyPlanning {
     /// Returns a person's order to fill an instance's volumes, unless a later assignment has opened them.
     func seedOrder(for instance: InstanceID, _ component: ComponentSpecification) -> MoveOrder? {
         guard let order = goal.wanted.moves?["\(instance)"], order.seed != nil else { return nil }
-        return view.newestVolume(of: instance, component)?.token ?? 0 <= order.token ? order : nil
+        return view.newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token ? order : nil
     }
 
     /// Ends an assignment whose volumes get other content on the same node. The next round places the instance again.
@@ -22,7 +22,7 @@ extension AssemblyPlanning {
         }
         guard holding.assignment.seed != nil, holding.token != 0 else { return }
         let tokens = view.volumes(of: holding.instance, holding.component).filter { $0.node == holding.node }
-        if !tokens.isEmpty, tokens.allSatisfy({ $0.token == holding.token }), holding.latest?.startedAt != nil {
+        if !tokens.isEmpty, tokens.allSatisfy({ $0.token >= holding.token }), holding.latest?.startedAt != nil {
             roster.change(holding) { $0.assignment.seed = nil }
         }
     }

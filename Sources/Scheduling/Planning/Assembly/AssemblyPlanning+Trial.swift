@@ -18,7 +18,8 @@ extension AssemblyPlanning {
 
     /// Whether the update under way stands or falls with this run.
     func decidesUpdate(_ holding: Holding) -> Bool {
-        goal.isOnTrial(holding) && !goal.isOutdated(holding) && goal.wants(holding.instance)
+        goal.isOnTrial(holding) && !goal.isOutdated(holding)
+            && (goal.wants(holding.instance) || holding.notes.standsIn == true)
     }
 
     /// Returns how long a run must still prove itself in all, counted from when it became healthy; nil if it need not.

@@ -36,6 +36,7 @@ extension AssemblyPlanning {
         if let lack = lackOfSecondRun(beside: old, component, turn) {
             return turn.hasExtraOverlap ? waitForTurn(old, turn) : refuseUpdate(of: old, lack, turn)
         }
+        if let objection = objectionToJoining(instance, component) { return refuseUpdate(of: old, objection, turn) }
         let pin = pin(of: old, component)
         let obstacle = obstacleInPlace(old, component)
         let mayStay = obstacle == nil && pin ?? old.node == old.node
@@ -46,7 +47,12 @@ extension AssemblyPlanning {
             let reason = Cause.changedByRevision(revision: goal.number, because: disk.cause(on: old.node))
             return relocate(old, to: node, as: component, &turn, isUpdate: true, because: reason)
         }
-        if mayStay, let reason = reasonAgainstOverlap(old, component) {
+        // The choice between a stand-in and another node is made once.
+        if mayStay, hasStandIn(old) {
+            return updateInPlace(old, &turn, because: Cause.servedByStandIn)
+        }
+        let keepsImageData = old.latest?.hasImageData == true && turn.rule.maxUnavailable > 0
+        if mayStay, let reason = reasonAgainstOverlap(old, component) ?? (keepsImageData ? Cause.hasImageData : nil) {
             return updateInPlace(old, &turn, because: reason)
         }
         if pin == old.node, let obstacle { return refuseUpdate(of: old, obstacle.pinned(instance, to: old.node), turn) }
@@ -91,7 +97,15 @@ extension AssemblyPlanning {
     }
 
     private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn, because reason: Cause) {
-        guard admit(old, &turn, ignoringStuck: false, toRun: turn.component, on: old.node), letGo(old) else { return }
+        let cover = cover(old, &turn)
+        // The preflight has passed before the stand-in was started.
+        switch cover {
+        case .pending: return
+        case .ready: guard admit(old, &turn, ignoringStuck: false) else { return }
+        case .none: guard admit(old, &turn, ignoringStuck: false, toRun: turn.component, on: old.node) else { return }
+        }
+        guard letGo(old) else { return }
+        let reason = cover == .ready ? Cause.servedByStandIn : reason
         var new = old
         if nodes.knowsRevisions(old.node) {
             new.assignment.revision = max(goal.number, (old.assignment.revision ?? 1).following)
@@ -151,7 +165,7 @@ extension AssemblyPlanning {
             allowance.without(surplus).refusal(of: instance, running: turn.component, beside: staying) == nil
         else { return }
         let pin =
-            own.last.map { self.pin(of: $0, turn.component) } ?? view.newestVolume(of: instance, turn.component)?.node
+            own.last.map { self.pin(of: $0, turn.component) } ?? home(of: instance, turn.component)
         var trial = placement
         for holding in leaving + own where !holding.isCompleted { trial.release(holding.claim) }
         let barred = Set(turn.rule.maxUnavailable == 0 ? own.map(\.node) : [])

@@ -15,6 +15,8 @@ struct AssemblyPlanning {
     var roster: Roster
     var directory: Directory
     var progress = Progress()
+    /// By component.
+    private(set) var volumeGroups: [String: VolumeGroup] = [:]
 
     /// The findings of one pass over the components.
     struct Progress {
@@ -46,6 +48,12 @@ struct AssemblyPlanning {
         /// An instance fits only once the instances that are no longer wanted are gone.
         var needsRoomOfSurplus = false
         var waitsForRoom = false
+        /// The stand-ins that an instance waits for.
+        var standIns: Set<InstanceID> = []
+        /// The unwanted instances that must end now, because a wanted one needs their volumes.
+        var inTheWay: Set<InstanceID> = []
+        /// The components that have run for so long that others need not wait for their health.
+        var started: Set<String> = []
     }
 
     var name: String { draft.name }
@@ -64,6 +72,7 @@ struct AssemblyPlanning {
         self.placement.follow(goal.specification)
         roster = Roster(view, alive: nodes.alive)
         directory = Directory(roster, nodes: nodes)
+        volumeGroups = findVolumeGroups()
     }
 
     /// Adds the edits to the draft, and returns the state that follows.

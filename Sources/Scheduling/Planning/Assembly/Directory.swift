@@ -35,8 +35,10 @@ struct Directory {
     mutating func refresh(_ component: String, from roster: Roster, adding instances: [InstanceID] = []) {
         members[component, default: []].formUnion(instances)
         computed[component] = nil
+        // A stand-in would restart the components that bind this one twice more.
         let found = members[component, default: []].sorted().compactMap { instance in
-            roster[instance].first { $0.isUp && $0.notes.isWithdrawn != true }.flatMap(endpoint)
+            roster[instance].first { $0.isUp && $0.notes.isWithdrawn != true && $0.notes.standsIn != true }.flatMap(
+                endpoint)
         }
         endpoints[component] = Endpoints(instances: found.filter { !$0.host.isEmpty })
     }

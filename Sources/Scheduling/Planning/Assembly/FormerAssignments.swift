@@ -16,7 +16,10 @@ extension AssemblyView {
     /// Returns the notes that no record of their node needs any more. An absent node may yet bring such a record.
     func idleNotes(_ nodes: NodesNow) -> [(key: String, modRevision: Int64)] {
         var needed: Set<FormerAssignment.ID> = []
-        for (id, stored) in volumes { needed.formUnion(stored.keys.map { .init(id.instance, on: $0) }) }
+        for (id, stored) in volumes {
+            needed.formUnion(stored.keys.map { .init(id.instance, on: $0) })
+            needed.formUnion(stored.compactMap { node, volume in volume.value?.user.map { .init($0, on: node) } })
+        }
         for (instance, stored) in reports { needed.formUnion(stored.keys.map { .init(instance, on: $0) }) }
         for (node, directories) in keepers { needed.formUnion(directories.map { .init($0.instance, on: node) }) }
         return formerAssignments.inOrder.flatMap { instance, stored in

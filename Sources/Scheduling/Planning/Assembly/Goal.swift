@@ -22,7 +22,10 @@ struct Goal {
         // An order to leave data behind ends with its request, or it could strike long after it was said to have failed.
         var wanted = wanted
         let asked = Set(view.requests.values.compactMap { $0.value?.instance?.description })
-        wanted.moves = wanted.moves?.filter { !$0.value.withoutData || asked.contains($0.key) }
+        let askedGroups = Set(asked.compactMap { wanted.moves?[$0]?.groupSince })
+        wanted.moves = wanted.moves?.filter { instance, order in
+            !order.withoutData || asked.contains(instance) || order.groupSince.map(askedGroups.contains) == true
+        }
         self.wanted = wanted
         launch = view.specification?.createRevision ?? 0
         remedies = view.currentSteering?.remedies ?? [:]
@@ -54,7 +57,9 @@ struct Goal {
     func isExtra(_ instance: InstanceID) -> Bool { instance.index >= ownCounts[instance.component] ?? 0 }
 
     func isOutdated(_ holding: Holding) -> Bool {
-        components[holding.instance.component]?.runsLike(holding.component) != true
+        let component = components[holding.instance.component]
+        let isStandIn = holding.notes.standsIn == true && !wants(holding.instance)
+        return (isStandIn ? component?.standIn : component)?.runsLike(holding.component) != true
     }
 
     /// Whether the run came with the update that is under way.

@@ -124,7 +124,7 @@ public struct Placement: Sendable {
         let partners =
             component.requirements.machine == nil
             ? neighbours.followers : sharers(of: instance, component, specification)
-        let needs = Needs([component] + (only == nil ? partners : []))
+        let needs = Needs([component] + (only == nil ? partners + volumePartners(of: component, specification) : []))
         let reservation = Reservation(of: instance, component)
         func obstacle(at node: Node) -> Obstacle? {
             guard node.isAlive, let record = node.record else { return node.isAlive ? .isUnreadable : .isLost }
@@ -199,6 +199,15 @@ public struct Placement: Sendable {
             else { return false }
             let id = InstanceID(assembly: instance.assembly, component: other.name, index: instance.index)
             return !nodes(occupiedBy: id.assembly).contains { $0.holds(id) }
+        }
+    }
+
+    /// Returns the component of each other instance that must follow to the node of a shared volume.
+    private func volumePartners(of component: ComponentSpecification, _ specification: AssemblySpecification?)
+        -> [ComponentSpecification]
+    {
+        (specification?.volumeGroup(of: component) ?? []).flatMap { other in
+            repeatElement(other, count: max(0, other.count - (other.name == component.name ? 1 : 0)))
         }
     }
 

@@ -61,6 +61,21 @@ package struct Admissions: Sendable, Hashable {
     }
 }
 
+extension VolumeRecord {
+    /// Returns the instance whose assignment shows that a worker may have this volume.
+    ///
+    /// - Parameter specification: nil if the assembly has none, or it is not at hand.
+    package func voucher(for id: ID, in specification: AssemblySpecification?) -> InstanceID {
+        guard let user, user.assembly == id.instance.assembly else { return id.instance }
+        let isOwn = specification?.component(id.instance.component)?.volumes?.contains {
+            $0.name == id.name && !$0.isShared
+        }
+        // A volume that is no longer shared names its last user until its own instance opens it.
+        let wasUser = specification?.component(user.component) == nil
+        return isOwn == true && !wasUser ? id.instance : user
+    }
+}
+
 extension AssemblyView {
     /// Returns the view without the records by which a worker speaks for an instance that it has never had.
     func checked(by admissions: Admissions) -> AssemblyView {
@@ -78,7 +93,8 @@ extension AssemblyView {
         }
         for (id, stored) in volumes {
             for (node, volume) in stored {
-                guard let limit = limit(id.instance, node, created: volume.createRevision) else {
+                let user = volume.value?.voucher(for: id, in: specification?.value) ?? id.instance
+                guard let limit = limit(user, node, created: volume.createRevision) else {
                     view.volumes.set(id, node, to: nil)
                     continue
                 }

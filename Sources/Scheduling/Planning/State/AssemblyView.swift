@@ -60,16 +60,16 @@ public struct AssemblyView: Sendable, Hashable {
     /// Returns where an instance has data. Volumes that a person has ordered to be deleted do not count.
     package func volumes(of instance: InstanceID, _ component: ComponentSpecification) -> [(token: Int64, node: String)]
     {
-        var found: [(token: Int64, node: String)] = []
-        for volume in component.volumes ?? [] {
-            let id = VolumeRecord.ID(instance, name: volume.name)
-            let orders = [volumeOrders[.volume(id)], volumeOrders[.volumes(assembly: instance.assembly)]]
-            for (node, stored) in volumes[id] ?? [:] {
-                let token = stored.value?.token ?? 0
-                if orders.allSatisfy({ $0?[node] ?? .min <= token }) { found.append((token, node)) }
-            }
+        component.volumeIDs(of: instance).flatMap(places)
+    }
+
+    /// The same for one volume.
+    package func places(of id: VolumeRecord.ID) -> [(token: Int64, node: String)] {
+        let orders = [volumeOrders[.volume(id)], volumeOrders[.volumes(assembly: id.instance.assembly)]]
+        return (volumes[id] ?? [:]).compactMap { node, stored in
+            let token = stored.value?.token ?? 0
+            return orders.allSatisfy { $0?[node] ?? .min <= token } ? (token, node) : nil
         }
-        return found
     }
 
     /// The nodes that any of the keys name.

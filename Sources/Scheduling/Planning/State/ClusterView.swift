@@ -224,12 +224,18 @@ public struct ClusterView: Sendable {
         changes.assemblies.insert(name)
     }
 
-    /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it.
+    /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it, or one whose run has
+    /// finished its requests.
     private mutating func changeDoor(_ node: String, to status: Stored<DoorStatus>?) {
         let lowest = min(doors[node]?.value?.revision ?? 0, status?.value?.revision ?? 0)
+        let finished = Set(doors[node]?.value?.busyTokens ?? []).subtracting(status?.value?.busyTokens ?? [])
         doors[node] = status
-        for (name, assembly) in assemblies where assembly.routes?.modRevision ?? 0 > lowest {
-            changes.assemblies.insert(name)
+        for (name, assembly) in assemblies {
+            guard let routes = assembly.routes else { continue }
+            let hasFinished =
+                !finished.isEmpty
+                && assembly.assignments.values.contains { $0.values.contains { finished.contains($0.createRevision) } }
+            if routes.modRevision > lowest || hasFinished { changes.assemblies.insert(name) }
         }
     }
 

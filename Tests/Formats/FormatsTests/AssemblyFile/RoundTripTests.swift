@@ -23,8 +23,35 @@ private let everyField = """
         shm-size: 256MiB #?
         env: {PW: x}
         files: db
-        mounts: {/run/pw: {variable: PW}, /etc/db: {file: db.conf, writable: true}} #?
-        volumes: {data: {path: /data, from-image: true}, copy: /copy}
+        mounts:
+          /run/pw: {variable: PW}
+          /etc/db: {file: db.conf, writable: true} #?
+          /logs: {volume: data, file: logs} #?
+          /etc/localtime: {node: /etc/localtime} #?
+        volumes:
+          data: {path: /data, from-image: true, named: true}
+          copy: /copy
+          media: {path: /media, shared: true, read-only: true, from-folder: media} #?
+        inherit: [health, volumes] #?
+        options:
+          hostname: postbox
+          init: true #?
+          read-only: true #?
+          privileged: true #?
+          tmpfs: {/tmp: size=1m, /run: ""} #?
+          ulimits: {nofile: "1024:4096", memlock: -1} #?
+          pids-limit: 100 #?
+          group-add: [video] #?
+          cap-drop: [ALL] #?
+          cap-add: [cap_chown] #?
+          security-opt: [no-new-privileges] #?
+          extra-hosts: ["files:10.0.0.9"] #?
+          dns: [10.0.0.2] #?
+          dns-search: [corp.example] #?
+          dns-opt: ["ndots:2"] #?
+          sysctls: {net.core.somaxconn: 1024} #?
+          devices: [/dev/fuse] #?
+          node-namespaces: [pid] #?
         health: {command: [pg_isready, -q]} #?
         stop-signal: INT #?
         routes: [{tcp: 15432, port: sql}] #?
@@ -59,6 +86,7 @@ private let everyField = """
         working-directory: /tmp #?
         user: nobody #?
         depends-on: [db] #?
+        only-started: [db] #?
         binds: {db: SIGUSR1}
         limits: {memory: 1GiB} #?
         ports: [http]
@@ -74,7 +102,7 @@ private let everyField = """
         stop-grace: 1m30s #?
         health: {http: /up, port: http, interval: 9s, timeout: 1s, threshold: 2, grace: 0, host: h, headers: {A: b}} #?
         secrets: {TOKEN: {key: /app/token}, CERT: {file: /etc/cert}} #?
-        update: {stable-for: 3s, max-unavailable: 2, healthy-within: 5m, linger: 1s} #?
+        update: {stable-for: 3s, max-unavailable: 2, healthy-within: 5m, linger: 1s, order: stop-first, finish-within: 9s} #?
       nightly:
         kind: job
         command: report

@@ -10,7 +10,7 @@ private func translate(
     var around = ComposeFile.Surroundings()
     around.folderName = "My Shop"
     around.read = { files[$0].map { Array($0.utf8) } }
-    around.isFolder = { $0 == "html" ? true : files[$0].map { _ in false } }
+    around.isFolder = { ["html", "html/public", "."].contains($0) ? true : files[$0].map { _ in false } }
     around.variable = { shell[$0] }
     return try ComposeFile(Array(text.utf8), file: "compose.yaml", name: nil, inputs: inputs, in: around)
 }
@@ -51,7 +51,10 @@ private let shop = """
         image: postgres:${TAG:?a version}
         environment: {POSTGRES_PASSWORD: "${PG}", NOTE: "${UNSET:+x}$${y} ${URL}"}
         healthcheck: {test: pg_isready, interval: 5s}
-        volumes: [data:/var/lib/postgresql]
+        volumes: [data:/var/lib/postgresql, ./logs:/logs, "./logs/old:/old:ro"]
+        ulimits: {nofile: 4096}
+        tmpfs: /run:size=1m
+      copy: {extends: db, extra_hosts: ["a=10.0.0.1"], environment: [A=b]}
     volumes: {data: }
     secrets: {key: {file: key.txt}}
     """
@@ -120,14 +123,15 @@ private let shopFiles = [
     }
 
     @Test(arguments: [
-        ("privileged: true", "privileged", "no further powers"), ("imagee: x", "imagee", "did you mean image?"),
+        ("gpus: all", "gpus", "name the `devices`"), ("imagee: x", "imagee", "did you mean image?"),
         ("command: a > b", "command", "needs a shell"), ("command: a 'b", "command", "not closed"),
-        ("volumes: [/var/run/docker.sock:/s]", "volumes[0]", "no socket"),
-        ("volumes: [/etc/x:/x:ro]", "volumes[0]", "path of the node"),
-        ("volumes: [./html:/x]", "volumes[0]", "add :ro"), ("volumes: [./data:/x]", "volumes[0]", "there is no ./data"),
-        ("volumes: [other:/x]", "volumes[0]", "not declared"),
-        ("volumes: [data:/x]", "volumes[0]", "db mounts data too"),
-        ("ports: ['10.0.0.1:80:80']", "ports[0]", "its address"), ("ports: ['80-90:80']", "ports[0]", "ranges differ"),
+        ("volumes: [other:/x]", "volumes[0]", "not declared"), ("pid: service:db", "pid", "different nodes"),
+        ("volumes: [./a/b:/x, ./a-b:/y]", "volumes[1]", "dir-a-b too"), ("extends: web", "extends", "leads back"),
+        ("x-megam: {backup: {before: [rm, $COPY/x]}}", "x-megam.backup.before[1]", "write $$COPY"),
+        ("security_opt: [seccomp=own.json]", "security_opt", "no-new-privileges"),
+        ("ulimits: {nofile: {soft: 9, hard: 1}}", "ulimits.nofile", "must not exceed"),
+        ("ports: ['10.0.0.1:80:80']", "ports[0]", "its address"),
+        ("ports: ['80-90:80-81']", "ports[0]", "ranges differ"),
         ("ports: [70000]", "ports[0]", "is no port"), ("network_mode: service:db", "network_mode", "cannot be kept"),
         ("depends_on: [cache]", "depends_on[0]", "no service"), ("env_file: a.env", "env_file", "no file a.env"),
         ("environment: [A: b]", "environment[0]", "without the dash"), ("user: ${A", "user", "write $$"),
@@ -146,9 +150,58 @@ private let shopFiles = [
     }
 
     @Test func allRefusalsComeTogether() throws {
+        let text = "models: {m: }\nservices:\n  a:\n    image: a\n    volumes: [v:/v]\n    uts: host\n"
+        #expect(try translate(text).errors.map(\.field) == ["models", "services.a.volumes[0]", "services.a.uts"])
+    }
+
+    @Test func aWritableFolderIsAVolumeUnlessItIsCode() throws {
+        let text = """
+            services:
+              web: {image: a, volumes: [./html:/www, ./data:/data, .:/app, /etc/localtime:/etc/localtime]}
+              proxy: {image: a, volumes: ["./html/public:/srv:ro", /srv/media:/media]}
+            """
+        let components = try translate(text).specification().components
+        let (web, proxy) = (components[0], components[1])
+        #expect(web.volumes?.map { [$0.name, $0.holder] } == [["dir-html", "web"], ["dir-data", nil]])
+        #expect(web.volumes?.map { $0.content != nil } == [true, false])
+        #expect(web.container?.mounts?.map { $0.file ?? $0.nodePath } == [".", "/etc/localtime"])
+        #expect(web.neededPermissions(assembly: "a").isEmpty)
+        #expect(
+            proxy.container?.mounts?.contains { $0.volume == "dir-html" && $0.file == "public" && $0.isWritable == nil }
+                == true)
+        // The empty volume keeps the service on the node whose path it writes.
+        #expect(proxy.volumes?.map(\.name) == ["dir-html", "node-paths"])
+        #expect(proxy.neededPermissions(assembly: "a").map(\.permission) == [.privileged])
+    }
+
+    @Test func aFileThatReleaseZeroThreeHasKeptIsReadAsItWasThen() throws {
         let text =
-            "include: [a]\nvolumes: {v: }\nservices:\n  a:\n    image: a\n    scale: 2\n    volumes: [v:/v]\n    pid: host\n"
-        #expect(try translate(text).errors.map(\.field) == ["include", "services.a.scale", "services.a.pid"])
+            "volumes: {data: }\nservices: {a: {image: a, hostname: h, volumes: [data:/d], depends_on: [b]}, b: {image: b}}"
+        var around = ComposeFile.Surroundings()
+        around.isFirstReading = true
+        let old = try ComposeFile(Array(text.utf8), file: "", name: "n", inputs: [:], in: around).specification()
+            .components[0]
+        #expect(
+            old.container?.options == nil && old.container?.inherits == nil && old.awaitsStartOf == nil
+                && old.volumes?[0].isNamed == nil)
+        #expect(try translate(text).specification().components[0].container?.options?.hostname == "h")
+    }
+
+    @Test func filesThatIncludeOrExtendEachOtherEnd() {
+        let files = [
+            "a.yaml": "include: [b.yaml]\nservices: {x: {extends: {file: b.yaml, service: y}}}",
+            "b.yaml": "include: [a.yaml]\nservices: {y: {image: y}}",
+        ]
+        let error = #expect(throws: AssemblyFileError.self) { try translate("include: [a.yaml]", files: files) }
+        #expect(error?.text.contains("includes itself") == true)
+    }
+
+    @Test func aVolumeFollowsItsNameButNeverTakesAnotherComponentsOwn() throws {
+        var specification = try translate(
+            "volumes: {data: }\nservices: {new: {image: a, volumes: [data:/d]}, own: {image: a, volumes: [/data]}}"
+        ).specification()
+        specification.keepVolumes(of: ["data": ["own", "old"]])
+        #expect(specification.components.map { $0.volumes?[0].holder } == ["old", nil])
     }
 
     @Test func noMessageQuotesAPasswordOfDotenv() throws {

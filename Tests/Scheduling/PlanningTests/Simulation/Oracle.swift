@@ -110,7 +110,12 @@ struct Oracle {
         require(!isChange || !isRestoring || !completedJobs.contains(instance), "a rollback runs \(instance) again")
         if seat.component.hasVolumes, wanted.moves?["\(instance)"]?.withoutData != true {
             let home = own.first?.node ?? before.newestData(of: instance) ?? seat.node
-            require(home == seat.node, "\(instance) leaves its data on \(home)")
+            require(home == seat.node || seat.component.sharesVolumes, "\(instance) leaves its data on \(home)")
+            let ids = Set(seat.component.volumeIDs(of: instance))
+            for other in new where !other.isDone && !ids.isDisjoint(with: other.component.volumeIDs(of: other.instance))
+            {
+                require(other.node == seat.node, "\(instance) and \(other.instance) share a volume on two nodes")
+            }
         }
         if wanted.state == .running {
             judgePreflight(of: seat, replacing: own, new: new, isTrial: isChange && !isRestoring)

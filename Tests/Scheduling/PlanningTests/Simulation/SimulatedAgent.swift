@@ -281,8 +281,10 @@ struct SimulatedAgent {
             dueTimes.append(scheduled.due)
         }
         let component = assignment.component
-        for id in (component.volumes ?? []).map({ VolumeRecord.ID(instance, name: $0.name) })
-        where volumes.updateValue(token, forKey: id) != token {
+        for volume in component.volumes ?? [] {
+            let id = volume.id(for: instance)
+            guard volume.isShared ? volumes[id] ?? 0 < token : volumes[id] != token else { continue }
+            volumes[id] = token
             store.put(Keys.volume(name, id), VolumeRecord(since: Timestamp(milliseconds: now), token: token))
         }
         directories.insert(.init(instance, token: token))

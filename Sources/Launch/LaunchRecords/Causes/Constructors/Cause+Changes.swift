@@ -79,6 +79,10 @@ extension Cause {
     package static let notRunning = Cause(.notRunning)
     package static let jobRunsAlone = Cause(.jobRunsAlone)
     package static let hasVolume = Cause(.hasVolume)
+    package static let hasImageData = Cause(.hasImageData)
+    package static let stopsFirstByRule = Cause(.stopsFirstByRule)
+    package static let servedByStandIn = Cause(.servedByStandIn)
+    package static let standInEnded = Cause(.standInEnded)
     package static let hasFixedPort = Cause(.hasFixedPort)
     package static let stopsOnDisconnect = Cause(.stopsOnDisconnect)
     package static let harmsSpread = Cause(.harmsSpread)
@@ -105,6 +109,22 @@ extension Cause {
     package static func waitsForFormerRun(instance: InstanceID, node: String?) -> Cause {
         Cause(.waitsForFormerRun, instance: instance, node: node)
     }
+    package static func standsIn(instance: InstanceID, node: String, holder: InstanceID) -> Cause {
+        Cause(.standsIn, instance: instance, node: node, holder: holder)
+    }
+
+    package static func waitsForStandIn(instance: InstanceID, holder: InstanceID) -> Cause {
+        Cause(.waitsForStandIn, instance: instance, holder: holder)
+    }
+
+    package static func waitsForVolume(instance: InstanceID, holder: InstanceID) -> Cause {
+        Cause(.waitsForVolume, instance: instance, holder: holder)
+    }
+
+    package static func volumesApart(instance: InstanceID, node: String) -> Cause {
+        Cause(.volumesApart, instance: instance, node: node)
+    }
+
     package static func waitsForPort(instance: InstanceID, holder: InstanceID) -> Cause {
         Cause(.waitsForPort, instance: instance, holder: holder)
     }

@@ -57,6 +57,7 @@ const permissions = {
   "outside-keys": "take secrets from keys outside the assembly",
   "container-engine": "run containers as any user, with the engine's capabilities",
   metadata: "reach the cloud's metadata addresses",
+  privileged: "give containers devices, further capabilities, the node's paths and the engine's socket",
 };
 
 /** @param {string} organisation */

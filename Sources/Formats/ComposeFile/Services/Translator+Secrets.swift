@@ -1,0 +1,54 @@
+import AssemblyFile
+import LaunchModel
+
+/// Translates secrets and configs.
+extension Translator {
+    /// Mounts a secret or a config, and returns the paths that must travel. A secret never travels as a file, because
+    /// files are not sealed.
+    func grant(_ item: Element, in section: String, to service: Service) throws -> [String] {
+        let use = item.isMap ? try keys(of: item, known: ["source", "target", "uid", "gid", "mode"]) : ["source": item]
+        guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
+        for element in ["uid", "gid", "mode"].compactMap({ use[$0] }) {
+            warn(element, "has no effect; the container's user can read the file")
+        }
+        let isSecret = section == "secrets"
+        let written = try use["target"].map(string) ?? name
+        let target = try path(
+            inContainer: written.hasPrefix("/") ? written : (isSecret ? "/run/secrets/" : "/") + written, at: item)
+        let declared = try declaration(of: name, in: section, usedAt: item)
+        let keys = try keys(
+            of: declared, known: ["file", "environment", "name", "labels", isSecret ? "external" : "content"])
+        let variable = "FILE_OF" + Names.variable(target)
+        if try truth(keys["external"]) == true {
+            set("secrets", variable, "secret", to: .init(try keys["name"].map(string) ?? name), of: service, from: item)
+        } else if let file = keys["file"], !isSecret {
+            guard let source = FileRequest.cleaned(path(try string(file), at: file.place)),
+                around.isFolder(source) != nil
+            else {
+                throw file.error("there is no such file below the project's folder; create it")
+            }
+            set("mounts", target, "file", to: .init(FileRequest.place(of: source)), of: service, from: file)
+            return [source]
+        } else {
+            let value = try content(keys, of: declared, named: name)
+            for input in value.inputs where isSecret { variables.inputs[input]?.isSecret = true }
+            set("env", variable, to: .init(value), of: service, from: item)
+        }
+        set("mounts", target, "variable", to: .text(variable), of: service, from: item)
+        return []
+    }
+
+    private func content(_ keys: Keys, of declared: Element, named name: String) throws -> Text {
+        if let content = keys["content"] { return try text(content) }
+        if let variable = keys["environment"] { return try variables.require(string(variable), at: variable.place) }
+        guard let file = keys["file"] else { throw declared.error("needs a `file`, or a variable as `environment`") }
+        let path = path(try string(file), at: file.place)
+        guard let bytes = try read(path, at: file.place) else {
+            throw file.error("there is no file \(path); create it")
+        }
+        guard bytes.count <= 64 << 10, !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) else {
+            throw file.error("a secret is UTF-8 text of at most 64 KiB; encode it as base64")
+        }
+        return variables.secret("secret-\(name)", value: text)
+    }
+}

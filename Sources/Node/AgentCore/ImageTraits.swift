@@ -1,0 +1,11 @@
+import LaunchModel
+
+/// The declarations of a run's image that count for it. Only its preparation finds them out.
+package struct ImageTraits: Record {
+    /// Its `HEALTHCHECK`.
+    package var check: HealthCheck?
+    /// The paths of its `VOLUME`s at which the component mounts nothing.
+    package var dataPaths: [String] = []
+
+    package init() {}
+}

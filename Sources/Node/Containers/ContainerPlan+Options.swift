@@ -1,0 +1,65 @@
+import Glibc
+import LaunchModel
+import NIOCore
+import NodeKit
+
+/// Passes a component's `options` on to the engine.
+extension ContainerPlan {
+    /// Call it after the confinement is imposed, to which it only adds.
+    mutating func apply(_ options: ContainerOptions, to run: PreparedRun, nodeAddress: String) {
+        let needed = run.component.neededPermissions(assembly: run.key.instance.assembly)
+        isPrivileged = needed.contains { $0.permission == .privileged }
+        var host = settings.hostConfig
+        let isOnBridge = host.networkMode != "host"
+        // A program may keep its data under the host's name, so the name must not change with each run.
+        let usual = "\(run.key.instance.component.prefix(56))-\(run.key.instance.index)"
+        settings.hostname = options.hostname ?? (isOnBridge ? usual : nil)
+        host.`init` = options.hasInit
+        host.readonlyRootfs = options.isReadOnly
+        host.tmpfs = options.tmpfs
+        host.ulimits = options.ulimits
+        host.pidsLimit = options.pidsLimit
+        host.groupAdd = options.groupAdd
+        host.securityOpt = Self.joined(host.securityOpt, options.securityOpt)
+        host.capDrop = Self.joined(host.capDrop, options.capDrop).map { $0.contains("ALL") ? ["ALL"] : $0 }
+        let hosts = options.extraHosts?.map {
+            $0.replacing(":" + ContainerOptions.nodeAddress, with: ":" + Self.address(of: nodeAddress))
+        }
+        host.extraHosts = Self.joined(hosts, host.extraHosts)
+        (host.dns, host.dnsSearch, host.dnsOptions) = (options.dns, options.dnsSearch, options.dnsOpt)
+        // The plan has refused these without their permission. They stay out all the same.
+        if isConfined != true {
+            host.capAdd = options.capAdd
+            host.sysctls = options.sysctls
+            host.privileged = options.isPrivileged
+            host.devices = options.devices?.map(ContainerSettings.Device.init)
+            if options.nodeNamespaces?.contains("pid") == true { host.pidMode = "host" }
+            if options.nodeNamespaces?.contains("ipc") == true { host.ipcMode = "host" }
+        }
+        settings.hostConfig = host
+        if isOnBridge, hasNames == true, geteuid() == 0 { answerNames(of: run) }
+    }
+
+    private mutating func answerNames(of run: PreparedRun) {
+        // A name server of its own needs the port.
+        let ports = (run.component.ports ?? []).compactMap { $0.inside ?? $0.number } + run.exposedPorts.map(\.number)
+        guard !ports.contains(53) else { return }
+        let ofNode = ResolverFile.ofNode()
+        let servers = (settings.hostConfig.dns ?? ofNode.servers).filter { $0 != NameServer.address }
+        nameServers = servers
+        // Without any, the engine chooses servers that are not known here.
+        guard !servers.isEmpty else { return }
+        settings.hostConfig.dns = [NameServer.address] + servers
+        settings.hostConfig.dnsSearch = settings.hostConfig.dnsSearch ?? ofNode.domains
+    }
+
+    private static func joined(_ first: [String]?, _ second: [String]?) -> [String]? {
+        var seen: Set<String> = []
+        let all = ((first ?? []) + (second ?? [])).filter { seen.insert($0).inserted }
+        return all.isEmpty ? nil : all
+    }
+
+    private static func address(of host: String) -> String {
+        (try? SocketAddress.makeAddressResolvingHost(host, port: 0))?.ipAddress ?? host
+    }
+}

@@ -1,0 +1,101 @@
+import LaunchModel
+
+/// Keeps the instances that share volumes on one node, and moves them together.
+extension AssemblyPlanning {
+    /// The instances that shared volumes tie to one node. A scheduled job counts with its only instance.
+    struct VolumeGroup {
+        var members: [(instance: InstanceID, component: ComponentSpecification)]
+        /// The newest data: that of a shared volume, or else any.
+        var newest: (token: Int64, node: String)?
+        /// A person's orders that some member has yet to follow.
+        var pendingOrders: [InstanceID: MoveOrder] = [:]
+    }
+
+    /// Returns the group of each component that shares volumes.
+    func findVolumeGroups() -> [String: VolumeGroup] {
+        var groups: [String: VolumeGroup] = [:]
+        for component in goal.specification.components where component.sharesVolumes && groups[component.name] == nil {
+            let components = goal.specification.volumeGroup(of: component)
+            var group = VolumeGroup(
+                members: components.flatMap { one in
+                    (0..<max(1, one.count)).map { (InstanceID(assembly: name, component: one.name, index: $0), one) }
+                })
+            let shared = Set(
+                group.members.flatMap { instance, one in
+                    (one.volumes ?? []).filter(\.isShared).map { $0.id(for: instance) }
+                })
+            group.newest =
+                shared.flatMap(view.places).max { $0 < $1 } ?? group.members.flatMap(view.volumes).max { $0 < $1 }
+            for (instance, _) in group.members where goal.wants(instance) {
+                guard let order = goal.wanted.moves?["\(instance)"], let since = order.groupSince else { continue }
+                let held = view.holdings(of: instance)
+                let isBehind =
+                    held.isEmpty
+                    ? group.newest?.token ?? 0 <= since : held.contains { $0.token == order.token && !$0.hasEnded }
+                if isBehind { group.pendingOrders[instance] = order }
+            }
+            for one in components { groups[one.name] = group }
+        }
+        return groups
+    }
+
+    /// Returns the node to which data ties an instance that has no run there yet.
+    func home(of instance: InstanceID, _ component: ComponentSpecification) -> String? {
+        guard component.sharesVolumes, let group = volumeGroups[component.name] else {
+            return view.newestVolume(of: instance, component)?.node
+        }
+        // Before the first volume is on record, the first assignment decides.
+        return group.newest?.node
+            ?? group.members.lazy.compactMap { member in
+                roster[member.instance].last { $0.component.sharesVolumes && !$0.hasEnded }?.node
+            }.first
+    }
+
+    /// Returns why an instance without an order of its own cannot join its group now.
+    func objectionToJoining(_ instance: InstanceID, _ component: ComponentSpecification) -> Cause? {
+        guard component.sharesVolumes, let group = volumeGroups[component.name], group.pendingOrders[instance] == nil
+        else { return nil }
+        // It would use the volumes before they have their content, or at the node that they are leaving.
+        let moving =
+            group.pendingOrders.keys.min()
+            ?? group.members.first { member in
+                guard let since = goal.wanted.moves?["\(member.instance)"]?.groupSince else { return false }
+                return group.newest?.token ?? 0 <= since && !roster[member.instance].isEmpty
+            }?.instance
+        if let moving { return Cause.waitsForVolume(instance: instance, holder: moving) }
+        guard let home = home(of: instance, component) else { return nil }
+        let isApart = component.volumeIDs(of: instance).map(view.places).contains { places in
+            !places.isEmpty && !places.contains { $0.node == home }
+        }
+        return isApart ? Cause.volumesApart(instance: instance, node: home) : nil
+    }
+
+    /// Returns an instance that must leave a volume before this assignment may start. An unwanted one is ended for that.
+    mutating func user(inTheWayOf holding: Holding) -> InstanceID? {
+        guard holding.component.hasVolumes else { return nil }
+        // A renamed component gets the volumes of its former self, and a database must not run twice on them.
+        let own = Set(holding.component.volumeIDs(of: holding.instance))
+        let unwanted = surplus.filter { other in
+            roster[other].contains {
+                $0.notes.standsIn != true && !own.isDisjoint(with: $0.component.volumeIDs(of: other))
+            }
+        }
+        progress.inTheWay.formUnion(unwanted)
+        if let first = unwanted.first { return first }
+        // A report does not say which volumes its run has.
+        if holding.component.sharesVolumes || goal.isRestoring,
+            let ending = view.reports.keys.filter({
+                !goal.wants($0) && nodesWithFormerRun(of: $0).contains(holding.node)
+            }).min()
+        {
+            return ending
+        }
+        guard let group = volumeGroups[holding.component.name],
+            goal.wanted.moves?["\(holding.instance)"]?.groupSince != nil || holding.assignment.seed != nil
+        else { return nil }
+        return group.pendingOrders.keys.filter { $0 != holding.instance }.min()
+            ?? group.members.map(\.instance).first { other in
+                !nodesWithFormerRun(of: other).isEmpty || roster[other].contains { $0.isScheduled && !$0.hasEnded }
+            }
+    }
+}
