@@ -579,8 +579,8 @@ addWing(
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
                 AtomicFiles Bundles CloudModel CloudOperations ClusterBuilding ClusterPlanning EtcdClient
                 EventStream Feedback GatewayClient HostModel LaunchModel LaunchRequests Lifecycle LocalCredentials
-                MessageQueues Operations Policy Provisioners REST Release RouteOperations SecretHiding StoreFlags
-                TextForms Trust Voters Waiting Yams
+                MessageQueues Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
+                StoreFlags TextForms Trust Voters Waiting Yams
                 """),
         .library(
             "MegamdFlags",
@@ -644,8 +644,8 @@ addWing(
             "ProgramsTests",
             imports: """
                 AgentAPI ArgumentParser Certificates EtcdClient GRPC GatewayClient LaunchModel MegamCommands
-                MegamdFlags MemberIdentity MemberProcess NIOCore NIOPosix Operations Raft SeededRandom TestSupport
-                Transport Voters
+                MegamdFlags MemberIdentity MemberProcess NIOCore NIOPosix Operations Raft Refusals SeededRandom
+                TestSupport Transport Voters
                 """),
     ])
 
@@ -665,7 +665,7 @@ package.targets += [
     .library(
         "FuzzTargets", at: "Tests/Fuzz/Targets",
         imports: """
-            COpenSSL Certificates EtcdAPI GRPC Logging Logins MemberRuntime NIOCore NIOEmbedded Raft Replica
+            Bundles COpenSSL Certificates EtcdAPI GRPC Logging Logins MemberRuntime NIOCore NIOEmbedded Raft Replica
             SeededRandom Server Storage Store SwiftProtobuf TLS Transport Trust V2API
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),

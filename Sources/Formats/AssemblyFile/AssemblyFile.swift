@@ -53,7 +53,7 @@ public enum AssemblyFile {
         let root = try YAMLDocument.compose(bytes, file: file)
         let reader = FileReader(file: file, packFiles: packFiles)
         let fields = try reader.fields(
-            of: root, path: "", known: ["name", "inputs", "components", "policies", "names", "env"])
+            of: root, path: "", known: ["name", "inputs", "components", "policies", "names", "env", "keep-revisions"])
         try reader.readInputs(fields["inputs"], given: inputs, whole: root)
         let written = try fields["name"].flatMap { field throws(AssemblyFileError) in
             field.isNull ? nil : try reader.literalText(field)
@@ -74,6 +74,7 @@ public enum AssemblyFile {
         try reader.share(fields, among: &specification.components)
         specification.declaredSecrets = reader.declaredSecrets.isEmpty ? nil : reader.declaredSecrets
         specification.policies = try reader.policies(fields["policies"], of: specification)
+        specification.keepRevisions = try reader.quantity(fields["keep-revisions"], Quantity.wholeNumber)
         if let complaint = specification.complaint(named: name) { throw reader.located(complaint) }
         return specification
     }

@@ -69,6 +69,25 @@ public struct RefusalCause: Codable, Hashable, Sendable {
         public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
     }
 
+    /// The latest lines of the log of a build that is under way. Successive answers overlap.
+    public struct BuildLog: Codable, Hashable, Sendable {
+        public var component: String
+        public var node: String
+        /// Differs for each attempt, whose lines are numbered anew.
+        public var attempt: String
+        /// The number of lines before ``lines``.
+        public var offset: Int
+        public var lines: [String]
+
+        public init(component: String, node: String, attempt: String, offset: Int, lines: [String]) {
+            self.component = component
+            self.node = node
+            self.attempt = attempt
+            self.offset = offset
+            self.lines = lines
+        }
+    }
+
     public var code: Code
     public var subject: Subject?
     /// The subject's name.
@@ -89,6 +108,8 @@ public struct RefusalCause: Codable, Hashable, Sendable {
     public var cloudError: String?
     /// A change got no answer, so it may have been made.
     public var mayHaveBeenDone: Bool?
+    /// The logs of the builds for which a launch or an update was put off.
+    public var builds: [BuildLog]?
 
     public init(
         _ code: Code, _ subject: Subject? = nil, _ name: String? = nil, suggestion: String? = nil, role: String? = nil,

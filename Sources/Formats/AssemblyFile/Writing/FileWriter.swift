@@ -29,6 +29,7 @@ package struct FileWriter {
         var added: [String: String] = [:]
         let sections: Entries = [
             ("names", specification.components.contains { $0.hasNames == true } ? .text("true") : nil),
+            ("keep-revisions", number(specification.keepRevisions)),
             ("components", group(specification.components.map { ($0.name, .mapping(entries(of: $0))) })),
             ("policies", named(specification.policies) { ($0.name, policy($0)) }),
         ]

@@ -66,8 +66,25 @@ public struct BuildOrder: Record {
         public var needsMetadata: Bool?
         /// The last lines that the build has printed.
         public var log: [String] = []
+        /// A longer end of the log, for a caller that follows it; nil from release 0.3.
+        public var output: Output?
 
         public init() {}
+    }
+
+    /// The latest whole lines of a build's log.
+    public struct Output: Record {
+        /// Differs for each attempt, whose lines are numbered anew.
+        public var attempt: String
+        /// The number of lines before ``lines``.
+        public var offset: Int
+        public var lines: [String]
+
+        public init(attempt: String, offset: Int, lines: [String]) {
+            self.attempt = attempt
+            self.offset = offset
+            self.lines = lines
+        }
     }
 
     public var assembly: String

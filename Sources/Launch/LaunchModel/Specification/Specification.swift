@@ -18,6 +18,8 @@ public struct AssemblySpecification: Record {
     public var hasOwnMachines: Bool?
     /// The workflows of a TOSCA template, each as the JSON of a `Workflow`. The engine does not read them.
     public var workflows: [String: String]?
+    /// How many of the newest revisions stay when a command writes this one; nil for all.
+    public var keepRevisions: Int?
     /// Describes this revision; nil before it is stored, or if an earlier release wrote it.
     public var revision: RevisionNote?
 

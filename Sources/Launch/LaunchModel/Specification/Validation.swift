@@ -10,6 +10,9 @@ extension AssemblySpecification {
         if components.isEmpty {
             return SpecificationComplaint(field: "components", "an assembly needs at least one component")
         }
+        if let keepRevisions, keepRevisions < 2 {
+            return SpecificationComplaint(field: "keep-revisions", "must be at least 2, so that a rollback is possible")
+        }
         var seen: Set<String> = []
         for component in components {
             if let text = Names.complaint(about: component.name) {

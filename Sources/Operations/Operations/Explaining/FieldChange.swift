@@ -17,7 +17,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
         let policies = between(
             old.policies ?? [], new.policies ?? [], in: "policies", name: \.name, fields: { flatten($0) },
             summary: { "for \($0.components.joined(separator: ", "))" })
-        return between(old.inputs, new.inputs, in: "inputs")
+        return between(old.ownFields, new.ownFields, in: "") + between(old.inputs, new.inputs, in: "inputs")
             + between(old.secretFields, new.secretFields, in: "inputs") + components + policies
             + between(old.outputTerms, new.outputTerms, in: "outputs")
     }
@@ -61,6 +61,8 @@ public struct FieldChange: Codable, Hashable, Sendable {
 }
 
 extension AssemblySpecification {
+    fileprivate var ownFields: [String: String] { keepRevisions.map { ["keep-revisions": "\($0)"] } ?? [:] }
+
     fileprivate var secretFields: [String: String] {
         Dictionary(uniqueKeysWithValues: (declaredSecrets ?? [:]).map { ("\($0.key).secret", "\($0.value)") })
     }

@@ -8,6 +8,7 @@ import Testing
 private let everyField = """
     name: shop
     names: true
+    keep-revisions: 5 #?
     inputs:
       colour: {default: red, secret: false} #?
     components:
