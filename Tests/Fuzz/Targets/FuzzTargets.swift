@@ -13,7 +13,8 @@ public struct FuzzTarget: Sendable, CustomStringConvertible {
 
     public var description: String { name }
 
-    public static let all = clientPort + peerPort + replicated + stored + tokens + identities + transportSecurity + v2
+    public static let all =
+        clientPort + peerPort + replicated + stored + tokens + identities + transportSecurity + v2 + savedImages
 }
 
 /// A promise that does not hold.
