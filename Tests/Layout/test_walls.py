@@ -26,6 +26,7 @@ AGENTS_OWN = {
     "AgentParts/Telemetry/MetricSocket.swift": "fchmodat open symlink unlink unlink",  # metrics/, and the link to it
     "AgentParts/Telemetry/ProcFiles.swift": "open opendir",
     "Containers/FileMounts.swift": "chmod",  # mounts/
+    "Containers/OwnImages.swift": "unlink",
     "Containers/PrivateImages.swift": "unlink",
     "Containers/VolumeFill.swift": "rename",  # within the volume's folder, which is above its data
     "Containers/WalledEngine.swift": "open unlink",

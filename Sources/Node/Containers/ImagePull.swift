@@ -53,9 +53,12 @@ package struct ImagePull: Sendable {
         // The assignment may have changed since this pull was ordered, and its login with it.
         let login = login?.covers(image) == true ? login : nil
         if login != nil { try await images.expect(image, on: engine) }
+        let before = try? await engine.imageKeys()
         try await fetch(image, as: login)
         try await images.settle(image, on: engine)
-        guard let stored = try await engine.inspect(image), !images.mayUse(stored) else { return }
+        guard let stored = try await engine.inspect(image) else { return }
+        images.own.add(stored, before: before, as: image)
+        guard !images.mayUse(stored) else { return }
         // An engine may take a short name or an id for an image of another repository.
         guard !stored.digests(in: image).isEmpty else {
             throw AgentError("image \(image) is ambiguous on this node; write its name with its registry")

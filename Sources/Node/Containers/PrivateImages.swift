@@ -18,6 +18,8 @@ package struct PrivateImages: Sendable {
         }
     }
 
+    /// The notes of the same node, to which a pull adds its image.
+    let own: OwnImages
     private let root: String
     /// The runs of an open cluster have none, and may use every image.
     private let organisation: String?
@@ -25,6 +27,7 @@ package struct PrivateImages: Sendable {
     private var arrivals: String { "\(root)/arriving" }
 
     package init(in data: DataDirectory, for organisation: String?) {
+        own = OwnImages(in: data)
         root = "\(data.path)/private-images"
         self.organisation = organisation.map(Self.fileName)
     }

@@ -5,7 +5,7 @@ import NodeKit
 
 /// Gives a build the logins for its base images, and holds it to ``Containers/PrivateImages``.
 struct BaseImages {
-    private let names: [ImageName]
+    let names: [ImageName]
     private let stored: RegistryLogins
     private let images: PrivateImages
 

@@ -1,7 +1,6 @@
 import Containers
 import LaunchModel
 import Shares
-import Synchronization
 
 /// Runs a node's builds, two of an organisation at a time, and keeps each result until its caller has asked again.
 ///
@@ -14,6 +13,10 @@ actor BuildQueue {
         let log = BuildLog()
         var result: BuildOrder.Answer?
         var lastUse = ContinuousClock.now
+        /// The number of the log's lines that some answer has had.
+        var answeredLines = 0
+
+        var newLines: Int { log.count - answeredLines }
     }
 
     private static let longestBuild = Duration.seconds(3_600)
@@ -26,7 +29,7 @@ actor BuildQueue {
 
     init(build: @escaping Build) { self.build = build }
 
-    /// Starts the build unless it is known, and waits a few seconds for its end.
+    /// Starts the build unless it is known, and waits a few seconds for its end or for new lines of its log.
     func answer(_ order: BuildOrder) async -> BuildOrder.Answer {
         // A failure that nobody fetched must not answer a later attempt.
         jobs = jobs.filter { _, job in
@@ -45,15 +48,27 @@ actor BuildQueue {
                 slot.hold()
             }
         }
-        let deadline = ContinuousClock.now + .milliseconds(BuildOrder.longestWaitMilliseconds)
-        guard let log = jobs[order]?.log else { return answer }
-        while jobs[order] != nil, jobs[order]?.result == nil, .now < deadline {
-            try? await Task.sleep(for: .milliseconds(50))
-        }
-        answer = jobs[order]?.result ?? answer
-        answer.log = log.lines
+        await waitForNews(of: order)
+        guard let job = jobs[order] else { return answer }
+        // A launch that succeeds has no place for a log, so the last lines get an answer of their own before the result.
+        if let result = job.result, job.newLines == 0 || result.needsMetadata == true { answer = result }
+        let output = job.log.output
+        answer.log = job.log.lines
+        answer.output = output
+        jobs[order]?.answeredLines = output.offset + output.lines.count
         if answer.failure == nil { jobs[order]?.lastUse = .now } else { jobs[order] = nil }
         return answer
+    }
+
+    private func waitForNews(of order: BuildOrder) async {
+        let start = ContinuousClock.now
+        let longest = Duration.milliseconds(BuildOrder.longestWaitMilliseconds)
+        // With each call the caller has the context checked or sent again, so a large one is answered less often.
+        let shortest = Duration.seconds(1 + min(max(0, order.recipe.context.bytes) >> 22, 60))
+        while let job = jobs[order], job.result == nil, .now - start < longest {
+            if job.newLines >= (.now - start < shortest ? BuildLog.mostLines / 2 : 1) { return }
+            try? await Task.sleep(for: .milliseconds(50))
+        }
     }
 
     private func run(_ order: BuildOrder, log: BuildLog) async {
@@ -79,6 +94,7 @@ actor BuildQueue {
             result.failure = error is CancellationError ? "it took more than an hour" : "\(error)"
             if error is WalledEngine.Obstacle { result.needsMetadata = true }
         }
+        log.add("\n")
         jobs[order]?.result = result
         jobs[order]?.lastUse = .now
     }
@@ -86,29 +102,4 @@ actor BuildQueue {
 
 extension BuildOrder {
     var shareholder: String { organisation ?? Ownership.standard }
-}
-
-/// The end of a build's output.
-final class BuildLog: Sendable {
-    private static let mostLines = 40
-    private static let mostLineBytes = 400
-
-    /// The last element is the unfinished line.
-    private let tail = Mutex<[[UInt8]]>([[]])
-
-    var lines: [String] { tail.withLock { $0.filter { !$0.isEmpty }.map { String(decoding: $0, as: UTF8.self) } } }
-
-    func add(_ text: String) {
-        tail.withLock { tail in
-            for byte in text.utf8 {
-                let last = tail.count - 1
-                if byte != 0x0a, byte != 0x0d {
-                    if tail[last].count < Self.mostLineBytes { tail[last].append(byte) }
-                } else if !tail[last].isEmpty {
-                    if last == Self.mostLines { tail.removeFirst() }
-                    tail.append([])
-                }
-            }
-        }
-    }
 }

@@ -9,14 +9,25 @@ import NodeKit
 struct ImageBuilder: Sendable {
     /// A bundle has at most 512 MiB.
     private static let pieceBytes = 256 << 20
+    /// A smaller layer travels with the image's settings, which change with every build.
+    private static let leastLayerBytes = 64 << 10
 
     let context: NodeContext
     let engine: ContainerEngine
     /// nil if the node has no address to close.
     let walled: WalledEngine?
     let files: NodeFiles
+    let collector: ImageCollector
 
     @Sendable func build(_ order: BuildOrder, log: BuildLog) async throws -> (id: String, archive: [FileBundle]) {
+        let id = try await collector.sparing { try await makeImage(order, log: log) }
+        log.add("\nsending the image to the nodes\n")
+        let archive = try await store(id, log: log)
+        context.logger.info("built an image", metadata: ["assembly": "\(order.assembly.prefix(63))", "id": "\(id)"])
+        return (id, archive)
+    }
+
+    private func makeImage(_ order: BuildOrder, log: BuildLog) async throws -> String {
         let recipe = order.recipe
         // podman passes NAME.in through the node's cpp, and reads a name in JSON as a list of any paths.
         let name = recipe.dockerfile.utf8
@@ -38,48 +49,81 @@ struct ImageBuilder: Sendable {
                     logins: logins, isOnBridge: isOnBridge, log: log.add)
             }
         }
-        let id: String
+        let before = try? await engine.imageKeys()
         do {
+            let id: String
             if order.closesMetadata == true, let walled {
                 id = try await walled.use(runsSteps: true) { try await build(on: $0, isOnBridge: true) }
             } else {
                 id = try await build(on: engine, isOnBridge: false)
             }
-        } catch DockerError.refused(_, let message) {
-            if ["unauthorized", "access denied", "no basic auth", "resource is denied"].contains(where: {
-                message.contains($0)
-            }) {
-                throw AgentError(
-                    message
-                        + "; check the base image's name, or give a login by \"megam registries add HOST --user NAME\"")
-            }
-            let signs = ["RUN <<", "COPY <<", "--link", "--mount=", "BUILDPLATFORM", "--chmod"]
-            let isRecent = signs.contains { dockerfile.contains($0) }
-            let hint =
-                "; the Dockerfile uses syntax of BuildKit, which the node's engine may lack (docs/reference/compose.md)"
-            throw AgentError(message + (isRecent ? hint : ""))
+            await noteImages(of: id, bases: bases.names, steps: log.steps, before: before)
+            return id
+        } catch {
+            await noteImages(of: nil, bases: bases.names, steps: log.steps, before: before)
+            guard case DockerError.refused(_, let message) = error else { throw error }
+            throw AgentError(message + Self.advice(for: message, dockerfile: dockerfile))
         }
-        log.add("\nsending the image to the nodes\n")
-        let pieces = try await save(id)
-        for warning in try await BundleUpload(context.client).send(pieces) { log.add(warning + "\n") }
-        context.logger.info("built an image", metadata: ["assembly": "\(order.assembly.prefix(63))", "id": "\(id)"])
-        return (id, pieces.map(\.bundle))
     }
 
-    private func save(_ id: String) async throws -> [PackedBundle] {
-        var files: [OpenFile] = []
-        var lastBytes = Self.pieceBytes
-        try await engine.save(id) { bytes in
-            if lastBytes >= Self.pieceBytes {
-                guard files.count < ImageBuild.mostPieces else {
-                    throw AgentError("the image is larger than 8 GiB; build it yourself, and push it to a registry")
-                }
-                files.append(try OpenFile.scratch())
-                lastBytes = 0
-            }
-            try files.last?.append(bytes)
-            lastBytes += bytes.count
+    private static func advice(for message: String, dockerfile: String) -> String {
+        let denials = ["unauthorized", "access denied", "no basic auth", "resource is denied"]
+        if denials.contains(where: { message.contains($0) }) {
+            return "; check the base image's name, or give a login by \"megam registries add HOST --user NAME\""
         }
-        return try await DispatchQueue.global().result { [files] in try files.map(PackedBundle.init(file:)) }
+        let signs = ["RUN <<", "COPY <<", "--link", "--mount=", "BUILDPLATFORM", "--chmod"]
+        guard signs.contains(where: { dockerfile.contains($0) }) else { return "" }
+        return "; the Dockerfile uses syntax of BuildKit, which the node's engine may lack (docs/reference/images.md)"
+    }
+
+    /// Notes the images that a build has left in the engine, so that they can be collected.
+    ///
+    /// - Parameter id: nil if the build has failed.
+    private func noteImages(of id: String?, bases: [ImageName], steps: Set<String>, before: Set<String>?) async {
+        let own = OwnImages(in: context.data)
+        let present = (try? await engine.imageKeys()) ?? []
+        var parts = present.filter { key in steps.contains { key.hasPrefix($0) } }
+        for key in parts where before?.contains(key) == false {
+            // A step can print any id, but the image of a step has no name.
+            guard let image = try? await engine.inspect(ImageName("sha256:\(key)")), image.tags.isEmpty else {
+                continue
+            }
+            own.add(image, before: before)
+        }
+        for name in bases {
+            guard let image = try? await engine.inspect(name) else { continue }
+            own.add(image, before: before)
+            parts.insert(OwnImages.key(image.id))
+        }
+        if let id, let image = try? await engine.inspect(ImageName(id)) { own.add(image, before: before, parts: parts) }
+    }
+
+    /// Saves an image, and sends its pieces to the holders that lack them.
+    private func store(_ id: String, log: BuildLog) async throws -> [FileBundle] {
+        let tooLarge = AgentError("the image is larger than 8 GiB; build it yourself, and push it to a registry")
+        let saved = try OpenFile.scratch()
+        var size = 0
+        try await engine.save(id) { bytes in
+            size += bytes.count
+            guard size <= ImageBuild.mostPieces * Self.pieceBytes else { throw tooLarge }
+            try saved.append(bytes)
+        }
+        let pieces = try await DispatchQueue.global().result { [size] in
+            let cut = TarCut(
+                pieceBytes: Self.pieceBytes, mostPieces: ImageBuild.mostPieces, leastOwnBytes: Self.leastLayerBytes)
+            return try cut.pieces(ofArchive: size) { try saved.read($0) }
+        }
+        guard let pieces else { throw tooLarge }
+        var archive: [FileBundle] = []
+        var warned: Set<String> = []
+        // One piece at a time, so that the image is not on the disk twice.
+        for piece in pieces {
+            let packed = try await DispatchQueue.global().result { try PackedBundle(piece: piece, of: saved) }
+            for warning in try await BundleUpload(context.client).send([packed]) where warned.insert(warning).inserted {
+                log.add(warning + "\n")
+            }
+            archive.append(packed.bundle)
+        }
+        return archive
     }
 }

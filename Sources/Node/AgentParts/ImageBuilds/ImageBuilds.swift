@@ -16,17 +16,23 @@ import Shares
 /// ```
 ///
 /// The context and the saved image travel as bundles. So a built image has three copies, stays as long as a revision names
-/// it, and reaches a worker only for the worker's own instances. The part does nothing until it is asked.
+/// it, and reaches a worker only for the worker's own instances. Each large layer is a bundle of its own, which
+/// releases share. ``ImageCollector`` deletes the images that nothing needs any more.
 package struct ImageBuilds: AgentPart, Preflighting {
     private let queue: BuildQueue
     private let loader: ImageLoader
+    private let collector: ImageCollector
 
     /// Returns nil if the node has no container engine.
     package init?(_ context: NodeContext, files: NodeFiles, walled: WalledEngine?) {
         guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
-        queue = BuildQueue(build: ImageBuilder(context: context, engine: engine, walled: walled, files: files).build)
-        loader = ImageLoader(engine: engine, files: files)
+        collector = ImageCollector(context, engine: engine)
+        let builder = ImageBuilder(context: context, engine: engine, walled: walled, files: files, collector: collector)
+        queue = BuildQueue(build: builder.build)
+        loader = ImageLoader(engine: engine, files: files, own: OwnImages(in: context.data))
     }
+
+    package func run() async { await collector.run() }
 
     package func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws {
         try await loader.provide(run.component.container, progress: progress)

@@ -7,11 +7,13 @@ import NodeKit
 actor ImageLoader {
     private let engine: ContainerEngine
     private let files: NodeFiles
+    private let own: OwnImages
     private var busy: Set<String> = []
 
-    init(engine: ContainerEngine, files: NodeFiles) {
+    init(engine: ContainerEngine, files: NodeFiles, own: OwnImages) {
         self.engine = engine
         self.files = files
+        self.own = own
     }
 
     /// Instances that need the same image take turns, so it is loaded once.
@@ -28,9 +30,10 @@ actor ImageLoader {
         var pieces: [OpenFile] = []
         for bundle in archive { pieces.append(try await files.obtain(bundle).file) }
         try await engine.load(TarStream(pieces))
-        guard try await engine.inspect(ImageName(id)) != nil else {
+        guard let image = try await engine.inspect(ImageName(id)) else {
             throw AgentError(
                 "the engine has loaded the built image \(id) under another id; use one kind of engine on all nodes")
         }
+        own.add(image, before: [])
     }
 }

@@ -30,6 +30,15 @@ package struct BundleNeeds {
         return orders.assigned.union(orders.preflights.keys)
     }
 
+    /// Returns the components of the node's assignments and preflights.
+    func components() async throws -> [ComponentSpecification] {
+        try await client.get(.prefix(Keys.agent(node))).kvs.compactMap { stored in
+            if case .assignment = ParsedKey(key: stored.key) { return try? Assignment(json: stored.value).component }
+            guard Preflight.ID(key: String(decoding: stored.key, as: UTF8.self)) != nil else { return nil }
+            return try? Preflight(json: stored.value).component
+        }
+    }
+
     /// - Returns: for the preflights, the assemblies by digest.
     private func orders() async throws -> (assigned: Set<String>, preflights: [String: Set<String>]) {
         var assigned: Set<String> = []

@@ -1,4 +1,4 @@
-/// Decides when a bundle that no revision names is dropped. A restart forgets the times, which only keeps bundles longer.
+/// Decides when a bundle or an image that no revision names is dropped. A restart forgets the times, which only keeps it longer.
 struct Retention {
     /// The time that an uploader has to write its revision, however short the grace is.
     static let promiseTime = Duration.seconds(3_600)
@@ -9,6 +9,13 @@ struct Retention {
     mutating func promise(_ digest: String, at now: ContinuousClock.Instant) {
         promised[digest] = now
         unusedSince[digest] = nil
+    }
+
+    func isPromised(_ digest: String) -> Bool { promised[digest] != nil }
+
+    /// Makes the next review return something again that could not be dropped, if it is still unused then.
+    mutating func keepDue(_ digest: String, at start: ContinuousClock.Instant, grace: Duration) {
+        if !isPromised(digest) { unusedSince[digest] = start - grace }
     }
 
     /// Takes the result of a survey that began at `start`, and returns the bundles to drop.

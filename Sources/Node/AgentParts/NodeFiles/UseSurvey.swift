@@ -2,7 +2,7 @@ import EtcdClient
 import LaunchModel
 import Trust
 
-/// Finds out which bundles the stored revisions of one cluster name.
+/// Finds out which bundles and images the stored revisions of one cluster name.
 struct UseSurvey {
     let client: EtcdClient
     let cluster: String
@@ -16,9 +16,33 @@ struct UseSurvey {
     /// Returns the digests that some revision names; nil if the store is not the cluster's.
     func used(among held: Set<String>) async throws -> Set<String>? {
         guard let revision = try await ownRevision() else { return nil }
+        var unseen = held
+        let areOpen = try await readSpecifications(at: revision) { value in
+            // A search of the text also finds digests in records that this release cannot decode.
+            for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
+                unseen.remove(String(decoding: word, as: UTF8.self))
+            }
+            return !unseen.isEmpty
+        }
+        // A record that does not open may name any bundle.
+        return areOpen ? held.subtracting(unseen) : held
+    }
+
+    /// Returns the images that some revision names; nil if the store is not the cluster's, or a record does not open.
+    func neededImages() async throws -> ImageNeeds? {
+        guard let revision = try await ownRevision() else { return nil }
+        var needs = ImageNeeds()
+        let areOpen = try await readSpecifications(at: revision) { value in
+            needs.add(specification: value)
+            return true
+        }
+        return areOpen ? needs : nil
+    }
+
+    /// Passes on each stored specification and revision while `wantsMore` returns true. Returns false at a sealed one.
+    private func readSpecifications(at revision: Int64, wantsMore: ([UInt8]) -> Bool) async throws -> Bool {
         var options = GetOptions()
         options.revision = revision
-        var unseen = held
         let pages = client.pages(of: .prefix(Keys.assemblies), size: 10_000, revision: revision, keysOnly: true)
         for try await page in pages {
             for key in page.kvs.map(\.key) {
@@ -26,17 +50,11 @@ struct UseSurvey {
                 case .specification, .revision: break
                 default: continue
                 }
-                // A search of the text also finds digests in records that this release cannot decode.
                 let record = try await client.get(.key(key), options: options).first
-                // A record that does not open may name any bundle.
-                guard record?.isSealed != true else { return held }
-                let value = record?.value ?? []
-                for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
-                    unseen.remove(String(decoding: word, as: UTF8.self))
-                }
-                if unseen.isEmpty { return held }
+                guard record?.isSealed != true else { return false }
+                guard wantsMore(record?.value ?? []) else { return true }
             }
         }
-        return held.subtracting(unseen)
+        return true
     }
 }

@@ -20,7 +20,11 @@ package struct StoredImage: Decodable, Sendable {
     package var id: String
     var config: ImageSettings?
     /// `NAME@DIGEST` for each repository that the image is known in.
-    var repoDigests: [String]?
+    package var repoDigests: [String]?
+    var repoTags: [String]?
+
+    /// Its names with a tag.
+    package var tags: [String] { (repoTags ?? []).filter { !$0.contains("@") && !$0.contains("<none>") } }
 
     /// Returns the image's digests in the repository of `name`.
     package func digests(in name: ImageName) -> [String] {
@@ -33,7 +37,8 @@ extension ContainerEngine {
     /// Returns nil if the engine does not have the image.
     package func inspect(_ image: ImageName) async throws -> StoredImage? {
         try await unlessMissing {
-            try await decode(StoredImage.self, from: Request(path: "/images/\(image)/json", patience: .minutes(1)))
+            try await describeImages(
+                StoredImage.self, from: Request(path: "/images/\(image)/json", patience: .minutes(1)))
         }
     }
 

@@ -1,4 +1,8 @@
+import Retry
+
 extension ContainerEngine {
+    private struct ImageSummary: Decodable { var id: String }
+
     /// Returns the directory of the engine's images and containers.
     package func storageDirectory() async throws -> String? {
         struct Info: Decodable { var dockerRootDir: String? }
@@ -7,8 +11,39 @@ extension ContainerEngine {
 
     /// Returns the ids of the images that the engine has.
     package func imageIDs() async throws -> Set<String> {
-        struct Summary: Decodable { var id: String }
-        return Set(
-            try await decode([Summary].self, from: Request(path: "/images/json", patience: .minutes(1))).map(\.id))
+        let request = Request(path: "/images/json", patience: .minutes(1))
+        return Set(try await describeImages([ImageSummary].self, from: request).map(\.id))
+    }
+
+    /// Returns the ``OwnImages/key(_:)`` of every image, including the steps of builds.
+    package func imageKeys() async throws -> Set<String> {
+        let request = Request(path: "/images/json", query: ["all": "1"], patience: .minutes(1))
+        return Set(try await describeImages([ImageSummary].self, from: request).map { OwnImages.key($0.id) })
+    }
+
+    /// Returns the keys of the images of all containers, running or not, whoever has made them.
+    package func imageKeysOfContainers() async throws -> Set<String> {
+        let request = Request(path: "/containers/json", query: ["all": "1"], patience: .minutes(1))
+        return Set(try await decode([ListedContainer].self, from: request).compactMap(\.imageID).map(OwnImages.key))
+    }
+
+    /// Reads an answer about images. podman looks at all images for it, and fails if one is deleted at that moment.
+    func describeImages<Answer: Decodable>(_ type: Answer.Type, from request: Request) async throws -> Answer {
+        try await BackOff(first: .milliseconds(100), longest: .seconds(1)).retry {
+            try await decode(type, from: request)
+        } while: { error, failures in
+            guard case DockerError.refused(let status, let message) = error, failures < 5 else { return false }
+            return message.contains("locating image with ID") || (status == 500 && message.contains("not known"))
+        }
+    }
+
+    /// Deletes an image without force, and leaves its parents. The engine refuses if a container or an image needs it.
+    package func remove(_ image: StoredImage) async throws {
+        // An image with several tags cannot be deleted by its id.
+        for name in image.tags.dropFirst() + [image.id] {
+            let request = Request(
+                method: .DELETE, path: "/images/\(name)", query: ["noprune": "1"], patience: .minutes(5))
+            _ = try await unlessMissing { try await send(request) }
+        }
     }
 }

@@ -50,6 +50,29 @@ extension BuildQueue {
         #expect(await queue.result(of: order("shop")).imageId == "image")
     }
 
+    @Test func theLastLinesAreAnsweredBeforeTheResult() async {
+        let queue = BuildQueue { _, log in
+            log.add("one\nunfinished")
+            return ("image", [])
+        }
+        var answer = await queue.answer(order("shop"))
+        while answer.imageId == nil, answer.output?.lines.count != 2 { answer = await queue.answer(order("shop")) }
+        #expect(answer.imageId == nil && answer.output?.lines == ["one", "unfinished"])
+        #expect(await queue.answer(order("shop")).imageId == "image")
+    }
+
+    @Test func linesKeepTheirNumbersWhenOlderOnesAreDropped() {
+        let log = BuildLog()
+        for number in 0..<1_500 { log.add("\(number)\n") }
+        #expect(log.output.offset == 500 && log.output.lines == (500..<1_500).map { "\($0)" })
+    }
+
+    @Test func theLogNamesTheImagesOfStepsInTheWordsOfBothEngines() {
+        let log = BuildLog()
+        log.add("--> 0123456789a\n ---> 0123456789ab\n ---> Running in ba9876543210\n--> 1\nno end--> aaaaaaaaaaa\n")
+        #expect(log.steps == ["0123456789a", "0123456789ab", "aaaaaaaaaaa"])
+    }
+
     @Test func theLogKeepsItsLastLinesAndCutsLongOnes() {
         let log = BuildLog()
         for number in 1...100 { log.add("step \(number)\r\n") }

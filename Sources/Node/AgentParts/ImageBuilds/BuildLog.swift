@@ -1,0 +1,71 @@
+import LaunchModel
+import Synchronization
+
+/// The end of a build's output, in numbered lines.
+final class BuildLog: Sendable {
+    /// The most lines that an answer has for a caller that follows the log.
+    static let mostLines = 1_000
+    private static let mostBytes = 128 << 10
+    private static let linesOfFailure = 40
+    private static let mostLineBytes = 400
+    private static let mostSteps = 1_000
+
+    private struct State {
+        var lines: ArraySlice<String> = []
+        var bytes = 0
+        var dropped = 0
+        var unfinished: [UInt8] = []
+        var steps: Set<String> = []
+    }
+
+    private let attempt = String(UInt64.random(in: 0 ... .max), radix: 16)
+    private let state = Mutex(State())
+
+    /// The last lines, including an unfinished one.
+    var lines: [String] {
+        state.withLock { state in
+            let unfinished = state.unfinished.isEmpty ? [] : [String(decoding: state.unfinished, as: UTF8.self)]
+            return Array(state.lines.suffix(Self.linesOfFailure)) + unfinished
+        }
+    }
+
+    /// The number of whole lines so far.
+    var count: Int { state.withLock { $0.dropped + $0.lines.count } }
+
+    var output: BuildOrder.Output {
+        state.withLock { BuildOrder.Output(attempt: attempt, offset: $0.dropped, lines: Array($0.lines)) }
+    }
+
+    /// The beginnings of the ids of the images that the build's steps have made, or found in the engine's cache.
+    var steps: Set<String> { state.withLock { $0.steps } }
+
+    func add(_ text: String) {
+        state.withLock { state in
+            for byte in text.utf8 {
+                if byte != 0x0a, byte != 0x0d {
+                    if state.unfinished.count < Self.mostLineBytes { state.unfinished.append(byte) }
+                } else if !state.unfinished.isEmpty {
+                    Self.finishLine(&state)
+                }
+            }
+        }
+    }
+
+    private static func finishLine(_ state: inout State) {
+        let line = String(decoding: state.unfinished, as: UTF8.self)
+        state.unfinished = []
+        state.lines.append(line)
+        state.bytes += line.utf8.count
+        while state.lines.count > mostLines || state.bytes > mostBytes {
+            state.bytes -= state.lines.removeFirst().utf8.count
+            state.dropped += 1
+        }
+        // podman ends a step with "--> ID", and Docker with " ---> ID". A step's last output may come before the arrow.
+        let words = line.split(separator: " ").suffix(2)
+        if words.first?.hasSuffix("-->") == true, let id = words.last, id.utf8.count >= 11,
+            id.utf8.allSatisfy(BundleShelf.isDigit), state.steps.count < mostSteps
+        {
+            state.steps.insert(String(id))
+        }
+    }
+}

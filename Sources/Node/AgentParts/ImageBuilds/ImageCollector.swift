@@ -1,0 +1,108 @@
+import Containers
+import LaunchModel
+import NodeKit
+
+/// Deletes the images that this agent has pulled, built or loaded, once nothing has needed them for `--agent-keep`.
+///
+/// A stored revision, an assignment, a preflight or any container needs an image, and a needed image keeps the base images
+/// and steps of its build. A worker of a secure cluster cannot read revisions, and goes by the rest. It gets a deleted image
+/// again as a new node would: from the holders of bundles, or from the registry by its digest.
+actor ImageCollector {
+    private let context: NodeContext
+    private let engine: ContainerEngine
+    private let own: OwnImages
+    private var retention = Retention()
+    private var runningBuilds = 0
+    private var isRemoving = false
+
+    init(_ context: NodeContext, engine: ContainerEngine) {
+        self.context = context
+        self.engine = engine
+        own = OwnImages(in: context.data)
+    }
+
+    /// Deletes nothing during a build, which may use any image. Its result stays until its revision can be written.
+    func sparing(_ build: @Sendable () async throws -> String) async throws -> String {
+        runningBuilds += 1
+        defer { runningBuilds -= 1 }
+        while isRemoving { try await Task.sleep(for: .milliseconds(50)) }
+        let id = try await build()
+        let key = OwnImages.key(id)
+        for each in [key] + (own.all()[key]?.parts ?? []) { retention.promise(each, at: .now) }
+        return id
+    }
+
+    /// Works until the task is cancelled.
+    func run() async {
+        let grace = max(context.configuration.keep, .seconds(1))
+        var isFailing = false
+        while (try? await Task.sleep(for: isFailing ? min(grace, .seconds(60)) : max(grace / 4, .seconds(1)))) != nil {
+            do {
+                try await collect(after: grace)
+                isFailing = false
+            } catch {
+                context.logger.log(
+                    level: isFailing || Task.isCancelled ? .debug : .warning,
+                    "cannot collect unused images; trying again", metadata: ["error": "\(error)"])
+                isFailing = true
+            }
+        }
+    }
+
+    private func collect(after grace: Duration) async throws {
+        let start = ContinuousClock.now
+        let notes = own.all()
+        guard !notes.isEmpty, var needs = try await needsOfRevisions() else { return }
+        for component in try await orderedComponents() { needs.add(component) }
+        var images: [String: StoredImage] = [:]
+        for key in notes.keys {
+            images[key] = try await engine.inspect(ImageName("sha256:\(key)"))
+            // If the node's owner brings the same image later, it is not ours.
+            if images[key] == nil { own.forget(key) }
+        }
+        var used = try await needs.keys(among: images.values, on: engine)
+        used.formUnion(try await engine.imageKeysOfContainers())
+        used.formUnion(images.filter { notes[$0.key]?.tags.isSuperset(of: $0.value.tags) != true }.keys)
+        used.formUnion(used.flatMap { notes[$0]?.parts ?? [] })
+        let due = retention.review(Set(images.keys), used: used, at: start, grace: grace)
+        var left = due.compactMap { images[$0] }
+        // An engine keeps an image that has children, so each pass may free further ones.
+        while !left.isEmpty {
+            var kept: [StoredImage] = []
+            for image in left where try await !remove(image) { kept.append(image) }
+            if kept.count == left.count { break }
+            left = kept
+        }
+        for image in left { retention.keepDue(OwnImages.key(image.id), at: start, grace: grace) }
+    }
+
+    /// Returns whether the image is gone.
+    private func remove(_ image: StoredImage) async throws -> Bool {
+        // A rollback or a build may have begun since the survey.
+        var needs = ImageNeeds()
+        for component in try await orderedComponents() { needs.add(component) }
+        let key = OwnImages.key(image.id)
+        guard try await !needs.keys(among: [image], on: engine).contains(key), runningBuilds == 0,
+            !retention.isPromised(key)
+        else { return false }
+        isRemoving = true
+        defer { isRemoving = false }
+        do { try await engine.remove(image) } catch DockerError.refused { return false }
+        guard try await engine.inspect(ImageName("sha256:\(key)")) == nil else { return false }
+        own.forget(key)
+        context.logger.info("deleted an image that nothing needs", metadata: ["id": "\(key)"])
+        return true
+    }
+
+    /// Returns nil if the store cannot say which images are needed.
+    private func needsOfRevisions() async throws -> ImageNeeds? {
+        guard let cluster = try context.data.readCluster()?.id else { return nil }
+        let survey = UseSurvey(client: context.client, cluster: cluster)
+        guard context.configuration.holdsCopies else { return try await survey.ownRevision().map { _ in ImageNeeds() } }
+        return try await survey.neededImages()
+    }
+
+    private func orderedComponents() async throws -> [ComponentSpecification] {
+        try await BundleNeeds(of: context.configuration.nodeName, in: context.client).components()
+    }
+}
