@@ -4,6 +4,7 @@ import GRPC
 import LaunchModel
 import NIOCore
 import Refusals
+import SecretHiding
 import Trust
 
 extension RefusalCause {
@@ -53,6 +54,7 @@ extension LaunchStore {
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
         let (name, nodes) = (specification.name, try await builders(for: specification.name))
         let granted = try await enforcedPermissions(of: organisation)
+        let secrets = SecretFilter(SecretInputs.values(of: [specification]))
         let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client] group in
             for component in components {
                 guard let recipe = component.pendingBuild else { continue }
@@ -64,10 +66,15 @@ extension LaunchStore {
                 group.addTask { [order] in try await BuildReply.ask(order, for: component, among: nodes, as: client) }
             }
             var replies: [BuildReply] = []
-            for try await reply in group { replies.append(reply) }
+            for try await reply in group { replies.append(reply.hiding(secrets)) }
             return replies.sorted { $0.component < $1.component }
         }
-        if let error = replies.compactMap(\.failure).first ?? replies.compactMap(\.delay).first { throw error }
+        if let failure = replies.compactMap(\.failure).first { throw failure }
+        if var delay = replies.compactMap(\.delay).first {
+            let logs = replies.compactMap(\.log)
+            delay.cause.builds = logs.isEmpty ? nil : logs
+            throw delay
+        }
         for reply in replies {
             specification.pin(
                 reply.recipe, toImage: reply.answer.imageId ?? "", archive: reply.answer.archive,
@@ -93,7 +100,7 @@ private struct BuildReply: Sendable {
     let component: String
     let recipe: ImageBuild
     let node: String
-    let answer: BuildOrder.Answer
+    var answer: BuildOrder.Answer
 
     /// Asks the first node that can build. Those that could run the component come first, because they have its architecture.
     static func ask(
@@ -153,6 +160,22 @@ private struct BuildReply: Sendable {
             .refused,
             "\(field) needs the permission metadata, because no node can keep a build from the cloud's metadata addresses "
                 + "(\(obstacles.prefix(3).joined(separator: "; "))); fix that, or \(grant.text)", cause: cause)
+    }
+
+    /// Redacts the log, in which a step may print a secret argument.
+    func hiding(_ secrets: SecretFilter) -> BuildReply {
+        var reply = self
+        reply.answer.failure = answer.failure.map { secrets.hide($0) }
+        reply.answer.log = answer.log.map { secrets.hide($0) }
+        reply.answer.output?.lines = answer.output?.lines.map { secrets.hide($0) } ?? []
+        return reply
+    }
+
+    /// The log of a build that is under way.
+    var log: RefusalCause.BuildLog? {
+        guard answer.imageId == nil, let output = answer.output else { return nil }
+        return .init(
+            component: component, node: node, attempt: output.attempt, offset: output.offset, lines: output.lines)
     }
 
     /// The error of a failed build. The end of the log follows its first line.

@@ -16,7 +16,8 @@
 
 /**
  * The answers of the gateway, as far as the page reads them. /v2/openapi.json has them in full.
- * @typedef {{code: string, subject?: string}} Refusal
+ * @typedef {{component: string, node: string, attempt: string, offset: number, lines: string[]}} BuildLog
+ * @typedef {{code: string, subject?: string, builds?: BuildLog[]}} Refusal
  * @typedef {{field: string, message: string, file?: string, line?: number}} Mistake
  * @typedef {{text?: string, base64?: string, fileName?: string, entry?: string}} Upload
  * @typedef {{name: string, type?: string, description?: string, missing: boolean, secret?: boolean, default?: string}} Input

@@ -20,6 +20,7 @@ export class Problem extends Error {
       : status ? `The server answered with status ${status}.` : "The gateway does not answer."));
     this.code = cause?.code;
     this.subject = cause?.subject;
+    this.builds = cause?.builds;
     this.status = status;
     this.part = part;
     this.errors = errors;

@@ -11,6 +11,7 @@ import { aside, because, empty, row, section, state } from "./layout.js";
 
 const largestFileBytes = 64 << 20;
 const largestTextBytes = 1 << 20;
+const mostBuildLines = 5000;
 /** @type {Values} */
 const forms = { assembly: "assembly file", compose: "compose file", tosca: "TOSCA template" };
 const example = `name: greeter
@@ -43,16 +44,26 @@ async function readFile(file) {
 
 /**
  * Repeats a launch or an update while an image is built for it. After the signal the build goes on, but nothing is launched.
- * @param {() => Promise<any>} send @param {AbortSignal} signal @param {(news: string) => void} progressed
+ * @param {() => Promise<any>} send @param {AbortSignal} signal @param {(news: string, log: string[]) => void} progressed
  */
 export async function afterBuilds(send, signal, progressed) {
+  /** @type {Map<string, number>} The number of lines that were seen, by attempt. Successive answers overlap. */
+  const seen = new Map();
+  /** @type {string[]} */
+  let log = [];
   for (;;) {
     try {
       return await send();
     } catch (error) {
-      const { code, subject, message } = Problem.from(error);
+      const { code, subject, message, builds } = Problem.from(error);
       if (code !== "timeout" || subject !== "component" || signal.aborted) throw error;
-      progressed(message);
+      for (const { component, attempt, offset, lines } of builds ?? []) {
+        const count = seen.get(attempt) ?? 0;
+        const added = offset > count ? [`(${offset - count} lines are left out)`, ...lines] : lines.slice(count - offset);
+        log = [...log, ...added.map(line => `${component} | ${line}`)].slice(-mostBuildLines);
+        seen.set(attempt, Math.max(count, offset + lines.length));
+      }
+      progressed(builds?.map(({ component, node }) => `building ${component} on ${node}`).join(", ") ?? message, log);
       redraw();
     }
   }

@@ -43,10 +43,13 @@ class Proposal {
     this.edits = 0;
     /** The latest news of an image's build. */
     this.progress = "";
+    /** @type {string[]} The log of the last builds. It stays after a failure. */
+    this.buildLog = [];
     this.task = new Task();
     this.edited = () => {
       drafts.set(this.key, this.draft);
       this.edits++;
+      this.buildLog = [];
       this.plan = this.task.problem = undefined;
     };
     this.source = new Source(signal, this.draft, this.edited, current?.name);
@@ -96,7 +99,8 @@ class Proposal {
     const send = () => current
       ? change("PUT", path`assemblies/${name}`, body, versionOf({ ...current, revision }))
       : change("POST", "assemblies", body);
-    const answer = await afterBuilds(send, this.signal, news => this.progress = news)
+    this.buildLog = [];
+    const answer = await afterBuilds(send, this.signal, (progress, buildLog) => Object.assign(this, { progress, buildLog }))
       .finally(() => Object.assign(this, { plan: undefined, progress: "" }));
     drafts.delete(this.key);
     const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
@@ -139,6 +143,8 @@ class Proposal {
         h("div", { "aria-live": "polite" },
           plan && (plan.changed ? drawPlan(plan) : aside("Only the file's text changes. Everything runs on as it is."))),
         this.progress && h("p.need.busy", { role: "status" }, h("span", {}, this.progress, aside("Stay here until it ends."))),
+        this.buildLog.length > 0
+          && h("div.log.latest", { role: "region", "aria-label": "Build log", tabindex: 0 }, h("pre", {}, this.buildLog.join("\n"))),
         task.complaint(),
         row(task.submitButton(!plan ? "Show plan" : !plan.changed ? "Save file" : current ? "Update" : "Launch"),
           current ? h("a.button", { href: assemblyLink(current.name), onclick: () => drafts.delete(this.key) }, "Cancel")
