@@ -72,6 +72,7 @@ def test_new_instances_avoid_a_full_node_and_its_runs_stay(site: Site) -> None:
         new = site.launch("new", pair)
         assert places(site, new) == ["n2", "n2"] and places(site, old) == ["n1", "n2"]
         wait_state(site, "up,disk-full")
+        assert "keep-revisions" in site.megam("nodes").text
         assert f"of 16 MiB are free at {site.agents[0].data}" in site.megam("nodes").text
         assert "n1 has a full disk" in site.megam("move", f"{new}.web.0", "--to", "n1", expect=None).text
         large = pair | {"requirements": {"cores": 6}}

@@ -67,7 +67,7 @@ extension Cause {
         case .cannotRunAsUser: [NextStep(.changeUser)]
         case .oldAgent: [NextStep(.upgradeAgent)]
         case .noContainerEngine: [NextStep(.addContainerEngine)]
-        case .diskFull, .outOfDiskSpace, .outOfInodes: [NextStep(.freeDisk, node: node)]
+        case .diskFull, .outOfDiskSpace, .outOfInodes: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
         case .notEnoughCpu: [NextStep(.lowerCpu)]
         case .notEnoughMemory: [NextStep(.lowerMemory)]
         case .doorHasPort: [NextStep(.useRoute, port: port)]

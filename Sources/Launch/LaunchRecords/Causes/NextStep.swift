@@ -40,6 +40,7 @@ public struct NextStep: Record {
         case setUpAcme = "set-up-acme"
         case addCertificate = "add-certificate"
         case renewCertificate = "renew-certificate"
+        case limitRevisions = "limit-revisions"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
@@ -140,6 +141,7 @@ public struct NextStep: Record {
         case .setUpAcme: "an admin sets one up with megam certificates acme set"
         case .addCertificate: "add a valid one with megam certificates add"
         case .renewCertificate: "megam certificates renew \(name) tries sooner"
+        case .limitRevisions: "`keep-revisions: 10` in an assembly's file lets the nodes delete older images and files"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"

@@ -94,6 +94,10 @@ extension LaunchStore {
             result.restores = draft.restores
             result.changes = FieldChange.between(assembly.specification, draft.specification)
             result.warnings += draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
+            // A rollback may restore a limit that a person has raised since.
+            if draft.specification.keepRevisions != nil, draft.restores == nil {
+                result.warnings += await pruneRevisions(of: name, launch: assembly.launch)
+            }
             return result
         }
     }

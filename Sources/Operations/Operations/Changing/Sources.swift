@@ -54,7 +54,8 @@ extension LaunchStore {
         return stored == file || draft.source.matches(stored) ? nil : file
     }
 
-    private func sourceNumbers(of name: String) async throws -> Set<Int> {
+    /// Returns the revisions under whose numbers a file is stored.
+    func sourceNumbers(of name: String) async throws -> Set<Int> {
         var options = GetOptions()
         options.keysOnly = true
         let keys = try await client.get(.prefix(Keys.sources(name)), options: options).kvs

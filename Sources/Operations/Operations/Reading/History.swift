@@ -25,7 +25,7 @@ public struct History: Sendable {
     }
 
     let current: AssemblySpecification
-    let revisions: [Int: Stored<AssemblySpecification>]
+    var revisions: [Int: Stored<AssemblySpecification>]
 
     init(current: Stored<AssemblySpecification>, earlier: [Int: Stored<AssemblySpecification>]) {
         self.current = current.value

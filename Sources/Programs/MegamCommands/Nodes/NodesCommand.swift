@@ -44,7 +44,9 @@ struct NodesListCommand: StoreCommand {
             session.console.complain(
                 "warning: \(node) at \(refusal.address) does not work for this cluster: \(refusal.reason)")
         }
-        for disk in list.fullDisks { session.console.complain(printable("warning: \(disk.fact)")) }
+        for disk in list.fullDisks {
+            session.console.complain(printable("warning: \(disk.fact); \(NextStep(.limitRevisions).text)"))
+        }
         var nodesByGap: [String: [String]] = [:]
         for record in list.nodes.map(\.record) {
             for gap in record.isolationGaps ?? [] { nodesByGap[gap.description, default: []].append(record.name) }
