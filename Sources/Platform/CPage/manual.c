@@ -108,6 +108,9 @@ static const page_file files[] = {
     {"docs/glossary.md", (const unsigned char[]){
 #embed "../../../docs/reference/glossary.md"
     , 0}},
+    {"docs/images.md", (const unsigned char[]){
+#embed "../../../docs/reference/images.md"
+    , 0}},
     {"docs/inputs.md", (const unsigned char[]){
 #embed "../../../docs/reference/inputs.md"
     , 0}},
