@@ -174,8 +174,17 @@ static const page_file files[] = {
     {"routes.js", (const unsigned char[]){
 #embed "../Page/Files/routes.js"
     , 0}},
+    {"variables/anchors.js", (const unsigned char[]){
+#embed "../Page/Files/variables/anchors.js"
+    , 0}},
     {"variables/edits.js", (const unsigned char[]){
 #embed "../Page/Files/variables/edits.js"
+    , 0}},
+    {"variables/entries.js", (const unsigned char[]){
+#embed "../Page/Files/variables/entries.js"
+    , 0}},
+    {"variables/syntax.js", (const unsigned char[]){
+#embed "../Page/Files/variables/syntax.js"
     , 0}},
     {"variables/variables.js", (const unsigned char[]){
 #embed "../Page/Files/variables/variables.js"

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 import yaml
+from anchored_files import EXAMPLES, meaning, random_edit
 from browser import Browser
 from certificates import Authority
 from container_harness import ContainerEngine, require_containers
@@ -135,9 +136,10 @@ def test_secrets_inputs_and_restarts(page: Browser, platform: Platform) -> None:
 
 
 EDITS = """
-return given.map(([text, component, variable, value]) => {
+return given.map(([text, component, variable, value, inputs = {}]) => {
   try {
-    return (value === null ? module.removeVariable : module.setVariable)(text, {component, variable}, value, {}).text;
+    const edit = value === null ? module.removeVariable : value.secret ? module.bindSecret : module.setVariable;
+    return edit(text, {component, variable}, value?.secret ?? value, inputs).text;
   } catch (error) {
     return error.constructor.name;
   }
@@ -181,6 +183,16 @@ def test_an_edit_of_yaml_changes_one_value_in_any_layout(page: Browser) -> None:
     ]
     results = in_module(page, "variables/edits.js", EDITS, [[text, "my-web", variable, value] for text, variable, value, _ in examples])
     assert results == [example[-1] for example in examples]
+
+
+def test_an_edit_of_yaml_reaches_no_other_service_through_an_anchor(page: Browser) -> None:
+    """PyYAML writes the files and reads the results."""
+    rng = random.Random(1)
+    edits = [random_edit(rng, AWKWARD) for _ in range(600)]
+    results = in_module(page, "variables/edits.js", EDITS, [case for case, _ in edits])
+    for (case, wanted), result in zip(edits, results, strict=True):
+        assert result != "Problem" and meaning(result) == wanted, case
+    assert in_module(page, "variables/edits.js", EDITS, [case for case, _ in EXAMPLES]) == [result for _, result in EXAMPLES]
 
 
 SCREENS = """

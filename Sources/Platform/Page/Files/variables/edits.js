@@ -1,7 +1,7 @@
 // Turns a change of a variable into an update of the assembly's kept file, so that the file stays the source of its revision.
 
 import { Problem } from "../base/api.js";
-import { keysAt, withEntry, withoutEntry, writtenAt } from "./yaml.js";
+import { isShared, keysAt, withEntry, withoutEntry, writtenAt } from "./yaml.js";
 
 /**
  * Without a component, it is about the variables that all components share.
@@ -30,7 +30,10 @@ export function setVariable(text, { component, variable }, value, inputs) {
   const keys = component ? own : shared;
   // A value that the file takes from an input stays an input, and so a secret one stays hidden.
   const [, input] = /^\$\{?([\w-]+)(?::?[-?][^}]*)?\}?$/.exec(writtenAt(text, keys, variable) ?? "") ?? [];
-  if (input && Object.hasOwn(inputs, input)) return { text, inputs: { [input]: value } };
+  if (input && Object.hasOwn(inputs, input)) {
+    // The input would also change the components that share this entry by an anchor. Only a secret is worth that.
+    if (inputs[input].includes("(secret)") || !isShared(text, keys, variable)) return { text, inputs: { [input]: value } };
+  }
   return { text: withEntry(text, keys, variable, isCompose ? value.split("$").join("$$") : value) };
 }
 
@@ -42,6 +45,6 @@ export const bindSecret = (text, { component, variable }, secret) =>
 export function removeVariable(text, { component, variable }) {
   const { own, secrets, shared } = placesOf(text, component);
   const keys = [own, secrets, shared].find(each => keysAt(text, each).includes(variable));
-  if (!keys) throw new Problem({ detail: `${variable} comes from another file or an anchor. Remove it there, and update the assembly.` });
+  if (!keys) throw new Problem({ detail: `${variable} comes from another file. Remove it there, and update the assembly.` });
   return { text: withoutEntry(text, keys, variable, keys === shared ? 0 : 2) };
 }

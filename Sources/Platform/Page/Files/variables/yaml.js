@@ -1,117 +1,34 @@
-// Changes one entry of a YAML text, and leaves its comments and its layout as they are.
-// It only finds places in the text. The gateway reads the result, and a person sees its plan before it counts.
+// Changes one entry of a YAML text, and leaves its other values, its comments and its layout as they are.
+// The gateway reads the result, and a person sees its plan before it counts.
 
-import { Problem } from "../base/api.js";
+import { allEntries, mergedEntries, ownEntry, unshared } from "./anchors.js";
+import { withAdded, withRemoved, withReplaced } from "./entries.js";
+import { read, refuse, unquoted } from "./syntax.js";
 
-/**
- * An entry begins at `start`. Its value begins after `colon` and ends at `end`. An item `NAME=VALUE` of a list has the key NAME.
- * @typedef {{key: string, start: number, colon: number, end: number}} Field
- * @typedef {{fields: Field[], isFlow: boolean, isList: boolean, indent: number, start: number}} Collection
- */
+/** @typedef {import("./syntax.js").Value} Value */
 
-const quoted = String.raw`"(?:[^"\\]|\\[^])*"|'(?:[^']|'')*'`;
-const blank = /(?:\s|#.*)*/y;
-const preamble = /(?:\s|#.*|---(?=\s)|&\S+)*/y;
-const quotedScalar = new RegExp(quoted, "y");
-const flowScalar = /(?:[^\s,[\]{}:]|:(?![\s,[\]{}])|\s+(?=[^\s#,[\]{}:]))+/y;
-const blockKey = new RegExp(String.raw`(${quoted}|[^\s#"'\-[\]{}][^\n#:]*?) *:(?=\s|$)`, "y");
+/** @param {Value | undefined} parent @param {string} key */
+const entryOf = (parent, key) => parent && allEntries(parent).filter(each => each.key === key).at(-1);
 
 /**
- * Returns the end of a match at `at`, or `at` without one.
- * @param {RegExp} pattern @param {string} text @param {number} at
+ * Returns the mapping or list that `keys` lead to, through aliases and merges. Returns nothing if there is no value.
+ * @param {string} text @param {string[]} keys
  */
-function past(pattern, text, at) {
-  pattern.lastIndex = at;
-  return pattern.test(text) ? pattern.lastIndex : at;
-}
-
-/** @param {string} scalar */
-const unquoted = scalar => scalar.trim().replace(/^(["'])([^]*)\1$/, "$2");
-
-/** @returns {never} */
-function refuse() {
-  throw new Problem({ detail: "The page cannot edit this part of the file by itself. Make the change with Update." });
-}
-
-/**
- * Returns the end of a scalar or a collection in flow style.
- * @param {string} text @param {number} at @returns {number}
- */
-function endOfFlow(text, at) {
-  if ("[{".includes(text[at])) return readFlow(text, at).end;
-  return past("\"'".includes(text[at]) ? quotedScalar : flowScalar, text, at);
-}
-
-/** @param {string} text @param {number} start @returns {Collection & {end: number}} */
-function readFlow(text, start) {
-  const [isList, fields] = [text[start] === "[", /** @type {Field[]} */ ([])];
-  let at = past(blank, text, start + 1);
-  while (text[at] !== (isList ? "]" : "}")) {
-    const first = at;
-    let end = endOfFlow(text, first);
-    if (end === first) refuse();
-    const key = unquoted(text.slice(first, end));
-    at = past(blank, text, end);
-    const colon = text[at] === ":" ? at + 1 : end;
-    if (text[at] === ":") {
-      at = past(blank, text, colon);
-      end = ",}]".includes(text[at]) ? colon : endOfFlow(text, at);
-      at = past(blank, text, end);
-    }
-    fields.push({ key: isList ? key.split("=")[0] : key, start: first, colon, end });
-    if (text[at] === ",") at = past(blank, text, at + 1);
-  }
-  return { fields, isFlow: true, isList, indent: 0, start, end: at + 1 };
-}
-
-/**
- * Reads the mapping or list between two places. Returns nothing if there is no value.
- * @param {string} text @param {number} from @param {number} until @returns {Collection | undefined}
- */
-function read(text, from, until) {
-  const start = past(preamble, text, from);
-  if (start >= until || /^(null|~)\s*(#.*)?$/.test(text.slice(start, until))) return undefined;
-  if ("[{".includes(text[start])) return readFlow(text, start);
-  const lineStart = text.lastIndexOf("\n", start) + 1;
-  if (text.slice(lineStart, start).trim()) refuse();
-  const [indent, isList, fields] = [start - lineStart, text[start] === "-", /** @type {Field[]} */ ([])];
-  let at = lineStart;
-  for (const line of text.slice(lineStart, until).split("\n")) {
-    const depth = line.search(/\S/);
-    const [first, end] = [at + depth, at + line.trimEnd().length];
-    const colon = depth !== indent ? first : past(isList ? /-\s/y : blockKey, text, first);
-    if (colon > first) {
-      const key = isList ? text.slice(colon, end).trim().replace(/^["']/, "").split(/[="'\s]/)[0] : unquoted(text.slice(first, colon - 1));
-      fields.push({ key, start: first, colon, end });
-    } else if (depth > indent || depth === indent && line[depth] !== "#") (fields.at(-1) ?? refuse()).end = end;
-    at += line.length + 1;
-  }
-  return { fields, isFlow: false, isList, indent, start };
-}
-
-/** @param {string} text @param {string[]} keys @returns {Collection | undefined} */
 function collectionAt(text, keys) {
-  let found = read(text, 0, text.length);
+  let found = read(text);
   for (const key of keys) {
-    const field = found?.fields.find(each => each.key === key);
-    found = field && read(text, field.colon, field.end);
+    const value = entryOf(found, key)?.value;
+    if (!value) return undefined;
+    found = value.target ?? value;
   }
-  return found;
+  if (found.kind !== "scalar") return found;
+  return /^(null|Null|NULL|~)?$/.test(text.slice(found.start, found.end)) ? undefined : refuse();
 }
 
 /** @param {string} text @param {string[]} keys */
-export const keysAt = (text, keys) => collectionAt(text, keys)?.fields.map(field => field.key) ?? [];
-
-/**
- * Returns the end of a field's value, before any comment on its line.
- * @param {string} text @param {Field} field
- */
-function endOfValue(text, { colon, end }) {
-  const start = past(blank, text, colon);
-  if (start >= end) return colon;
-  if ("\"'[{".includes(text[start])) return endOfFlow(text, start);
-  const value = text.slice(start, end);
-  return value.includes("\n") ? end : start + value.replace(/\s+#.*/, "").length;
+export function keysAt(text, keys) {
+  const parent = collectionAt(text, keys);
+  return parent ? allEntries(parent).map(({ key }) => key) : [];
 }
 
 /**
@@ -119,47 +36,59 @@ function endOfValue(text, { colon, end }) {
  * @param {string} text @param {string[]} keys @param {string} key
  */
 export function writtenAt(text, keys, key) {
+  const entry = entryOf(collectionAt(text, keys), key);
+  if (!entry) return undefined;
+  const { start, end } = entry.value.target ?? entry.value;
+  const value = unquoted(text.slice(start, end));
+  return entry.name ? value : value.slice(key.length + 1);
+}
+
+/**
+ * Returns whether an anchor shares an entry with another place.
+ * @param {string} text @param {string[]} keys @param {string} key
+ */
+export function isShared(text, keys, key) {
   const parent = collectionAt(text, keys);
-  const field = parent?.fields.find(each => each.key === key);
-  if (!parent || !field) return undefined;
-  const isItem = parent.isList && parent.isFlow;
-  const value = unquoted(isItem ? text.slice(field.start, field.end) : text.slice(field.colon, endOfValue(text, field)));
-  return parent.isList ? value.slice(key.length + 1) : value;
+  const entry = parent && ownEntry(parent, key);
+  return !entry || entry.value.kind === "alias" || unshared(text, keys, key, false) !== text;
 }
 
 /**
  * Sets `key` in the mapping that `keys` lead to, and makes the mappings that are missing.
- * @param {string} text @param {string[]} keys @param {string} key @param {string | Record<string, any>} value @returns {string}
+ * @param {string} original @param {string[]} keys @param {string} key @param {string | Record<string, any>} value @returns {string}
  */
-export function withEntry(text, keys, key, value) {
-  const parent = collectionAt(text, keys);
-  if (!parent) return withEntry(text, keys.slice(0, -1), keys.at(-1) ?? refuse(), { [key]: value });
-  const { fields, isFlow, isList, indent } = parent;
-  const [isJSON, lineEnd] = [/^\s*\{\s*"/.test(text), text.includes("\r\n") ? "\r\n" : "\n"];
+export function withEntry(original, keys, key, value) {
+  if (!collectionAt(original, keys)) return withEntry(original, keys.slice(0, -1), keys.at(-1) ?? refuse(), { [key]: value });
+  const text = unshared(original, keys, key, false);
+  const parent = collectionAt(text, keys) ?? refuse();
+  const isList = parent.kind === "list";
+  const isJSON = /^\s*\{\s*"/.test(text);
   const name = (/** @type {string} */ word) => isJSON || !/^[A-Za-z_][\w-]*$/.test(word) ? JSON.stringify(word) : word;
   /** @type {(part: string | Record<string, any>) => string} */
   const flow = part => typeof part === "string" ? JSON.stringify(part)
     : `{${Object.entries(part).map(([inner, content]) => `${name(inner)}: ${flow(content)}`).join(", ")}}`;
   if (isList && typeof value !== "string") refuse();
-  const entry = isList ? `${isFlow ? "" : "- "}${flow(`${key}=${value}`)}` : `${name(key)}: ${flow(value)}`;
-  const splice = (/** @type {number} */ from, /** @type {number} */ until, /** @type {string} */ put) =>
-    text.slice(0, from) + put + text.slice(until);
-  const [field, last] = [fields.find(each => each.key === key), fields.at(-1)];
-  if (field) return splice(field.start, isFlow ? field.end : endOfValue(text, field), entry);
-  if (!last) return splice(parent.start + 1, parent.start + 1, entry);
-  return splice(last.end, last.end, (isFlow ? ", " : lineEnd + " ".repeat(indent)) + entry);
+  const written = isList ? `${parent.isFlow ? "" : "- "}${flow(`${key}=${value}`)}` : `${name(key)}: ${flow(value)}`;
+  const entry = ownEntry(parent, key);
+  return entry ? withReplaced(text, parent, entry, written) : withAdded(text, parent, written);
 }
 
 /**
  * Removes `key`. If it is the only one, its mapping goes too, unless that has at most `keptDepth` keys before it.
- * @param {string} text @param {string[]} keys @param {string} key @param {number} keptDepth @returns {string}
+ * @param {string} original @param {string[]} keys @param {string} key @param {number} keptDepth @returns {string}
  */
-export function withoutEntry(text, keys, key, keptDepth) {
-  const { fields, isFlow } = collectionAt(text, keys) ?? refuse();
-  const index = fields.findIndex(each => each.key === key);
-  const { start, end } = fields[index] ?? refuse();
-  if (fields.length === 1 && keys.length > keptDepth) return withoutEntry(text, keys.slice(0, -1), keys[keys.length - 1], keptDepth);
-  if (!isFlow) return text.slice(0, text.lastIndexOf("\n", start) + 1) + text.slice(past(/[^\n]*\n?/y, text, end));
-  if (index + 1 < fields.length) return text.slice(0, start) + text.slice(fields[index + 1].start);
-  return text.slice(0, fields[index - 1]?.end ?? start) + text.slice(end);
+export function withoutEntry(original, keys, key, keptDepth) {
+  const text = unshared(original, keys, key, true);
+  const parent = collectionAt(text, keys) ?? refuse();
+  const entry = ownEntry(parent, key) ?? refuse();
+  if (parent.entries.length === 1 && keys.length > keptDepth) {
+    const outerKeys = keys.slice(0, -1);
+    const ownKey = keys[keys.length - 1];
+    // An empty mapping must stay where a merged one would take its place.
+    const overrides = mergedEntries(collectionAt(text, outerKeys) ?? refuse()).some(each => each.key === ownKey);
+    return overrides ? withEntry(text, outerKeys, ownKey, {}) : withoutEntry(text, outerKeys, ownKey, keptDepth);
+  }
+  const result = withRemoved(text, parent, entry);
+  const isRepeated = parent.entries.some(each => each !== entry && each.key === key);
+  return isRepeated ? withoutEntry(result, keys, key, keptDepth) : result;
 }
