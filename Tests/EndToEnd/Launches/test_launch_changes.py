@@ -223,6 +223,16 @@ def test_why_explains_a_launch_until_it_is_mended(site: Site) -> None:
         assert ask(site, "why", name)["findings"] == []
 
 
+def test_why_does_not_call_a_program_that_never_started_a_crash(site: Site) -> None:
+    key = f"/app/{site.name('unstarted')}/token"
+    keyless = service(site, "keyless", secrets={"TOKEN": {"key": key}})
+    name, file = write(site, "unstarted", keyless, {"name": "absent", "command": ["/no/such/program"]})
+    site.megam("launch", file)
+    wait_said(site, ["why", name], f"failing: .*{key}", "failing: .*/no/such/program")
+    said = site.megam("why", name, expect=None).out
+    assert "stay up" not in said and "megam logs" not in said, said
+
+
 @pytest.mark.open_cluster("its relay reads the plain connection")
 def test_a_change_whose_answer_is_lost_is_made_once(site: Site) -> None:
     name, file = write(site, "lost", service(site, "web"))

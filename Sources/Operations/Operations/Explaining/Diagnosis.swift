@@ -163,6 +163,11 @@ struct Diagnosis {
             add(.notHealthy, cause)
         } else if report.state == .failed || report.state == .waiting || report.failures ?? 0 > 0 {
             let detail = report.reason ?? report.lastEnd?.text
+            if report.awaitsFirstStart {
+                // The agent's reason names the obstacle. A log, if there is one, is of an earlier revision.
+                let cause = Cause.starting(of: holding, time: report.since, detail: detail, because: nil)
+                return add(.failing, cause, steps: [NextStep(.update, assembly: name)])
+            }
             let cause =
                 report.state == .failed
                 ? Cause.hasFailed(of: holding, count: report.restarts, detail: detail)
@@ -222,6 +227,17 @@ struct Diagnosis {
         for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
             ports.append(Port(slot: slot, name: name, host: host, number: number))
         }
+    }
+}
+
+extension Report {
+    /// Whether the agent still tries to start the program, which has not crashed in this revision.
+    fileprivate var awaitsFirstStart: Bool {
+        guard state != .failed, pid == nil else { return false }
+        guard let lastEnd else { return true }
+        let wasNotExecuted = startedAt == nil && lastEnd.code == nil && lastEnd.signal == nil
+        let isEndOfEarlierRevision = crashes == nil && restarts == 0
+        return wasNotExecuted || isEndOfEarlierRevision
     }
 }
 
