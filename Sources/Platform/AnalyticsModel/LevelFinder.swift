@@ -51,7 +51,14 @@ struct LevelFinder {
 
     // MARK: Prefixes
 
-    /// Recognises syslog's `<3>`, klog's `E1125 ` and the first line of a stack trace.
+    /// The first words with which runtimes report a stack trace or a crash.
+    private static let reportOpenings: [(opening: [UInt8], level: Level)] = [
+        ("Traceback (", Level.error), ("Exception in ", .error), ("** (", .error),
+        ("Unhandled exception.", .fatal), ("Fatal Python error:", .fatal), ("terminate called ", .fatal),
+        ("fatal runtime error:", .fatal), ("Segmentation fault", .fatal),
+    ].map { (Array($0.0.utf8), $0.1) }
+
+    /// Recognises syslog's `<3>`, klog's `E1125 ` and the first line of a stack trace or a crash.
     private static func prefixLevel(_ line: Bytes) -> Level? {
         let digits = line.dropFirst().prefix(5).prefix(while: isDigit)
         let after = line[digits.endIndex...]
@@ -61,7 +68,17 @@ struct LevelFinder {
         if digits.count == 4, after.first == 32, after.dropFirst(3).first == UInt8(ascii: ":") {
             return zip("DIWEF".utf8, Level.allCases).first { $0.0 == line.first }?.1
         }
-        return line.starts(with: "Traceback (".utf8) || line.starts(with: "Exception in ".utf8) ? .error : nil
+        if isRustPanic(line) { return .fatal }
+        return reportOpenings.first { line.starts(with: $0.opening) }?.level
+    }
+
+    /// Recognises `thread 'main' panicked at`, also with the thread's number after its name.
+    private static func isRustPanic(_ line: Bytes) -> Bool {
+        let opening = "thread '".utf8
+        guard line.starts(with: opening) else { return false }
+        let afterName = line.dropFirst(opening.count).drop { $0 != UInt8(ascii: "'") }.dropFirst()
+        let verb = afterName.drop { isDigit($0) || " ()".utf8.contains($0) }
+        return verb.starts(with: "panicked at".utf8) || verb.starts(with: "has overflowed its stack".utf8)
     }
 
     // MARK: Fields
@@ -164,6 +181,8 @@ struct LevelFinder {
             let isFatalError = level == .fatal && next.starts(with: "error:".utf8)
             return Self.isCapitals(name) || isLabel || isColumn || isFatalError ? level : nil
         }
+        // PHP's `Parse error:` ends the script, as its `Fatal error:` does.
+        if word.elementsEqual("Parse".utf8), rest.starts(with: " error:  ".utf8) { return .fatal }
         guard isLabel else { return nil }
         // Laravel writes `production.ERROR:`, and Java `java.io.IOException:`.
         let last = name[(name.lastIndex(of: UInt8(ascii: ".")).map { $0 + 1 } ?? name.startIndex)...]

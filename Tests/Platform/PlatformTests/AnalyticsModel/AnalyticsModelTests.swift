@@ -37,6 +37,19 @@ private let linesByLevel = """
     error fail: Shop.Orders[0]
     error npm ERR! code 1
     fatal PHP Fatal error:  Uncaught
+    fatal [25-Nov-2026 01:02:03 UTC] PHP Parse error:  syntax error, unexpected end of file
+    fatal thread 'main' panicked at src/main.rs:2:5:
+    fatal thread 'tokio-runtime-worker' (71) panicked at src/main.rs:2:5:
+    fatal thread '<unnamed>' has overflowed its stack
+    fatal fatal runtime error: stack overflow
+    fatal Unhandled exception. System.InvalidOperationException: no
+    fatal Fatal Python error: Aborted
+    fatal terminate called after throwing an instance of 'std::bad_alloc'
+    fatal Segmentation fault (core dumped)
+    error ** (RuntimeError) no
+    - thread 'main' says that nobody panicked at all
+    - {"request": "GET /alerts?level=error HTTP/1.1", "status": 200}
+    - 10.0.0.9 - - [02/Mar/2030:10:00:00 +0000] "GET /alerts?page=2&level=error HTTP/1.1" 200 512
     warn /app/x.py:3: DeprecationWarning: old
     info INFO setting level=debug
     error ts=1 msg="level=debug" lvl=eror
