@@ -167,6 +167,20 @@ def test_a_pulled_image_is_collected_unless_the_nodes_owner_wants_it(nodes: Node
 
 @pytest.mark.long("applications")
 @pytest.mark.needs_root("it runs container engines")
+def test_the_owners_base_image_stays_after_it_has_lost_its_tag(nodes: Nodes, processes: Processes) -> None:
+    megam, name = nodes.laptops(processes.directory)[1], nodes.site.name("app")
+    base = nodes.engines[0].build("localhost/moving", "EDITION=1")
+    megam.write({"compose.yaml": f"services:\n  web:\n    build: .{RUNNING}", "Dockerfile": "FROM localhost/moving\nCOPY Dockerfile /\n"})
+    megam("launch . --wait")
+    built = megam(f"show {name} -o json").json["specification"]["components"][0]["container"]["imageId"]
+    nodes.engines[0].build("localhost/moving", "EDITION=2")
+    megam(f"destroy {name} --wait")
+    wait_for(lambda: built in nodes.images()[0] and "it is there", 60, "the voter to delete the built image")
+    holds_for(lambda: base not in nodes.images()[0] and "it is gone", 3, "the base image to stay")
+
+
+@pytest.mark.long("applications")
+@pytest.mark.needs_root("it runs container engines")
 def test_each_line_of_a_build_is_shown_once_as_it_comes_and_without_secrets(nodes: Nodes, processes: Processes) -> None:
     remote, direct = nodes.laptops(processes.directory)
     remote.write({"compose.yaml": "services: {web: {build: {context: ., args: [API_TOKEN]}, deploy: {replicas: 0}}}"})

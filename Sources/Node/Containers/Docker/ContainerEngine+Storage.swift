@@ -1,4 +1,5 @@
 import Retry
+import Waiting
 
 extension ContainerEngine {
     private struct ImageSummary: Decodable { var id: String }
@@ -37,10 +38,15 @@ extension ContainerEngine {
         }
     }
 
-    /// Deletes an image without force, and leaves its parents. The engine refuses if a container or an image needs it.
+    /// Deletes an image without force, and leaves its parents. It stays if a container or an image needs it.
     package func remove(_ image: StoredImage) async throws {
         // An image with several tags cannot be deleted by its id.
         for name in image.tags.dropFirst() + [image.id] {
+            // podman 4.3 heeds `noprune` only at its own path. Without it, a base image that has lost its tag would go too.
+            let ofPodman = Request(
+                method: .DELETE, path: "/libpod/images/remove", query: ["images": name, "noprune": "true"],
+                patience: .minutes(5))
+            if try await unlessMissing({ try await send(ofPodman) }) != nil { continue }
             let request = Request(
                 method: .DELETE, path: "/images/\(name)", query: ["noprune": "1"], patience: .minutes(5))
             _ = try await unlessMissing { try await send(request) }
