@@ -16,6 +16,7 @@ READERS = {
     "Clouds/Provisioners/OpenStack/OpenStackError.swift",
     "Formats/TOSCA/Syntax/Composer.swift",
     "Node/AgentParts/Door/HAProxy.swift",
+    "Node/Containers/Docker/ContainerEngine+Storage.swift",
 }
 
 
