@@ -31,6 +31,7 @@ class Echo(http.server.BaseHTTPRequestHandler):
             while data := self.connection.recv(1000):
                 self.connection.sendall(data)
             return
+        self.rfile.read(int(self.headers["Content-Length"] or 0))
         headers = {name.lower(): self.headers.get_all(name) for name in self.headers}
         body = json.dumps({"path": self.path, "version": os.environ.get("VERSION"), **headers}).encode()
         self.send_response(200)
@@ -82,12 +83,12 @@ class Door:
     def reloads(self) -> int:
         return self.agent.log.count("the door has reloaded HAProxy")
 
-    def get(self, host: str, path: str = "/", tls: ssl.SSLContext | None = None, **headers: str) -> tuple[int, str]:
+    def get(self, host: str, path: str = "/", tls: ssl.SSLContext | None = None, source: str = "127.0.0.1", **headers: str) -> tuple[int, str]:
         """Returns the status with the body, or with the target of a redirect; 0 and the error if nothing answers."""
-        connection = http.client.HTTPConnection("127.0.0.1", self.http, timeout=30)
+        connection = http.client.HTTPConnection("127.0.0.1", self.http, timeout=30, source_address=(source, 0))
         try:
             if tls:
-                connection.sock = tls.wrap_socket(socket.create_connection(("127.0.0.1", self.https), 30), server_hostname=host)
+                connection.sock = tls.wrap_socket(socket.create_connection(("127.0.0.1", self.https), 30, (source, 0)), server_hostname=host)
             connection.request("GET", path, headers={"Host": host} | {name.replace("_", "-"): value for name, value in headers.items()})
             answer = connection.getresponse()
             return answer.status, answer.getheader("Location") or answer.read().decode()

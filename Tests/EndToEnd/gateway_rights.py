@@ -39,8 +39,8 @@ REFUSED = {
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/commands {SHOP}/commands/input"),
-    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/schedules {SHOP}/workflows"),
-    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/restart"),
+    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/routes/log {SHOP}/schedules {SHOP}/workflows"),
+    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/restart {SHOP}/routes", DELETE=f"{SHOP}/routes"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/workflows/{{workflow}}/cancel {SHOP}/workflows/{{workflow}}/run"),
     **_rows(
         STRANGERS | {OUTSIDER},

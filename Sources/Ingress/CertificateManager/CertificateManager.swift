@@ -135,7 +135,8 @@ package actor CertificateManager {
 
     /// Only a cluster with an entrance knows where its names should lead, so no other asks DNS.
     private func checkDNS() async {
-        let entrance = situation.state.entrance?.addresses ?? []
+        // Behind a balancer the names lead to addresses that the cluster does not know.
+        let entrance = situation.state.isBehindProxies ? [] : situation.state.entrance?.addresses ?? []
         // A private zone may answer with the doors' inner addresses.
         let found = await dns.check(
             entrance.isEmpty ? [] : Set(situation.wanted.keys), against: entrance + doorAddresses)

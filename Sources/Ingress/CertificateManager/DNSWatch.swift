@@ -53,7 +53,8 @@ actor DNSWatch {
         var hints = addrinfo()
         hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
         var list: UnsafeMutablePointer<addrinfo>?
-        let status = getaddrinfo(host, nil, &hints, &list)
+        // A resolver refuses the star, so any other label stands in for it.
+        let status = getaddrinfo(host.replacing("*", with: "any-name"), nil, &hints, &list)
         guard status == 0, let list else { return status == EAI_NONAME || status == nameHasNoAddress ? [] : nil }
         defer { freeaddrinfo(list) }
         return sequence(first: list.pointee) { $0.ai_next?.pointee }.compactMap { entry in

@@ -3,7 +3,7 @@ import EtcdClient
 import HostModel
 import LaunchModel
 
-/// The certificates and the thumbprint under the nodes' own prefixes. Only the leading engine writes them.
+/// The certificates, the thumbprint and the trusted proxies under the nodes' own prefixes. Only the leading engine writes them.
 struct DoorCopies {
     private struct LeadershipLost: Error {}
 
@@ -28,7 +28,7 @@ struct DoorCopies {
         var next = DoorCopies(mayExist: false)
         let namesOfPage = state.pageName.map(CertificateFacts.names(covering:)) ?? []
         for node in doors.keys {
-            next.stored[Keys.doorChallenge(node)] = state.account.map { DoorChallenge(thumbprint: $0.thumbprint).json }
+            next.stored[Keys.doorChallenge(node)] = state.doorSettings?.json
             for (host, record) in state.hosts {
                 let coversPage = record.served?.hosts.contains(where: namesOfPage.contains) == true
                 if coversPage, survey.workers.contains(node) { continue }
@@ -62,5 +62,16 @@ struct DoorCopies {
             }
         }
         return found
+    }
+}
+
+extension HostState {
+    /// nil if there is nothing to tell the doors.
+    fileprivate var doorSettings: DoorChallenge? {
+        var settings = DoorChallenge(thumbprint: account?.thumbprint ?? "")
+        guard let proxies = domain.trustedProxies, !proxies.isEmpty else { return account == nil ? nil : settings }
+        settings.trustedProxies = proxies
+        settings.proxyProtocol = domain.proxyProtocol
+        return settings
     }
 }

@@ -37,7 +37,8 @@ struct PlanWriter {
 
     /// Has the authority of routes issue a certificate. Returns nil for a name that no certificate can carry.
     mutating func sign(_ name: String) -> CertificateFacts? {
-        guard let host = CertifiedHost(name), let key = try? PrivateKey(), let authority = try? presentAuthority(),
+        guard let host = CertifiedHost(name) ?? CertifiedHost.wildcard(name), let key = try? PrivateKey(),
+            let authority = try? presentAuthority(),
             let leaf = try? authority.issue(
                 for: key.publicKey, identity: nil, hosts: [host], lifetime: Self.lifetime, at: Date())
         else { return nil }

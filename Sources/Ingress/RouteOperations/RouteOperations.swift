@@ -12,7 +12,7 @@ package protocol RouteAccess: Sendable {
     func release(_ host: String) async throws -> RouteSummary
 
     func domain() async throws -> DomainStatus
-    /// Replaces the domain and the wildcard DNS service. Routes keep their names until their next update.
+    /// Replaces the domain, the wildcard DNS service and, if given, the trusted proxies. Routes keep their names until their next update.
     func setDomain(_ settings: DomainSettings) async throws -> DomainStatus
 
     func certificates() async throws -> [CertificateSummary]
@@ -37,6 +37,10 @@ package struct RouteSummary: Codable, Sendable {
     package var organisation: String
     package var url: String?
     package var assembly, component, port: String?
+    /// A command has added it, and the file does not have it.
+    package var isAdded: Bool?
+    /// Its rules, in words.
+    package var rules: [String]?
     /// The number of instances that get its traffic.
     package var servers: Int?
     package var certificate: CertificateFacts?
@@ -59,6 +63,9 @@ package struct DomainStatus: Codable, Sendable {
     package var addresses: [String]
     /// Whether the address outlasts every machine.
     package var isLasting: Bool
+    /// The addresses and ranges of the balancers in front of the doors, and whether they speak the PROXY protocol.
+    package var trustedProxies: [String]?
+    package var proxyProtocol: Bool?
     /// The page's URLs at the doors.
     package var page: [String] = []
     /// The lines of a zone file that the domain needs.

@@ -15,6 +15,10 @@ extension RouteStore {
             wildcardService: state.domain.wildcardService ?? DomainSettings.standardService,
             ending: RouteNames(state.domain, addresses: addresses).endings.first, addresses: addresses,
             isLasting: state.entrance?.isLasting ?? false)
+        if state.isBehindProxies {
+            status.trustedProxies = state.domain.trustedProxies
+            status.proxyProtocol = state.domain.proxyProtocol
+        }
         if let domain = status.domain {
             let doors = Entrance(addresses: addresses.filter(IPNetwork.isAddress), isLasting: status.isLasting)
             status.dns = doors.dnsRecords(for: "*." + domain)
@@ -37,12 +41,27 @@ extension RouteStore {
     package func setDomain(_ wanted: DomainSettings) async throws -> DomainStatus {
         var settings = DomainSettings(domain: try Self.checked(wanted.domain, field: "domain"))
         settings.wildcardService = try Self.checked(wanted.wildcardService, field: "wildcardService")
+        try Self.check(proxies: wanted.trustedProxies ?? [])
+        if wanted.trustedProxies?.isEmpty == false { try await store.requireRouteRules(for: "trustedProxies") }
         let before = try await domain()
         let claims = KeyRange.prefix(HostKeys.claims)
         while true {
-            let read = try await store.inventory([claims, .prefix(HostKeys.names)])
-            if let host = settings.pageHost { try Self.requireUnused(host, in: read.hosts) }
+            let read = try await store.inventory([claims, .prefix(HostKeys.names), .key(HostKeys.domain)])
+            // A client that knows nothing of proxies must not cut the cluster off from its balancer.
+            settings.trustedProxies = wanted.trustedProxies ?? read.hosts.domain.trustedProxies
+            let hasProxies = settings.trustedProxies?.isEmpty == false
+            guard hasProxies || wanted.proxyProtocol != true else {
+                throw OperationError(
+                    .invalid, "the PROXY protocol needs trusted proxies; name their addresses too",
+                    cause: RefusalCause(.invalid, .field, "proxyProtocol"))
+            }
+            let speaksProtocol = wanted.proxyProtocol ?? read.hosts.domain.proxyProtocol ?? false
+            settings.proxyProtocol = hasProxies && speaksProtocol ? true : nil
+            for host in settings.pageHost.map(CertificateFacts.names(covering:)) ?? [] {
+                try Self.requireUnused(host, in: read.hosts)
+            }
             let write = Transaction.if(.modRevision(claims, .less, read.revision + 1))
+                .and([.modRevision(.key(HostKeys.domain), .less, read.revision + 1)])
                 .then(.put(HostKeys.domain, settings.json))
             guard try await store.client.change(write, mayRepeat: true).succeeded else { continue }
             var status = try await domain()
@@ -72,6 +91,23 @@ extension RouteStore {
         let domain = text.dropLast(text.hasSuffix(".") ? 1 : 0).lowercased()
         guard let complaint = DomainSettings.complaint(aboutDomain: domain) else { return domain }
         throw OperationError(.invalid, complaint, cause: RefusalCause(.invalid, .field, field))
+    }
+
+    private static func check(proxies: [String]) throws(OperationError) {
+        func refusal(_ text: String) -> OperationError {
+            OperationError(.invalid, text, cause: RefusalCause(.invalid, .field, "trustedProxies"))
+        }
+        guard proxies.count <= DomainSettings.maximumProxies else {
+            throw refusal("there can be at most \(DomainSettings.maximumProxies) trusted proxies; write ranges")
+        }
+        for text in proxies {
+            guard let range = IPNetwork(text), !text.contains(where: "+-\0".contains) else {
+                throw refusal("\"\(text.shortened)\" is no IP address or range; write one such as 10.0.0.0/24")
+            }
+            if [["0.0.0.1", "255.0.0.1"], ["::1", "ff00::1"]].contains(where: { $0.allSatisfy(range.contains) }) {
+                throw refusal("with \(text) every client could claim any address; name only your proxies")
+            }
+        }
     }
 
     private static func requireUnused(_ host: String, in state: HostState) throws(OperationError) {

@@ -54,6 +54,8 @@ package struct RouteStore: RouteAccess {
                 row.assembly = assembly.name
                 row.component = component.name
                 row.port = component.port(of: route)?.name
+                row.isAdded = route.isAdded
+                row.rules = route.hasRules ? route.rulesInWords : nil
                 row.servers =
                     targets.first { $0.component == component.name && $0.port == row.port }?.servers.count ?? 0
                 row.certificate = inventory.record(of: route, in: assembly)?.served
@@ -108,6 +110,16 @@ package struct RouteStore: RouteAccess {
             "this cluster is open, so everybody who reaches the store, components too, can read \(key); "
                 + "gulpctl secure changes that"
         ]
+    }
+}
+
+extension RouteSpecification {
+    fileprivate var rulesInWords: [String] {
+        [
+            redirectTo.map { "redirects to \($0)" }, allowFrom.map { "admits only \($0.joined(separator: ", "))" },
+            password.map { "asks for the password of \($0.user)" }, self.protocol == .grpc ? "speaks gRPC" : nil,
+            isLogged == true ? "logs its requests" : nil,
+        ].compactMap(\.self)
     }
 }
 

@@ -27,7 +27,8 @@ public struct AcmeSettings: Record {
     /// Whether the service may certify this name at all.
     public func mayCertify(_ host: String) -> Bool {
         let labels = host.split(separator: ".")
-        guard let last = labels.last, !last.allSatisfy(\.isNumber) else { return false }
+        // A wildcard needs a challenge in DNS.
+        guard labels.first != "*", let last = labels.last, !last.allSatisfy(\.isNumber) else { return false }
         return trusted != nil || (labels.count > 1 && !Self.privateEndings.contains(last))
     }
 }

@@ -1,18 +1,34 @@
 import LaunchRecords
 
-/// The names that a cluster gives to its page and to routes without a host. Its creator or an admin writes it.
+/// The names that a cluster gives to its page and to routes without a host, and the proxies in front of its doors. Its
+/// creator or an admin writes it.
 public struct DomainSettings: Record {
     /// The names end with this. Nil: they come from a wildcard DNS service.
     public var domain: String?
     /// The domain of a service that answers `NAME.203-0-113-7.SERVICE` with that address; nil for ``standardService``.
     public var wildcardService: String?
 
+    /// The addresses and ranges of the balancers in front of the doors. A change that lacks the field keeps them.
+    public var trustedProxies: [String]?
+    /// These balancers speak the PROXY protocol. A change that lacks the field keeps the setting.
+    public var proxyProtocol: Bool?
+
+    /// The most entries of ``trustedProxies``.
+    public static let maximumProxies = 500
     public static let standardService = "sslip.io"
 
     public init(domain: String? = nil) { self.domain = domain }
 
     /// The page's host name. Without a domain the page has only the cluster's IP addresses.
     public var pageHost: String? { domain.map { "megam." + $0 } }
+
+    /// Whether a host is a wildcard over the names that the cluster gives to all organisations.
+    public func coversAutomaticNames(_ host: String) -> Bool {
+        guard host.hasPrefix("*.") else { return false }
+        let parent = String(host.dropFirst(2))
+        return parent == domain
+            || RouteSpecification.wildcard(over: parent) == "*." + (wildcardService ?? Self.standardService)
+    }
 
     /// Says why names cannot end with this text; nil if they can.
     public static func complaint(aboutDomain text: String) -> String? {

@@ -22,8 +22,13 @@ package struct HostState: Sendable {
 
     package init() {}
 
-    /// Whether the cluster has routes, an ACME service or a page with a name.
-    package var isInUse: Bool { !claims.isEmpty || !hosts.isEmpty || settings != nil || pageName != nil }
+    /// Whether the cluster has routes, an ACME service, a page with a name, or a list of trusted proxies, even an emptied one.
+    package var isInUse: Bool {
+        !claims.isEmpty || !hosts.isEmpty || settings != nil || pageName != nil || domain.trustedProxies != nil
+    }
+
+    /// Whether clients reach the doors through a balancer or a CDN.
+    package var isBehindProxies: Bool { domain.trustedProxies?.isEmpty == false }
 
     /// The host name under which the doors serve the page.
     package var pageName: String? { gateways.isEmpty ? nil : domain.pageHost }

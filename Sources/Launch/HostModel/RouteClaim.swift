@@ -37,9 +37,14 @@ public struct RouteClaim: Record {
         let taken = Set(addresses)
         let isOwn = organisation == wanted.organisation
         let foreignHosts = isOwn ? [] : Set(addresses.compactMap(Self.host))
+        // A wildcard and the names below it belong to one organisation, or one could take the other's requests.
+        let foreignNames = foreignHosts.union(foreignHosts.compactMap(RouteSpecification.wildcard))
         return wanted.addresses.compactMap { address in
             let host = Self.host(of: address)
-            if let host, foreignHosts.contains(host) { return Cause.hostTaken(name: host) }
+            if let host {
+                let isBelowWildcard = RouteSpecification.wildcard(over: host).map(foreignHosts.contains) == true
+                if foreignNames.contains(host) || isBelowWildcard { return Cause.hostTaken(name: host) }
+            }
             guard taken.contains(address) else { return nil }
             let port = host == nil ? Int(address.dropFirst(4)) : nil
             return Cause.routeTaken(name: address, names: isOwn ? [holder] : nil, port: port)

@@ -12,8 +12,9 @@
 // - No text of a user becomes syntax. Backends are numbered, and hosts, paths, addresses and certificates are checked again
 //   here, because anybody may have written to an open store.
 // - A route or a server that cannot be served is left out with a cause, and all others are served.
-// - Only a change of the TCP ports, of ACME's thumbprint, of the number of spare backends, or of the page's gateways or
-//   ranges needs a reload.
+// - Only a change of the TCP ports, of the rules of routes, of the trusted proxies, of ACME's thumbprint, of the number of
+//   spare backends, or of the page's gateways or ranges needs a reload.
+// - A guarded route is never served without its guard, not even by the process from before a reload.
 import HostModel
 import HostPort
 import LaunchRecords
@@ -47,7 +48,8 @@ package struct Wishes: Sendable {
     package var routes: [String: PublishedRoutes] = [:]
     /// By host.
     package var certificates: [String: CertificateFile] = [:]
-    package var thumbprint: String?
+    /// ACME's thumbprint and the trusted proxies.
+    package var cluster: DoorChallenge?
     /// The domain, the entrance and the gateways. Only a voter's door reads them.
     package var hosts = HostState()
     /// By the gateway's `IP:PORT`.

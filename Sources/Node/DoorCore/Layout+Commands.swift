@@ -43,6 +43,7 @@ extension Layout {
     package func needsReload(after old: Layout) -> Bool {
         slotCount != old.slotCount || tcpPorts != old.tcpPorts || thumbprint != old.thumbprint
             || page?.gateways != old.page?.gateways || page?.allowFrom != old.page?.allowFrom
+            || rules != old.rules || tcpRanges != old.tcpRanges || proxies != old.proxies
     }
 
     /// Returns the servers that `other` lacks, as `BACKEND/SERVER`.
@@ -56,6 +57,7 @@ extension Layout {
     /// caller installs certificates beforehand, because HAProxy may refuse one.
     package func commands(after old: Layout) -> [Command] {
         var known = Set((0..<old.slotCount).map { "h\($0)" } + old.tcpPorts.map { "t\($0)" } + [Self.redirect])
+        known.formUnion(Array((old.rules ?? [:]).keys) + [Self.unknown])
         var commands: [Command] = []
         if let page, let former = old.page {
             known.insert(PageLayout.backend)
@@ -65,22 +67,42 @@ extension Layout {
         }
         for (backend, name, address) in differences(to: old) where known.contains(backend) {
             // A server that was dropped stays, disabled, while it has connections.
-            commands.append(Command("add server \(name) \(address)", signs: "New server registered", "Already exists"))
+            let server = "\(name) \(address)\(rules?[backend]?.serverOptions ?? "")"
+            commands.append(Command("add server \(server)", signs: "New server registered", "Already exists"))
             commands.append(Command("enable server \(name)"))
         }
         for (map, before, after) in [(Self.httpsMap, old.https, https), (Self.httpMap, old.http, http)] {
-            for (key, backend) in after.filter({ before[$0] != $1 && known.contains($1) }).sorted(by: <) {
+            let changed = after.filter { before[$0] != $1 }.sorted(by: <)
+            // Until the reload brings a route's rules, no other route may get its requests, and no guard may be missing.
+            let waiting = changed.filter { key, backend in
+                guard !known.contains(backend), let own = rules?[backend] else { return false }
+                return before[key].map { $0 != Self.redirect && own.addsGuard(to: old.rules?[$0]) } ?? true
+            }
+            let ready = changed.filter { known.contains($0.value) }
+            // The longest paths come first, so that a guarded one is never served by the route above it.
+            let guarded = ready.filter { rules?[$0.value] != nil }.reversed()
+            let plain = ready.filter { rules?[$0.value] == nil }
+            for (key, backend) in waiting.map({ (key: $0.key, value: Self.pending) }) + guarded + plain {
                 commands.append(Command("\(before[key] == nil ? "add" : "set") map \(map) \(key) \(backend)"))
             }
             commands += before.keys.filter { after[$0] == nil }.sorted().map { Command("del map \(map) \($0)") }
         }
-        commands += old.servers(missingIn: self).map { Command("disable server \($0)") }
+        // A backend whose rules have changed serves on until the reload, with the servers that are still wanted.
+        let wanted = serverNames
+        for (backend, name, _) in old.differences(to: self) {
+            let isReplaced = old.rules?[backend] != nil && rules?[backend] == nil
+            if isReplaced, wanted.contains(String(name.dropFirst(backend.count + 1))) { continue }
+            commands.append(Command("disable server \(name)"))
+        }
         for path in old.certificates.filter({ certificates[$0] != $1 }).values.sorted() {
             commands.append(Command("del ssl crt-list \(Self.certificateList) \(path)", signs: "deleted"))
             commands.append(Command("del ssl cert \(path)", signs: "deleted"))
         }
         return commands
     }
+
+    /// The names of the servers that get HTTP requests.
+    var serverNames: Set<String> { Set(servers.filter { !$0.key.hasPrefix("t") }.values.flatMap(\.keys)) }
 
     private func differences(to other: Layout) -> [(backend: String, name: String, address: String)] {
         var found: [(backend: String, name: String, address: String)] = []

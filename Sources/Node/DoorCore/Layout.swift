@@ -5,13 +5,23 @@ import LaunchRecords
 /// Everything that a door's HAProxy serves. Its files and commands follow from this value alone.
 ///
 /// HAProxy adds servers while it runs, but no backends. So it starts with spare ones, `h0` to `hN`, and a component's port
-/// takes one of these slots for as long as it has routes. A TCP route has the backend `tPORT`.
+/// takes one of these slots for as long as it has routes. A TCP route has the backend `tPORT`, and routes with
+/// ``RouteRules`` have one of their own.
+///
+/// A door reads the layout that an earlier release has saved, so new fields are optional.
 package struct Layout: Record {
     package struct Server: Record {
         package var instance: InstanceID
         package var token: Int64
         /// `IP:PORT`.
         package var address: String
+
+        /// Reads a server's name, which is `INSTANCE_TOKEN_IP:PORT`.
+        static func run(named name: String) -> (instance: String, token: Int64)? {
+            let parts = name.split(separator: "_")
+            guard parts.count == 3, let token = Int64(parts[1]) else { return nil }
+            return (String(parts[0]), token)
+        }
     }
 
     /// The number of backends for HTTP.
@@ -28,9 +38,20 @@ package struct Layout: Record {
     package private(set) var certificates: [String: String] = [:]
     package private(set) var thumbprint: String?
     private(set) var page: PageLayout?
+    /// By the name of their backend.
+    private(set) var rules: [String: RouteRules]?
+    /// The ranges that may reach a TCP route, by its backend.
+    private(set) var tcpRanges: [String: [String]]?
+    private(set) var proxies: TrustedProxies?
 
     static let fewestSlots = 64
     static let redirect = "redirect"
+    /// The backends that answer 404 and 503.
+    static let unknown = "unknown"
+    static let pending = "pending"
+
+    /// Whether a route logs its requests.
+    package var hasLog: Bool { rules?.values.contains { $0.log != nil } == true }
 
     /// Makes a layout that serves nothing.
     package init() {}
@@ -40,11 +61,13 @@ package struct Layout: Record {
         var next = Layout()
         var problems: [Cause] = []
         next.addCertificates(wishes, findings, keeping: certificates, &problems)
-        next.thumbprint = wishes.thumbprint.flatMap { Self.isThumbprint($0) ? $0 : nil }
+        next.thumbprint = wishes.cluster.flatMap { Self.isThumbprint($0.thumbprint) ? $0.thumbprint : nil }
+        next.proxies = TrustedProxies(wishes.cluster)
         next.page = PageLayout(wishes, findings)
         if next.page != nil { next.addPage(at: wishes.hosts.pageHosts) }
 
         var claims = Claims(settings: settings, findings: findings, pageHosts: wishes.hosts.pageHosts)
+        var served: [ServedRoute] = []
         // A slot that this change frees is not taken again by it, so no request reaches the wrong assembly meanwhile.
         let taken = Set(slots.values)
         var free = (0...).lazy.filter { !taken.contains($0) }.makeIterator()
@@ -60,14 +83,17 @@ package struct Layout: Record {
                     } else if let port = route.tcp {
                         next.tcpPorts.append(port)
                         next.servers["t\(port)"] = servers
+                        if let ranges = route.allowFrom { next.admit(ranges, to: "t\(port)") }
                     } else if let slot = next.slots[name] ?? slots[name] ?? free.next() {
                         next.slots[name] = slot
                         next.servers["h\(slot)"] = servers
-                        next.add(route, leadingTo: "h\(slot)")
+                        let launch = RequestLog.Query(assembly: assembly, launch: published.launch)
+                        served.append(ServedRoute(route: route, target: name, launch: launch, slot: "h\(slot)"))
                     }
                 }
             }
         }
+        next.add(served)
         next.tcpPorts.sort()
         let needed = (next.slots.values.max() ?? 0) + 1
         next.slotCount = needed <= slotCount ? slotCount : 2 * needed
@@ -79,6 +105,37 @@ package struct Layout: Record {
         for port in ports {
             tcpPorts.removeAll { $0 == port }
             servers["t\(port)"] = nil
+        }
+    }
+
+    private mutating func admit(_ ranges: [String], to backend: String) {
+        var all = tcpRanges ?? [:]
+        all[backend] = ranges.filter(IPNetwork.isPlainRange)
+        tcpRanges = all
+    }
+
+    private mutating func add(_ served: [ServedRoute]) {
+        let guarded = Dictionary(grouping: served.map(\.route).filter(\.isGuarded), by: \.host)
+        var all: [String: RouteRules] = [:]
+        for each in served {
+            let paths = guarded[each.route.host]?.map { $0.path ?? "" } ?? []
+            guard let own = RouteRules(each.route, to: each.target, of: each.launch, guardedPaths: paths) else {
+                add(each.route, leadingTo: each.slot)
+                continue
+            }
+            let backend = own.backend
+            all[backend] = own
+            if own.redirectTo == nil { servers[backend] = servers[each.slot] }
+            add(each.route, leadingTo: backend)
+        }
+        rules = all.isEmpty ? nil : all
+        // A wildcard serves no path of a host that has routes of its own.
+        let hosts = Set(served.compactMap(\.route.host))
+        for host in hosts where https[host + "/"] == nil {
+            guard let wildcard = RouteSpecification.wildcard(over: host), wildcard != host, hosts.contains(wildcard)
+            else { continue }
+            https[host + "/"] = Self.unknown
+            http[host + "/"] = Self.unknown
         }
     }
 
@@ -106,7 +163,7 @@ package struct Layout: Record {
         _ wishes: Wishes, _ findings: Findings, keeping old: [String: String], _ problems: inout [Cause]
     ) {
         for (host, file) in wishes.certificates.sorted(by: { $0.key < $1.key })
-        where RouteSpecification.complaint(aboutHost: host) == nil {
+        where RouteSpecification.complaint(aboutHostOrWildcard: host) == nil {
             let refusal =
                 file.pem == nil
                 ? "it must be plain PEM of at most \(CertificateFile.maximumBytes) bytes"
@@ -143,6 +200,16 @@ package struct Layout: Record {
     }
 }
 
+/// A route that has got its address.
+private struct ServedRoute {
+    let route: RouteSpecification
+    /// `ASSEMBLY.COMPONENT.PORT`.
+    let target: String
+    let launch: RequestLog.Query
+    /// The backend of the target's routes without rules.
+    let slot: String
+}
+
 /// Gives each address to the first route that asks for it, and each host to that route's organisation.
 private struct Claims {
     let settings: DoorSettings
@@ -159,7 +226,9 @@ private struct Claims {
             guard settings.allows(tcpPort: port) else { return Cause.doorPortClosed(port: port) }
             if let reason = findings.takenPorts[port] { return Cause.doorPortTaken(port: port, detail: reason) }
         } else if let host = route.host {
-            if pageHosts.contains(host) { return Cause.hostOfPage(name: host) }
+            if pageHosts.contains(where: { CertificateFacts.names(covering: $0).contains(host) }) {
+                return Cause.hostOfPage(name: host)
+            }
             guard organisations[host, default: organisation] == organisation else {
                 return Cause.hostTaken(name: host)
             }

@@ -30,18 +30,14 @@ package struct PageLayout: Record {
         else { return nil }
         self.certificate = certificate
         // A range that cannot be read admits nobody.
-        allowFrom = entrance.allowFrom?.filter(Self.isRange)
+        allowFrom = entrance.allowFrom?.filter(IPNetwork.isPlainRange)
         gateways = wishes.gatewayKeys.sorted { $0.key < $1.key }.compactMap { address, keys in
             guard let parsed = HostAndPort(address), Self.isAddress(parsed.host), parsed.port > 0 else { return nil }
             return Gateway(address: parsed.description, authority: keys.authority, pem: keys.certificate.pem)
         }
     }
 
-    private static func isRange(_ text: String) -> Bool {
-        text.utf8.allSatisfy { $0.isLetterOrDigit || ".:/".utf8.contains($0) } && IPNetwork(text) != nil
-    }
-
-    static func isAddress(_ text: String) -> Bool { isRange(text) && IPNetwork.isAddress(text) }
+    static func isAddress(_ text: String) -> Bool { IPNetwork.isPlainRange(text) && IPNetwork.isAddress(text) }
 
     /// The texts by their names in ``Layout/folder``.
     var files: [String: String] {

@@ -6,11 +6,11 @@ package struct Processes: Hashable, Sendable {
     /// The process that takes new connections.
     package let worker: Int32
     /// The workers from before a reload that still have connections.
-    package let oldWorkers: Int
+    package let oldWorkers: [Int32]
 
     /// Returns nil unless the answer lists a master and a worker.
     package init?(answer: String) {
-        var found: (master: Int32?, reloads: Int?, worker: Int32?, old: Int) = (nil, nil, nil, 0)
+        var found: (master: Int32?, reloads: Int?, worker: Int32?, old: [Int32]) = (nil, nil, nil, [])
         var isOld = false
         for line in answer.split(separator: "\n") {
             let words = line.split(separator: " ")
@@ -18,7 +18,7 @@ package struct Processes: Hashable, Sendable {
             guard words.count >= 3, let pid = Int32(words[0]), pid > 1 else { continue }
             switch words[1] {
             case "master": (found.master, found.reloads) = (pid, Int(words[2]))
-            case "worker" where isOld: found.old += 1
+            case "worker" where isOld: found.old.append(pid)
             case "worker": found.worker = pid
             default: break
             }

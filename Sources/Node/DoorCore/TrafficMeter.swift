@@ -43,6 +43,24 @@ package struct TrafficMeter: Sendable {
         return traffic
     }
 
+    /// Returns the tokens of the servers that have HTTP requests under way, although the layout has dropped them.
+    package static func busyTokens(in answer: String, droppedBy layout: Layout) -> Set<Int64> {
+        let rows = answer.utf8.split(separator: UInt8(ascii: "\n"))
+        let names = rows.first.map { fields(of: $0, upTo: .max).map(text) } ?? []
+        guard let column = names.firstIndex(of: "scur"), column > 1 else { return [] }
+        let wanted = layout.serverNames
+        var tokens: Set<Int64> = []
+        // A TCP route's connections may last for ever, and have no requests that could end.
+        for row in rows.dropFirst() where row.first != UInt8(ascii: "t") {
+            let fields = fields(of: row, upTo: column + 1)
+            guard fields.count > column, Int(text(fields[column])) ?? 0 > 0, !wanted.contains(text(fields[1])),
+                let run = Layout.Server.run(named: text(fields[1]))
+            else { continue }
+            tokens.insert(run.token)
+        }
+        return tokens
+    }
+
     private static func fields(of row: Substring.UTF8View, upTo count: Int) -> [Substring.UTF8View] {
         row.split(separator: UInt8(ascii: ","), maxSplits: count, omittingEmptySubsequences: false)
     }

@@ -198,6 +198,9 @@ static const page_file files[] = {
     {"views/data.js", (const unsigned char[]){
 #embed "../Page/Files/views/data.js"
     , 0}},
+    {"views/domain.js", (const unsigned char[]){
+#embed "../Page/Files/views/domain.js"
+    , 0}},
     {"views/doors.js", (const unsigned char[]){
 #embed "../Page/Files/views/doors.js"
     , 0}},

@@ -1,9 +1,14 @@
 import HostModel
+import Operations
 import REST
 import RouteOperations
 
 extension CertificateUpload: Exemplified {
     package static var examples: [String] { [#"{"pem": "-----BEGIN CERTIFICATE-----…", "name": "shop-example-com"}"#] }
+}
+
+extension RouteOrder: Exemplified {
+    public static var examples: [String] { [#"{"component": "web", "address": "www.example.net"}"#] }
 }
 
 extension DomainSettings: Exemplified {

@@ -15,8 +15,9 @@ enum KeyVerbs {
                 .split(separator: " ").map { "GET \(one)/\($0)" }
         ),
         ([.logs], ["GET \(one)/logs", "GET \(one)/logs/stream", "GET \(one)/logs/download", "POST /v2/logs/stream"]),
+        ([.logs], ["GET \(one)/routes/log"]),
         ([.launch], ["POST /v2/assemblies"]),
-        ([.update], ["PUT \(one)", "POST \(one)/cancel"]),
+        ([.update], ["PUT \(one)", "POST \(one)/cancel", "POST \(one)/routes", "DELETE \(one)/routes"]),
         ([.update, .launch], ["POST /v2/plan", "POST /v2/bundles"]),
         ([.scale], ["POST \(one)/scale"]),
         ([.restart], ["POST \(one)/restart"]),

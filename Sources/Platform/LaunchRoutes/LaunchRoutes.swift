@@ -52,7 +52,7 @@ public final class Launches: Sendable {
             workflowRoutes, volumeRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
             cloudRoutes,
-            poolRoutes, machineRoutes, certificateRoutes, issuerRoutes,
+            poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes,
             ClusterRoutes(client: client).routes,
         ].joined().map(KeyVerbs.applied)
     }

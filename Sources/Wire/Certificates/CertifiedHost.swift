@@ -25,6 +25,19 @@ package struct CertifiedHost: Hashable, Sendable {
         isAddress = false
     }
 
+    private init(wildcardBelow parent: CertifiedHost) {
+        text = "*." + parent.text
+        isAddress = false
+    }
+
+    /// Returns nil unless the text is `*.` and a host name.
+    package static func wildcard(_ text: String) -> CertifiedHost? {
+        guard text.hasPrefix("*."), let parent = CertifiedHost(String(text.dropFirst(2))), !parent.isAddress else {
+            return nil
+        }
+        return CertifiedHost(wildcardBelow: parent)
+    }
+
     package var isLoopback: Bool { isAddress ? text.hasPrefix("127.") || text == "::1" : text == "localhost" }
 
     /// Returns the valid ones, sorted and each once.

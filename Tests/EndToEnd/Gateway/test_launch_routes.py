@@ -125,7 +125,7 @@ def every_call(world: World, client: Client, name: str, changes: bool) -> Iterat
         "check": file, "plan": file, "assemblies": file, "{name}": file, "scale": {"counts": {"web": 2}},
         "policies": {"text": GROW}, "{policy}": {"text": GROW}, "delete": {"directories": [f"{name}.web.0:data"]},
         "retry": {"all": True}, "discard": {"all": True}, "stream": {"subject": name},
-        "commands": {"command": ["true"]}, "input": {"id": "unknown"},
+        "commands": {"command": ["true"]}, "input": {"id": "unknown"}, "routes": {"component": "web", "address": "a.test"},
     }  # fmt: skip
     bodies["{transfer}"], transfer = {"offset": 0, "data": ""}, {"volume": f"{name}.web.0:data", "transfer": "0123abcd"}
     for template, methods in admin.ok("GET", "/v2/openapi.json")["paths"].items():

@@ -272,6 +272,8 @@ def tour(platform: Platform) -> Tour:
     change(f"DELETE {shop}/policies/{{policy}}")
     change(f"POST {shop}/rollback")
     change(f"POST {shop}/policies", {"remove": ["mend"]})
+    change(f"POST {shop}/routes", {"component": "web", "address": "shop.example.com/added"})
+    change(f"DELETE {shop}/routes", address="shop.example.com/added")
     call(f"POST {shop}/restart")
     call(f"PUT {shop}", {"text": text.replace("10ms", "5m")})
     for action in ("cancel", "scale", "stop", "start"):

@@ -39,6 +39,7 @@ KEPT = {
     "health.headers": {"ports": ["http"], "health": {"http": "/", "headers": {"A": S}, "interval": "200ms", "grace": "0s"}},
     "backup.before": backup(before=["sh", "-c", 'test ! -e broken || { echo "cannot use $0"; exit 1; }', S]),
     "volumes.path": {**CONTAINER, "command": SAY, "volumes": {"data": f"/{S}"}},
+    "routes.password.hash": {"command": SAY, "ports": ["http"], "routes": [{"host": "fields.example", "password": S}]},
     "container.image": {"image": f"localhost/{S}", "pull": "always"},
 }
 #: A launch with the secret in one of these is refused, for that or because the field takes no such text. Some take no input at all.
@@ -62,6 +63,9 @@ REFUSED = {
     "routes.host": {"ports": ["http"], "routes": [f"{S}.example"]},
     "routes.path": {"ports": ["http"], "routes": [f"shop.example/{S}"]},
     "routes.port": {"ports": ["http"], "routes": [{"host": "shop.example", "port": S}]},
+    "routes.redirectTo": {"ports": ["http"], "routes": [{"host": "shop.example", "redirect-to": f"{S}.example"}]},
+    "routes.allowFrom": {"ports": ["http"], "routes": [{"host": "shop.example", "allow-from": [S]}]},
+    "routes.password.user": {"ports": ["http"], "routes": [{"host": "shop.example", "user": S, "password": "p" * 16}]},
     "schedule.cron": {"kind": "job", "schedule": S},
     "schedule.timeZone": {"kind": "job", "schedule": {"cron": "@daily", "time-zone": S}},
     "backup.schedule": backup(schedule=S),

@@ -8,7 +8,10 @@ extension FileWriter {
             ("host", own.isAutomatic == true ? nil : value(own.host)), ("path", value(own.path)),
             ("tcp", number(own.tcp)),
             ("port", value(own.port)), ("tls", choice(own.tls, unless: .auto)),
-            ("redirect", own.redirects == false ? .text("false") : nil),
+            ("redirect", own.redirects == false ? .text("false") : nil), ("redirect-to", value(own.redirectTo)),
+            ("protocol", choice(own.protocol, unless: .http)), ("allow-from", list(own.allowFrom ?? [])),
+            ("user", value(own.password?.user)), ("password-hash", value(own.password?.hash)),
+            ("log", own.isLogged == true ? .text("true") : nil),
         ])
     }
 }

@@ -134,7 +134,9 @@ package struct CertificatePlanner {
 
     /// Records where the name leads, and ends the back-off when it begins to lead here.
     private func judgeDNS(of host: String, _ record: inout HostRecord) {
-        guard let addresses = state.entrance?.addresses, !addresses.isEmpty, record.unusedSince == nil else {
+        guard let addresses = state.entrance?.addresses, !addresses.isEmpty, record.unusedSince == nil,
+            !state.isBehindProxies
+        else {
             record.dnsProblem = nil
             return
         }

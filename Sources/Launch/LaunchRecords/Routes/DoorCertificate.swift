@@ -14,10 +14,15 @@ public struct DoorCertificate: Record {
     public var pem: String { (chain + "\n" + key).split(whereSeparator: \.isNewline).map { $0 + "\n" }.joined() }
 }
 
-/// Lets a door answer every HTTP-01 challenge of the cluster's ACME account with `TOKEN.THUMBPRINT`.
+/// The cluster's settings that every door needs. The leading engine writes a copy for each, which a worker can read too.
 public struct DoorChallenge: Record {
-    /// The thumbprint of the account's key (RFC 7638), in base64url. It is no secret.
+    /// The thumbprint of the ACME account's key (RFC 7638), in base64url; empty without an account. It is no secret. The
+    /// door answers every HTTP-01 challenge with `TOKEN.THUMBPRINT`.
     public var thumbprint: String
+    /// The addresses and ranges of the balancers whose word on a client counts; nil for none.
+    public var trustedProxies: [String]?
+    /// These balancers begin each connection with a header of the PROXY protocol.
+    public var proxyProtocol: Bool?
 
     public init(thumbprint: String) { self.thumbprint = thumbprint }
 }

@@ -59,6 +59,7 @@ public struct DoorStatus: Record {
     public var thumbprint: String?
     /// The first things that the door cannot serve; nil if there are none. A route's cause has its assembly in `names`.
     public var problems: [Cause]?
+    /// The tokens of the dropped runs that still have HTTP requests under way, sorted and at most 200; nil if there are none.
     public var busyTokens: [Int64]?
 
     public init(revision: Int64, isServing: Bool, httpPort: Int, httpsPort: Int, problems: [Cause]? = nil) {

@@ -42,6 +42,7 @@ enum AgentAccess {
         BundleTransfer.Method.verify.rawValue: [.program(.gateway), .workerForItsBundle],
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
         ImageLookup.method: [.program(.gateway)],
+        RequestLog.method: [.program(.gateway)],
         VolumeLink.Method.control.rawValue: [.program(.gateway)],
         // The service checks that a move or an assignment allows the call.
         VolumeLink.Method.share.rawValue: [.anyWorker],

@@ -5,6 +5,7 @@ import LaunchModel
 import Logging
 import NodeKit
 import Retry
+import Synchronization
 
 /// Keeps HAProxy running, and brings it and its files to the layout that the wishes ask for.
 ///
@@ -14,6 +15,7 @@ struct Controller {
     private let settings: DoorSettings
     private let proxy: HAProxy
     private let files: DoorFiles
+    private let logs: RequestLogService.Logs
 
     private var layout: Layout
     private var isSaved: Bool
@@ -40,13 +42,18 @@ struct Controller {
     private var meter = TrafficMeter()
     private var measuredAt = ContinuousClock.now
     private var status: DoorStatus
+    /// A dropped server may have requests under way. An earlier gulpd may have left one.
+    private var mayBeBusy = true
+    private var logReadAt = ContinuousClock.now
 
     private static let findingsLast: Duration = .seconds(10)
     /// A reload is quicker than more commands than this.
     private static let mostCommands = 1_000
     private static let mostProblems = 50
+    private static let mostBusyTokens = 200
 
-    init(_ context: NodeContext, settings: DoorSettings, proxy: HAProxy) {
+    init(_ context: NodeContext, settings: DoorSettings, proxy: HAProxy, logs: RequestLogService.Logs) {
+        self.logs = logs
         self.context = context
         self.settings = settings
         self.proxy = proxy
@@ -104,6 +111,8 @@ struct Controller {
             files.setChanging(mustReload)
         }
         if mustReload {
+            // A worker without connections ends at once, and its ring with it.
+            await readLog(processes)
             processes = try await proxy.reload(processes)
             noteFresh(processes.worker)
             reloadedAt = .now
@@ -111,10 +120,36 @@ struct Controller {
         }
         status.thumbprint = layout.thumbprint
         // An old worker takes no commands, and passes one more request of each idle client to the servers that it knew.
-        if processes.oldWorkers == 0 || reloadedAt + .seconds(Layout.keepAliveSeconds + 1) <= .now {
-            status.revision = followed.revision
+        let isFollowed = processes.oldWorkers.isEmpty || reloadedAt + .seconds(Layout.keepAliveSeconds + 1) <= .now
+        // The engine stops a run that a revision has dropped unless the same status calls it busy.
+        if mayBeBusy {
+            status.busyTokens = try await busyTokens(processes)
+            mayBeBusy = status.busyTokens != nil || !isFollowed
         }
+        if isFollowed { status.revision = followed.revision }
+        if logReadAt + .milliseconds(900) <= .now { await readLog(processes) }
         try await measure(processes.worker)
+    }
+
+    private func busyTokens(_ processes: Processes) async throws -> [Int64]? {
+        var answers = [try await proxy.send(TrafficMeter.command, to: processes.worker)]
+        answers += await ask(TrafficMeter.command, of: processes.oldWorkers).values
+        let tokens = Set(answers.flatMap { TrafficMeter.busyTokens(in: $0, droppedBy: layout) })
+        return tokens.isEmpty ? nil : Array(tokens.sorted().prefix(Self.mostBusyTokens))
+    }
+
+    private mutating func readLog(_ processes: Processes) async {
+        logReadAt = .now
+        let workers = layout.hasLog ? [processes.worker] + processes.oldWorkers : []
+        let answers = await ask(RequestLogs.command, of: workers)
+        logs.value.withLock { [layout] in $0.read(answers, of: layout) }
+    }
+
+    /// Returns the answers by pid. A worker that has ended meanwhile is left out.
+    private func ask(_ command: String, of workers: [Int32]) async -> [Int32: String] {
+        var answers: [Int32: String] = [:]
+        for worker in workers { answers[worker] = try? await proxy.send(command, to: worker) }
+        return answers
     }
 
     private var dependsOnMachine: Bool { !problems.isEmpty || !findings.addresses.isEmpty || mustReload }
@@ -130,6 +165,7 @@ struct Controller {
             return processes
         }
         status.isServing = false
+        status.busyTokens = nil
         heldPorts = []
         let taken = try await takenPorts(among: Set(layout.tcpPorts))
         if !taken.isEmpty {
@@ -171,6 +207,7 @@ struct Controller {
         var needsReload = wasUnknown
         if next != layout {
             files.setChanging(true)
+            mayBeBusy = mayBeBusy || !layout.servers(missingIn: next).isEmpty
             let isFollowed = try await command(next, worker)
             needsReload = needsReload || !isFollowed || next.needsReload(after: layout)
             (layout, isSaved) = (next, false)
@@ -209,7 +246,7 @@ struct Controller {
         findings.refusedCertificates = findings.refusedCertificates.filter { paths.contains($0.key) }
         for (host, file) in wishes.certificates
         where layout.certificates[host] != file.path && findings.refusedCertificates[file.path] == nil {
-            guard let pem = file.pem, RouteSpecification.complaint(aboutHost: host) == nil else { continue }
+            guard let pem = file.pem, RouteSpecification.complaint(aboutHostOrWildcard: host) == nil else { continue }
             files.setChanging(true)
             do { try await proxy.queue.result { [files] in try files.save(pem: pem, at: file.path) } } catch {
                 // The routes must follow on a full disk too. The next look at the machine tries again.

@@ -1,4 +1,5 @@
 import DoorCore
+import GRPC
 import Glibc
 import HostPort
 import Isolation
@@ -21,15 +22,20 @@ import NodeKit
 package final class Door: AgentPart {
     private let context: NodeContext
     private let directory: String
+    private let logs = RequestLogService.Logs()
 
-    /// Returns nil for a node that is no door and has not been one.
-    package init?(_ context: NodeContext) {
+    package init(_ context: NodeContext) {
         self.context = context
         directory = context.data.path + "/door"
-        guard context.configuration.isDoor || access(directory, F_OK) == 0 else { return nil }
     }
 
+    package var methods: [RPCMethod] { [RPCMethod(path: RequestLog.method)] }
+
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? { RequestLogService(logs) }
+
+    /// Returns at once on a node that is no door and has not been one.
     package func run() async {
+        guard context.configuration.isDoor || access(directory, F_OK) == 0 else { return }
         let proxy = HAProxy(directory: directory, program: context.configuration.door.program)
         guard context.configuration.isDoor else { return await close(proxy) }
         let link = StoreLink(context)
@@ -40,7 +46,7 @@ package final class Door: AgentPart {
             group.addTask {
                 while (try? await Task.sleep(for: .seconds(1))) != nil { link.ring() }
             }
-            var controller = Controller(context, settings: settings, proxy: proxy)
+            var controller = Controller(context, settings: settings, proxy: proxy, logs: logs)
             link.ring()
             for await _ in link.bell { link.publish(await controller.turn(towards: link.news)) }
         }

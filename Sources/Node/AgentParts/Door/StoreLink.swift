@@ -121,7 +121,7 @@ final class StoreLink: Sendable {
         } else if key.hasPrefix(HostKeys.root) {
             wishes.hosts.apply(key, exists ? kv.value : nil, at: kv.modRevision)
         } else {
-            wishes.thumbprint = record(DoorChallenge.self)?.thumbprint
+            wishes.cluster = record(DoorChallenge.self)
         }
     }
 

@@ -57,9 +57,17 @@ extension LaunchStore {
         claim.operations = [.put(key, all.json)]
         claim.compares.append(.modRevision(.prefix(HostKeys.claims), .less, read.revision + 1))
         claim.compares.append(.modRevision(.key(HostKeys.domain), .less, read.revision + 1))
-        let ofPage = read.hosts.pageHosts.filter(wanted.addresses.map(RouteClaim.host).contains)
+        let hosts = Set(wanted.addresses.compactMap(RouteClaim.host))
+        let ofPage = read.hosts.pageHosts.filter {
+            CertificateFacts.names(covering: $0).contains(where: hosts.contains)
+        }
         claim.objections = ofPage.map { Cause.hostOfPage(name: $0) }
         guard ofPage.isEmpty else { return claim }
+        // Such a wildcard would keep all other organisations from their names.
+        claim.objections = hosts.filter(read.hosts.domain.coversAutomaticNames).sorted().map {
+            Cause.hostTaken(name: $0)
+        }
+        guard claim.objections.isEmpty else { return claim }
         claim.objections = try await objections(to: wanted, of: next.name, claims: read.hosts.claims)
         return claim
     }
@@ -95,11 +103,18 @@ extension LaunchStore {
             causes += RouteClaim(organisation: claim.organisation, addresses: held).objections(
                 to: wanted, holder: other)
         }
-        let hosts = Set(wanted.addresses.compactMap(RouteClaim.host)).sorted()
-        for start in stride(from: 0, to: hosts.count, by: 100) {
-            let records = try await inventory(hosts[start...].prefix(100).map { .key(HostKeys.name($0)) }).hosts.hosts
+        let hosts = Set(wanted.addresses.compactMap(RouteClaim.host))
+        // A wildcard meets the reserved names below it, and a name the reserved wildcard over it.
+        let ranges: [KeyRange] =
+            hosts.contains { $0.hasPrefix("*.") }
+            ? [.prefix(HostKeys.names)]
+            : Set(hosts.flatMap(CertificateFacts.names(covering:))).sorted().map { .key(HostKeys.name($0)) }
+        for start in stride(from: 0, to: ranges.count, by: 100) {
+            let records = try await inventory(Array(ranges[start...].prefix(100))).hosts.hosts
             for (host, record) in records.inOrder where record.organisation != wanted.organisation {
-                if record.reservedUntil.map({ $0 > .now }) ?? true { causes.append(Cause.hostTaken(name: host)) }
+                guard record.reservedUntil.map({ $0 > .now }) ?? true else { continue }
+                causes += RouteClaim(organisation: record.organisation, addresses: [host])
+                    .objections(to: wanted, holder: "")
             }
         }
         var seen: Set<Cause> = []

@@ -95,6 +95,15 @@ extension LaunchStore {
         }
     }
 
+    /// Refuses a setting that the leading engine would not pass on, or that a door would not heed.
+    package func requireRouteRules(for subject: String) async throws {
+        if let complaint = try await capabilityComplaint(about: [
+            (subject, .routeRulesInEngine), (subject, .routeRules),
+        ]) {
+            throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
+        }
+    }
+
     package func requireEngine(with capability: Capability, for subject: String) async throws {
         guard let leader = try await inventory(Inventory.engineRanges).leader(lacking: capability.name) else { return }
         throw OperationError(

@@ -26,6 +26,8 @@ struct RevisionDraft {
     var restores: Int?
     /// See ``LaunchModel/RevisionNote/restarts``.
     var restarts: [String]?
+    /// The revision before it has its file.
+    var keepsFile = false
     var source = RevisionSource()
     var warnings: [String] = []
     /// Warnings about images. They count also if nothing changes, because a moved tag may have gone unseen.
@@ -118,7 +120,9 @@ extension LaunchStore {
         note.verified = verified
         if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
         note.restarts = draft.restarts
-        if draft.source.json != nil || draft.restarts != nil, newFile == nil { note.keepsFile = true }
+        if draft.source.json != nil || draft.restarts != nil || draft.keepsFile, newFile == nil {
+            note.keepsFile = true
+        }
         if draft.source.keepsChanges { note.keepsChanges = true }
         var specification = draft.specification
         specification.revision = note

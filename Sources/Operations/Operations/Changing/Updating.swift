@@ -37,7 +37,8 @@ extension LaunchStore {
         -> RevisionDraft
     {
         let current = assembly.specification
-        var draft = RevisionDraft(specification: try await namingRoutes(of: file, after: current))
+        let routed = try file.keepingAddedRoutes(of: current)
+        var draft = RevisionDraft(specification: try await namingRoutes(of: routed, after: current))
         if current.hasOwnMachines == true { draft.specification.reserveMachines(after: current) }
         for (index, component) in file.components.enumerated() {
             // The first release did not mark a limit as the user's own. The mark alone is no reason to replace a run.

@@ -16,7 +16,8 @@ extension Launches {
                 parameters: [Parameters.assembly] + Paging.parameters, handler: listRoutes),
             .json(.get, "/v2/domain", "Shows the cluster's domain, addresses and DNS records.", handler: showDomain),
             .json(
-                .put, "/v2/domain", "Replaces the domain and the wildcard DNS service.", access: .admin,
+                .put, "/v2/domain", "Replaces the domain, the wildcard DNS service and the trusted proxies.",
+                access: .admin,
                 body: DomainSettings.self, handler: setDomain),
             .json(
                 .post, "/v2/hosts/{host}/release", "Frees a host name that has no route.", access: .role(.operator),
@@ -80,7 +81,8 @@ extension Launches {
 
     private func setDomain(_ call: Call, _ settings: DomainSettings) async throws -> DomainStatus {
         let status = try await routing(call) { try await $0.setDomain(settings) }
-        call.audit(detail: status.domain ?? status.wildcardService)
+        let proxies = status.trustedProxies.map { ", behind \($0.prefix(10).joined(separator: " "))" }
+        call.audit(detail: (status.domain ?? status.wildcardService) + (proxies ?? ""))
         return status
     }
 

@@ -43,6 +43,7 @@
  * @typedef {{name: string, components: string[], place?: {kind: string, by: string}, scale?: Scaling,
  *   heal?: {afterMilliseconds: number, restarts: number, replacements: number, brakePercent: number}}} Policy
  * @typedef {{name: string, count: number, environment: Values, secrets?: {variable: string, source: string, location: string}[],
+ *   container?: {exposedPorts?: object[]},
  *   volumes?: object[], ports?: object[], health?: {kind: string, path?: string}, isJob?: boolean, schedule?: object,
  *   runsLifecycle?: boolean}} Component
  * @typedef {{components: Component[], policies?: Policy[], revision?: Note, inputs: Values,

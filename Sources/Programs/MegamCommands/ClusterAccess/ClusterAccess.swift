@@ -41,6 +41,9 @@ public protocol Cluster: SecretAccess, RegistryAccess, OrganisationAccess, Workf
     func rollBack(_ name: String, to number: Int?) async throws -> Revised
     func scale(_ name: String, to counts: [String: Int]) async throws -> Revised
     func restart(_ name: String, components: [String]) async throws -> Revised
+    func addRoute(_ order: RouteOrder, to name: String) async throws -> Revised
+    func removeRoute(_ address: String, from name: String) async throws -> Revised
+    func requestLog(of name: String, count: Int) async throws -> RequestLog
     func schedules(of name: String) async throws -> ScheduleList
     func stop(_ name: String) async throws -> WantedChange
     func start(_ name: String, again: [String]) async throws -> WantedChange

@@ -1,6 +1,22 @@
 import GatewayClient
 import HostModel
+import LaunchModel
+import Operations
 import RouteOperations
+
+extension RemoteCluster {
+    func addRoute(_ order: RouteOrder, to name: String) async throws -> Revised {
+        try await gateway.send(.post, ["assemblies", name, "routes"], body: order)
+    }
+
+    func removeRoute(_ address: String, from name: String) async throws -> Revised {
+        try await gateway.send(.delete, ["assemblies", name, "routes"], query: ["address": address])
+    }
+
+    func requestLog(of name: String, count: Int) async throws -> RequestLog {
+        try await gateway.get(["assemblies", name, "routes", "log"], query: ["limit": "\(count)"])
+    }
+}
 
 extension GatewayClient {
     /// The routes and certificates behind this gateway.

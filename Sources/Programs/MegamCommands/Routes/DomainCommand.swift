@@ -19,16 +19,21 @@ struct DomainCommand: ParsableCommand {
 
     struct Choose: StoreCommand {
         static let configuration = command(
-            "set", "Change the domain, or the wildcard DNS service that stands in for one.")
+            "set", "Change the domain, the wildcard DNS service that stands in for one, or the trusted proxies.")
 
         @Argument(help: "A domain such as example.com, or none.") var domain: String?
         @Option(help: "The service that gives names without a domain (at first: \(DomainSettings.standardService)).")
         var wildcardService: String?
+        @Option(
+            help: "The addresses and ranges of the balancers in front of the doors, with commas between them; or none.")
+        var trustedProxies: String?
+        @Flag(inversion: .prefixedNo, help: "Whether the trusted proxies speak the PROXY protocol.")
+        var proxyProtocol: Bool?
         @OptionGroup var global: GlobalOptions
 
         func validate() throws {
-            if domain == nil, wildcardService == nil {
-                throw ValidationError("give a domain, none, or --wildcard-service")
+            if domain == nil, wildcardService == nil, trustedProxies == nil, proxyProtocol == nil {
+                throw ValidationError("give a domain, none, --wildcard-service or --trusted-proxies")
             }
         }
 
@@ -36,6 +41,8 @@ struct DomainCommand: ParsableCommand {
             let before = try await session.routing.domain()
             var settings = DomainSettings(domain: domain == "none" ? nil : domain ?? before.domain)
             settings.wildcardService = wildcardService ?? before.wildcardService
+            settings.trustedProxies = trustedProxies.map { $0 == "none" ? [] : Words.items($0) }
+            settings.proxyProtocol = proxyProtocol
             let status = try await session.routing.setDomain(settings)
             try session.print(status) { status.text }
             session.warn(status.warnings ?? [])
@@ -48,6 +55,10 @@ extension DomainStatus {
         var lines = ["domain    \(domain ?? "none; names come from \(wildcardService)")"]
         if let ending { lines.append("names     ASSEMBLY.\(ending)") }
         lines += addresses.map { "address   \($0)\(isLasting ? "" : " (of one machine)")" }
+        if let trustedProxies {
+            let manner = proxyProtocol == true ? " (PROXY protocol)" : ""
+            lines.append("proxies   \(trustedProxies.joined(separator: ", "))\(manner)")
+        }
         lines += page.map { "page      \($0)" }
         lines += dns.map { "dns       \($0)" }
         lines += messages.map { "problem   \($0)" }

@@ -15,7 +15,15 @@ private let settings: DoorSettings = {
 
 private let pem = "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n"
 
+private let login = RoutePassword(user: "admin", hash: "0123456789abcdef:" + String(repeating: "a", count: 64))
+
 extension Wishes {
+    fileprivate mutating func change(_ assembly: String, _ index: Int, _ change: (inout RouteSpecification) -> Void) {
+        guard var published = routes[assembly] else { return }
+        change(&published.targets[0].routes[index])
+        routes[assembly] = published
+    }
+
     /// Gives an assembly's component routes, where a number is a TCP port, and a server at each of some ports.
     fileprivate mutating func set(
         _ assembly: String, _ addresses: [String], ports: [Int] = [1], host: String = "10.0.0.1",
@@ -79,7 +87,7 @@ extension Layout {
     @Test func tcpPortsTheThumbprintAndTooManyBackendsNeedAReload() {
         var (tcp, acme, many) = (Wishes(), Wishes(), Wishes())
         tcp.set("a", ["5432"])
-        acme.thumbprint = "a-_9"
+        acme.cluster = DoorChallenge(thumbprint: "a-_9")
         for index in 0...Layout.fewestSlots { many.set("a\(index)", ["a\(index).test"]) }
         #expect([tcp, acme, many].allSatisfy { Layout().following($0).needsReload(after: Layout()) })
     }
@@ -130,7 +138,14 @@ extension Layout {
             wishes.set("a", ["ok.test", "a.test\(bad())", "a.test/x\(bad())"])
             wishes.set("b", ["b.test"], host: "10.0.0.1\(bad())")
             wishes.routes["c\(bad())"] = wishes.routes["b"]
-            wishes.thumbprint = "t\(bad())"
+            wishes.cluster = DoorChallenge(thumbprint: "t\(bad())")
+            wishes.cluster?.trustedProxies = ["10.0.0.0/8", "10.0.0.1\(bad())"]
+            let sound = login
+            wishes.set("d", ["d.test", "d.test/a", "d.test/b", "d.test/c", "*.d.test\(bad())"])
+            wishes.change("d", 0) { $0.allowFrom = ["10.0.0.1\(bad())"] }
+            wishes.change("d", 1) { $0.redirectTo = "e.test\(bad())" }
+            wishes.change("d", 2) { $0.password = RoutePassword(user: "u\(bad())", hash: sound.hash) }
+            wishes.change("d", 3) { $0.password = RoutePassword(user: "u", hash: bad() + sound.hash) }
             wishes.certificates["h\(bad())"] = CertificateFile(host: "h", pem: pem)
             #expect(CertificateFile(host: "h", pem: pem + "\nshow\(bad()) x\n").pem == nil)
             let layout = Layout().following(wishes)
@@ -153,11 +168,96 @@ extension Layout {
         #expect(measure("4,0,0,,nan") == [[2, 0, 0]])
     }
 
+    @Test func aProcessWithoutAGuardNeverGetsItsRoute() {
+        var wishes = Wishes()
+        wishes.set("a", ["a.test", "a.test/admin"])
+        let open = Layout().following(wishes)
+        wishes.change("a", 1) { $0.password = login }
+        let guarded = open.following(wishes)
+        func maps(after old: Layout) -> [String] {
+            guarded.commands(after: old).map(\.text).filter { $0.contains("https.map") }
+        }
+        #expect(guarded.needsReload(after: open))
+        #expect(maps(after: open) == ["set map current/https.map a.test/admin/ pending"])
+        #expect(maps(after: Layout()).allSatisfy { $0.hasSuffix(" pending") })
+    }
+
+    @Test func aRouteWithRulesServesOnThroughAReloadAndFollowsItsRunsWithoutOne() {
+        var wishes = Wishes()
+        wishes.set("a", ["a.test"])
+        wishes.change("a", 0) { $0.protocol = .grpc }
+        let first = Layout().following(wishes)
+        wishes.change("a", 0) { $0.isLogged = true }
+        let second = first.following(wishes)
+        #expect(second.needsReload(after: first) && second.commands(after: first).isEmpty)
+        wishes.routes["a"]?.targets[0].servers[0].port = 2
+        let third = second.following(wishes)
+        let commands = third.commands(after: second).map(\.text)
+        #expect(!third.needsReload(after: second) && commands.count { $0.hasPrefix("disable") } == 2)
+        #expect(commands.count { $0.hasPrefix("add server r") && $0.hasSuffix(" proto h2") } == 1)
+    }
+
+    @Test func theOtherRoutesOfAHostShieldItsGuardedPaths() {
+        var wishes = Wishes()
+        wishes.set("a", ["a.test/Admin", "a.test/Admin/open", "b.test"])
+        wishes.set("b", ["a.test"])
+        wishes.change("a", 0) { $0.allowFrom = ["10.0.0.0/8"] }
+        let layout = Layout().following(wishes)
+        let shields = layout.https.compactMapValues { layout.rules?[$0]?.shieldedPaths }
+        #expect(shields == ["a.test/": ["/admin/"], "a.test/Admin/open/": []] && layout.https["b.test/"] == "h0")
+    }
+
+    @Test func aWildcardServesNoPathOfAnotherHostOrOfThePage() {
+        var wishes = Wishes()
+        wishes.set("a", ["*.a.test", "*.x.test"])
+        wishes.set("b", ["b.a.test/api"], organisation: "other")
+        wishes.hosts.apply(HostKeys.domain, DomainSettings(domain: "x.test").json, at: 1)
+        #expect(Layout().following(wishes).https == ["*.a.test/": "h0", "b.a.test/": "unknown", "b.a.test/api/": "h1"])
+    }
+
+    @Test func onlyDroppedServersWithRequestsAreBusy() {
+        var wishes = Wishes()
+        wishes.set("a", ["a.test"])
+        let rows = [
+            "# pxname,svname,qcur,scur,", "h0,a.web.0_7_10.0.0.1:1,0,3,", "h0,a.web.0_5_10.0.0.1:2,0,1,",
+            "r1f,a.web.1_6_::1:3,0,2,", "h0,a.web.2_4_10.0.0.1:4,0,0,", "t25,a.web.3_3_10.0.0.1:5,0,1,", "page,g0,0,1,",
+        ]
+        #expect(
+            TrafficMeter.busyTokens(in: rows.joined(separator: "\n"), droppedBy: Layout().following(wishes)) == [5, 6])
+    }
+
+    @Test func aRequestIsLoggedOnceAndForItsOwnLaunch() throws {
+        var wishes = Wishes()
+        wishes.set("a", ["a.test"])
+        wishes.change("a", 0) { $0.isLogged = true }
+        let layout = Layout().following(wishes)
+        let backend = try #require(layout.https["a.test/"])
+        func ring(_ numbers: Range<Int>) -> [Int32: String] {
+            let lines = numbers.map { "\(backend) \($0) \($0) ::1 200 9 3 a.web.0_7_10.0.0.1:1 GET 2F1B 61\n" }
+            return [12: "Proxy http stopped\n" + lines.joined() + "\n"]
+        }
+        var logs = RequestLogs()
+        let launch = RequestLog.Query(assembly: "a", launch: 0)
+        for numbers in [0..<2, 0..<2, 1..<3] { logs.read(ring(numbers), of: layout) }
+        #expect(logs[launch].map(\.time.milliseconds) == [0, 1, 2])
+        #expect(logs[launch].last?.path == "/%1B" && logs[launch].last?.instance == "a.web.0")
+        #expect(logs[RequestLog.Query(assembly: "a", launch: 9)].isEmpty)
+        logs.read(ring(3..<2_000), of: layout)
+        #expect(logs[launch].count == RequestLog.capacity)
+        logs.read([:], of: Layout())
+        #expect(logs[launch].isEmpty)
+    }
+
+    @Test func theLayoutOfAnEarlierReleaseIsRead() throws {
+        let json = #"{"slotCount":64,"slots":{},"servers":{},"tcpPorts":[],"https":{},"http":{},"certificates":{}}"#
+        #expect(try Layout(json: Array(json.utf8)) == Layout())
+    }
+
     @Test func theMasterListsItsWorkers() {
         let answer =
             "#<PID> <type>\n10 master 2 [failed: 1] 0d\n# workers\n12 worker 0 0d\n# old workers\n11 worker 1 0d\n"
         let found = Processes(answer: answer)
-        #expect(found?.worker == 12 && found?.reloads == 2 && found?.oldWorkers == 1)
+        #expect(found?.worker == 12 && found?.reloads == 2 && found?.oldWorkers == [11])
         #expect(Processes(answer: "10 master 0\n") == nil)
     }
 }

@@ -10,7 +10,7 @@ import { empty, head, link, loaded, state, tabs, webLink } from "../parts/layout
 import { drawTroubles } from "../parts/troubles.js";
 import { variablesTab } from "../variables/variables.js";
 import { dataTables } from "../views/data.js";
-import { routesTab } from "../views/doors.js";
+import { isRoutable, routesTab } from "../views/doors.js";
 import { actionButtons, mayChange } from "./actions.js";
 import { backupSection } from "./backups.js";
 import { graphsTab } from "./graphs.js";
@@ -42,7 +42,7 @@ function partsOf(assembly) {
   const { specification, specification: { components } } = assembly;
   /** @type {Record<string, boolean>} */
   const applies = {
-    console: mayChange(assembly), routes: components.some(each => each.ports?.length), schedules: components.some(each => each.schedule),
+    console: mayChange(assembly), routes: components.some(isRoutable), schedules: components.some(each => each.schedule),
     workflows: "workflows" in specification,
   };
   return parts.filter(([key]) => applies[key] ?? true);

@@ -7,7 +7,7 @@ import { ago } from "../base/words.js";
 import { ask } from "../parts/dialog.js";
 import { button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, loaded, state, table } from "../parts/layout.js";
-import { dnsRecords } from "../views/doors.js";
+import { dnsRecords } from "../views/domain.js";
 import { consoleOutput, items, machinesTop, refreshSeconds } from "./frame.js";
 
 /**

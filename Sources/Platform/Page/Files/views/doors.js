@@ -10,13 +10,13 @@ import { count, day, plain, when } from "../base/words.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
 import { button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, head, help, link, loaded, row, section, state, table, warning, webLink } from "../parts/layout.js";
+import { dnsRecords, drawDomain, listed } from "./domain.js";
 
 /**
  * @typedef {{source: string, name?: string, issuer: string, hosts: string[], notAfter: string}} Certificate
  * @typedef {{address: string, organisation: string, url?: string, assembly?: string, component?: string, port?: string,
- *   servers?: number, certificate?: Certificate, reservedUntil?: string, dns?: string[], messages: string[]}} RouteRow
- * @typedef {{domain?: string, wildcardService: string, ending?: string, addresses: string[], page: string[], dns: string[],
- *   messages: string[], cloudFailure?: string}} Domain
+ *   servers?: number, certificate?: Certificate, reservedUntil?: string, dns?: string[], messages: string[], isAdded?: boolean,
+ *   rules?: string[]}} RouteRow
  * @typedef {{host?: string, organisation: string, certificate?: Certificate, renewsAt?: string, message?: string}} CertificateRow
  * @typedef {{settings?: {directory: string, contact?: string}, account?: string, message?: string}} Acme
  */
@@ -31,23 +31,47 @@ const pemField = (label, name, required, hint) =>
 /** @param {Certificate} certificate */
 const validity = ({ notAfter }) => Date.parse(notAfter) < Date.now() ? state("bad", "expired") : `until ${day(notAfter)}`;
 
-/** @param {string[]} [records] */
-export const dnsRecords = records => records?.map(record => aside("In DNS: ", h("code", {}, record)));
+/** @param {Component} component */
+export const isRoutable = ({ isJob, ports, container }) => !isJob && Boolean(ports?.length || container?.exposedPorts?.length);
+
+/** @param {Assembly} assembly */
+function askRoute({ name, specification }) {
+  ask({
+    title: "Add a route",
+    body: () => [
+      choice("Component", "component", specification.components.filter(isRoutable).map(each => each.name)),
+      field("Address", "address", { placeholder: "chosen by the cluster" }, "A host such as shop.example.com, with a path if you like."),
+      field("Port", "port", { placeholder: "the first" }, "Its name, or its number inside the container."),
+      field("Admit only", "ranges", { placeholder: "everybody" }, "Addresses and ranges, such as 203.0.113.0/24."),
+      aside("Nothing restarts, and later updates keep the route."),
+    ],
+    verb: "Add",
+    async submit({ component, address, port, ranges }) {
+      const order = {
+        component, address: address.trim() || "auto", port: port.trim() || undefined, allowFrom: ranges.trim() ? listed(ranges) : undefined,
+      };
+      tell("The route is added.", await change("POST", path`assemblies/${name}/routes`, order));
+    },
+  });
+}
 
 /** @param {RouteRow[]} routes @param {boolean} namesAssemblies */
 function routeTable(routes, namesAssemblies) {
   const release = (/** @type {string} */ host) => confirmLoss("Release", host,
     "Any organisation may then take this host name. Take it out of your DNS first.", () => change("POST", path`hosts/${host}/release`));
+  const remove = (/** @type {RouteRow} */ { assembly = "", address }) => confirmLoss("Remove", `the route ${address}`,
+    "The doors stop serving it. The instances go on.", () => change("DELETE", withQuery(path`assemblies/${assembly}/routes`, { address })));
   return table(routes, each => `${each.address} ${each.assembly}`, {
-    "Address.roomy": each => [webLink(each.url ?? each.address), dnsRecords(each.dns),
+    "Address.roomy": each => [webLink(each.url ?? each.address), each.rules && aside(`It ${each.rules.join("; ")}.`), dnsRecords(each.dns),
       each.messages.map(text => h("div.small.warned", {}, plain(text)))],
     "Leads to": ({ assembly, component, port, servers = 0, reservedUntil, organisation }) => assembly
       ? [namesAssemblies && [link(assemblyLink(assembly), assembly), " · "], component, port && `, port ${port}`,
         h("div.small", {}, state(servers ? "good" : "warn", count(servers, "instance")))]
       : aside(`Nothing. ${organisation} keeps the name`, reservedUntil && ` until ${day(reservedUntil)}`, "."),
     "Certificate.wide": ({ certificate }) => certificate ? [sources[certificate.source], aside(validity(certificate))] : "–",
-    ".actions": routes.some(each => !each.assembly) && (each =>
-      !each.assembly && may("operator", each.organisation) && rowButton("Release…", each.address, () => release(each.address))),
+    ".actions": routes.some(each => !each.assembly || each.isAdded) && (each => may("operator", each.organisation) && (each.assembly
+      ? each.isAdded && rowButton("Remove…", each.address, () => remove(each))
+      : rowButton("Release…", each.address, () => release(each.address)))),
   }, ["No routes. A route gives a component an address that stays: add ", h("code", {}, "routes: [auto]"), " to it."]);
 }
 
@@ -122,41 +146,13 @@ function drawAcme(acme) {
     settings && button("Stop using…", remove, { class: "slim" })));
 }
 
-/** @param {Domain} present */
-function askDomain(present) {
-  ask({
-    title: "Change the domain",
-    body: () => [
-      field("Domain", "domain", { value: present.domain, placeholder: "none" }, "Routes without a host get their names below it."),
-      field("Wildcard DNS service", "service", { value: present.wildcardService }, "It gives the names while there is no domain."),
-      present.page.length > 0 && aside(`This page moves to megam.DOMAIN at once. It also stays at ${present.page.at(-1)}.`),
-    ],
-    verb: "Save",
-    async submit({ domain, service }) {
-      const settings = { domain: domain.trim() || undefined, wildcardService: service.trim() || undefined };
-      tell("The domain is set.", await change("PUT", "domain", settings));
-    },
-  });
-}
-
-/** @param {Domain} domain */
-function drawDomain(domain) {
-  const { ending, addresses, page, dns, messages, cloudFailure } = domain;
-  return section("Domain", [
-    h("div.sheet.padded", {},
-      ending ? ["A route without a host is named ", h("code", {}, `ASSEMBLY.${ending}`), "."] : "There is no domain.",
-      addresses.length > 0 && aside(`The doors are at ${addresses.join(", ")}.`),
-      page.map(url => aside("This page: ", webLink(url))), dnsRecords(dns)),
-    [...messages, cloudFailure].map(text => text && warning(plain(text))),
-  ], isAdmin() && button("Change the domain…", () => askDomain(domain), { class: "slim" }));
-}
-
-/** @param {Visit} visit @returns {Draw} */
+/** @param {Visit} visit @returns {(shown?: Assembly) => Content} */
 export function routesTab({ signal, name: assembly }) {
   /** @type {Loaded<List<RouteRow>>} */
   const routes = watched(signal, assembly || "*", () => getList("routes", { assembly }), 10);
-  return () => section("Routes", loaded(routes, "the routes", list => routeTable(list.items, !assembly)),
-    row(assembly && link("#/routes", "Certificates"), help("routes", "", "About routes")));
+  return shown => section("Routes", loaded(routes, "the routes", list => routeTable(list.items, !assembly)),
+    row(assembly && link("#/routes", "Certificates"), help("routes", "", "About routes"),
+      shown && may("operator", shown.organisation) && button("Add a route…", () => askRoute(shown), { class: "slim" })));
 }
 
 /** @param {Visit} visit @returns {Draw} */
@@ -169,7 +165,7 @@ export function routesView(visit) {
   const organisations = new Resource(signal, () => getList("organisations"), 0);
   /** @type {Loaded<Acme> | false} */
   const acme = isAdmin() && new Resource(signal, () => get("acme"), 10);
-  /** @type {Loaded<Domain>} */
+  /** @type {Loaded<import("./domain.js").Domain>} */
   const domain = new Resource(signal, () => get("domain"), 10);
   const own = () => (organisations.value?.items ?? []).map(each => each.name).filter(name => may("operator", name));
   const saveAuthority = () => report(get("route-authority").then(({ certificate }) => save(new Blob([certificate]), "routes-ca.crt")));
