@@ -18,7 +18,7 @@ enum Parts {
             files, VolumeContents(files: files), NodeMessaging(context), try Telemetry(context),
         ]
         always.append(NodeCommands(context, commands: commands))
-        if let door = Door(context) { always.append(door) }
+        always.append(Door(context))
         always.append(NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })
         guard let builds = ImageBuilds(context, files: files, walled: walled),
             let images = NodeImages(context, walled: walled)

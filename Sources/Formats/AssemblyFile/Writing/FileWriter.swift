@@ -157,7 +157,7 @@ package struct FileWriter {
             ("limits", group(resources(own.limits))), ("ports", ports),
             ("health", own.health.map(health)), ("volumes", volumes), ("secrets", secrets), ("binds", binds),
             ("files", own.files.map { .text($0.reference) }), ("update", own.update.map(update)),
-            ("backup", own.backup.map(backup)), ("routes", own.routes.map { .list($0.map(route)) }),
+            ("backup", own.backup.map(backup)), ("routes", own.writtenRoutes.map { .list($0.map(route)) }),
         ]
     }
 

@@ -45,7 +45,8 @@ extension FileWriter.File {
             where read.components[index].volumes?[place].isShared == true {
                 read.components[index].volumes?[place].holder = volume.holder
             }
-            for (place, route) in (old.routes ?? []).enumerated() where route.isAutomatic == true {
+            expected.components[index].routes = old.writtenRoutes
+            for (place, route) in (old.writtenRoutes ?? []).enumerated() where route.isAutomatic == true {
                 expected.components[index].routes?[place].host = nil
             }
         }

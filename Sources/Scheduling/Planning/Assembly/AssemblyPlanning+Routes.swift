@@ -44,7 +44,7 @@ extension AssemblyPlanning {
                 return former?.servers.first { $0.instance == instance && $0.token == holding.token }
             }
         }
-        let ports = holding.component.ports ?? []
+        let ports = holding.component.routablePorts
         guard let own = ports.first(where: { $0.name == port }) ?? (orFirst ? ports.first : nil),
             let number = holding.runReport?.ports?[own.name] ?? own.number, let host = nodes.address(holding.node)
         else { return nil }
