@@ -295,7 +295,7 @@ addWing(
         .library("CloudModel", imports: "LaunchRecords Release"),
         .library("EventStream", imports: "EtcdClient LaunchModel MessageQueues Trust"),
         .library("HostModel", imports: "Certificates LaunchRecords"),
-        .library("LaunchModel", imports: "LaunchRecords"),
+        .library("LaunchModel", imports: "HostPort LaunchRecords"),
         .library("LaunchRecords"),
         .library("Lifecycle", imports: "LaunchRecords TOSCAModel"),
         .library("SecretHiding", imports: "LaunchModel Logging"),
@@ -307,7 +307,7 @@ addWing(
 addWing(
     "Formats",
     [
-        .library("AssemblyFile", imports: "LaunchModel SecretHiding TextForms Timetable YAMLInput"),
+        .library("AssemblyFile", imports: "Digests LaunchModel SecretHiding TextForms Timetable YAMLInput"),
         .library("ComposeFile", imports: "AssemblyFile LaunchModel SecretHiding TextForms YAMLInput"),
         .library("TOSCA", imports: "TOSCAModel TextForms YAMLInput"),
         .library("TOSCAMapping", imports: "AssemblyFile Bundles Digests LaunchModel Lifecycle SecretHiding TOSCAModel"),

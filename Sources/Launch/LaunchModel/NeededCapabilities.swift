@@ -13,6 +13,7 @@ extension ComponentSpecification {
         if backup != nil { needed += [("backup", .backupsInEngine), ("backup", .backups)] }
         if processLimits != nil { needed.append(("limits", .limitsInEngine)) }
         if routes != nil { needed.append(("routes", .routes)) }
+        if hasNewerRoutes { needed += [("routes", .routeRulesInEngine), ("routes", .routeRules)] }
         if container?.imageBuild != nil { needed += [("build", .buildsInEngine), ("build", .builds)] }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
         if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }

@@ -38,6 +38,10 @@ public struct Capability: Hashable, Sendable {
     public static let workflowsInEngine = Capability(name: "workflows", program: .engine)
     /// The engine publishes routes, and waits for the doors.
     public static let routes = Capability(name: "routes", program: .engine)
+    /// The agent's door heeds wildcards, the rules of routes and trusted proxies.
+    public static let routeRules = Capability(name: "route-rules", program: .agent)
+    /// The engine passes these on to the doors, and leads routes to exposed ports.
+    public static let routeRulesInEngine = Capability(name: "route-rules", program: .engine)
     /// The agent runs a door. Only an agent with the door's label lists this.
     public static let doors = Capability(name: "doors", program: .agent)
     /// The engine knows a count of 0, `megam restart` and `schedule`.
@@ -81,7 +85,7 @@ public struct Capability: Hashable, Sendable {
         backups, backupsInEngine,
         builds, buildsInEngine, walledBuilds,
         schedules, schedulesInEngine,
-        routes,
+        routes, routeRules, routeRulesInEngine,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools, publicDoors,
         scriptInputs, scriptInputsInEngine, names, namesInEngine, servesNames,

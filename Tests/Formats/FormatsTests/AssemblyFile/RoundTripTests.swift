@@ -80,6 +80,8 @@ private let everyField = """
           - auto #?
           - {path: /docs} #?
           - {host: shop.example.com, path: /api, port: http, tls: own, redirect: false}
+          - {host: "*.example.org", protocol: grpc, log: true, allow-from: [10.0.0.0/8, "::1"]} #?
+          - {host: example.org, redirect-to: shop.example.com, user: ann, password: correct horse battery} #?
       web:
         command: [serve, --as, "a b"]
         count: 2 #?
@@ -128,6 +130,7 @@ private let everyField = """
 
 /// The optional fields of a specification that no file of this form sets.
 private let notFromTheFile: Set = [
+    "RouteSpecification.isAdded",
     "AssemblySpecification.givenInputs", "AssemblySpecification.hasOwnMachines", "AssemblySpecification.outputs",
     "AssemblySpecification.revision", "AssemblySpecification.workflows", "ComponentSpecification.restartedByRevision",
     "ComponentSpecification.runsLifecycle", "ComponentSpecification.runsPlaybooks",
@@ -179,6 +182,9 @@ private func survey(_ value: Any, into isSet: inout [String: Bool]) {
         var specification = try read(everyField)
         specification.components[1].routes?[0].host = "shop.10-0-0-1.example.net"
         specification.components[1].container?.imageId = "sha256:" + String(repeating: "c", count: 64)
+        var added = RouteSpecification(host: "added.example.net")
+        added.isAdded = true
+        specification.components[1].routes?.append(added)
         specification.reserveMachines()
         let file = FileWriter(specification).file()
         #expect(file.reads(as: specification) && !file.text.contains("example.net"))
