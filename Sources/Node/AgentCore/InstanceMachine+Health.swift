@@ -9,7 +9,8 @@ extension InstanceMachine {
         if let check = component.health ?? record.image?.check { return check }
         let routed = Set((component.routes ?? []).compactMap { component.port(of: $0)?.name }).sorted()
         guard record.state != .running, let port = routed.dropFirst(notes.openRoutePorts).first else { return nil }
-        var check = HealthCheck(.tcp, port: port)
+        // A check names an exposed port by its number.
+        var check = HealthCheck(.tcp, port: NetworkPort(port).map { "\($0.number)" } ?? port)
         // The run never counts as unhealthy for this check, so no policy restarts it.
         check.graceMilliseconds = Int64(Int32.max) * 1_000
         return check

@@ -86,6 +86,7 @@ extension ComponentFile {
         let source = try ComponentFile(path)
         guard let stream = opendir(path) else { throw FileFailure(cannot: "list", path) }
         defer { closedir(stream) }
+        var hasMoved = false
         while let next = readdir(stream) {
             let entry = withUnsafeBytes(of: &next.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
             if entry.elementsEqual(".".utf8) || entry.elementsEqual("..".utf8) { continue }
@@ -93,7 +94,10 @@ extension ComponentFile {
             guard cguard_move_new(source.descriptor, descriptor, name) == 0 || errno == EEXIST else {
                 throw FileFailure(cannot: "fill", self.name)
             }
+            hasMoved = true
         }
+        // An empty folder must not take this one from the user that it has been handed to.
+        guard hasMoved || status.st_uid == geteuid() else { return }
         if geteuid() == 0 { try give(to: source.status.st_uid, source.status.st_gid) }
         try setMode(source.status.st_mode & 0o7777)
     }

@@ -35,7 +35,11 @@ struct CommandPlan: Record {
         settings.hostConfig.dns?.removeAll { $0 == NameServer.address }
         settings.makeInteractive(hasTerminal: terminal != nil)
         // The permission has been revoked since the run began. Raw sockets could forge the run's MAC address.
-        if !reachesMetadata, run.hasMACAddress { settings.hostConfig.capDrop = run.hostConfig.capDrop ?? ["NET_RAW"] }
+        if !reachesMetadata, run.hasMACAddress, case let dropped = run.hostConfig.capDrop ?? [],
+            Set(dropped).isDisjoint(with: ["ALL", "NET_RAW"])
+        {
+            settings.hostConfig.capDrop = dropped + ["NET_RAW"]
+        }
         if reachesMetadata, run.hasMACAddress {
             let rest = (0..<3).map { _ in String(256 + Int.random(in: 0...255), radix: 16).dropFirst() }
             settings.useBridge(macAddress: PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":"))

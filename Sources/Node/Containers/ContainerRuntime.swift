@@ -102,7 +102,8 @@ package final class ContainerRuntime: Runtime {
             + (component.container?.options?.tmpfs ?? [:]).keys
         let paths = Set((image.volumes ?? [:]).keys.map(cleaned)).subtracting(mounted.map(cleaned) + ["/"])
         return Array(
-            paths.filter { !($0 + "/").hasPrefix("/megam/") }.sorted().prefix(ComponentSpecification.maximumParts))
+            paths.filter { !($0 + "/").hasPrefix("/megam/") && ContainerSettings.Mount.isSafe($0) }.sorted().prefix(
+                ComponentSpecification.maximumParts))
     }
 
     /// Returns the ports of `expose` and of the image's `EXPOSE` that are not among the component's `ports`.

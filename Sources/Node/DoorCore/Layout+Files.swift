@@ -141,6 +141,8 @@ extension Layout {
     /// The headers replace those of the client, which could claim any address. Each rule costs every request its time.
     private func frontend(_ scheme: String, binding: String, firstRules: [String] = []) -> String {
         var rules = ["bind \(binding)"] + connectionRules + (hasLog ? RequestLogs.frontendRules : []) + firstRules
+        // The look-up takes the last of several hosts. A program may take the first, which could be a guarded one.
+        if self.rules != nil { rules.append("http-request deny deny_status 400 if { req.fhdr(host) -m sub , }") }
         if proxies != nil { rules += TrustedProxies.requestRules(scheme: scheme) }
         rules += [
             "http-request set-var(txn.path) path", "http-request del-header '^(\(Self.forgeableHeaders))$' -m reg",

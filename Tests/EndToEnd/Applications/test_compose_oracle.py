@@ -151,11 +151,13 @@ def of_megam(own: dict[str, Any], folder: Path) -> dict[str, Any]:
 
 
 def bind(mount: dict[str, Any], project: dict[str, Any], folder: Path) -> tuple:
-    """A folder of the project is a volume if some service writes it or a folder above it, unless that holds code."""
+    """A folder of the project is a volume if some service writes in it or in a mounted folder above it, unless that holds code."""
     source, is_writable, services = Path(mount["source"]), not mount.get("read_only"), project["services"].values()
     code = [folder] + [Path(each["build"]["context"]) for each in services if "build" in each]
     written = [Path(one["source"]) for each in services for one in each.get("volumes", []) if one["type"] == "bind" and not one.get("read_only")]
-    data = [path for path in written if source.is_relative_to(path) and not any(each.is_relative_to(path) for each in code)]
+    mounted = [Path(one["source"]) for each in services for one in each.get("volumes", []) if one["type"] == "bind"]
+    holders = [path for path in mounted if not path.is_file() and not any(each.is_relative_to(path) for each in code)]
+    data = [path for path in holders if source.is_relative_to(path) and any(each.is_relative_to(path) for each in written if each in holders)]
     if not source.is_relative_to(folder) or source.is_file() or (source.exists() and not data):
         return source, is_writable and source.name not in ("localtime", "timezone")
     top = min(data, default=source)

@@ -55,32 +55,72 @@ struct SharedVolumeTests {
         #expect(cluster.runs("a").map(\.instance.component) == [command == "run" ? "postgres" : "db"])
     }
 
-    @Test(arguments: [true, false])
-    func allSharersStopBeforeAnyGetsTheNewContent(staysOnNode: Bool) throws {
-        var cluster = SimulatedCluster.calm([
-            sharer("web", of: ["media": "web"]), sharer("worker", of: ["media": "web"]),
-        ])
+    /// Gives each running instance the order of a group.
+    private func order(_ cluster: inout SimulatedCluster, to target: String) throws {
         cluster.oracle.isGentle = false
-        let before = cluster.runs("a")
-        let target = try #require(["n1", "n2", "n3"].first { ($0 == before.first?.node) == staysOnNode })
         var wanted = try #require(cluster.store.value(Keys.wanted("a"), Wanted.self))
         wanted.moves = [:]
-        for (instance, _, run) in before {
+        for (instance, _, run) in cluster.runs("a") {
             var order = MoveOrder(token: run.token, node: target, withoutData: true)
-            (order.seed, order.groupSince) = (
-                VolumeSeed([.init(volume: "media", upload: "0123abcd")]), cluster.store.revision
-            )
+            order.seed = VolumeSeed([.init(volume: "media", upload: "0123abcd")])
+            order.groupSince = cluster.store.revision
             wanted.moves?["\(instance)"] = order
         }
-        cluster.ask(.move, "a", instance: before[0].instance, [(Keys.wanted("a"), wanted.json)])
+        cluster.ask(.move, "a", instance: cluster.runs("a").first?.instance, [(Keys.wanted("a"), wanted.json)])
+    }
+
+    @Test(arguments: [true, false])
+    func allSharersStopBeforeAnyGetsTheNewContent(staysOnNode: Bool) throws {
+        var worker = sharer("worker", of: ["media": "web"])
+        worker.dependsOn = ["web"]
+        var cluster = SimulatedCluster.calm([sharer("web", of: ["media": "web"], count: 2), worker])
+        let before = cluster.runs("a")
+        let home = try #require(before.first?.node)
+        let target = staysOnNode ? home : home == "n1" ? "n2" : "n1"
+        try order(&cluster, to: target)
         let old = Set(before.map(\.run.token))
-        for _ in 0..<200 {
+        for _ in 0..<300 {
             cluster.run(atMost: 50)
             let tokens = Set(cluster.runs("a").map(\.run.token))
             #expect(tokens.isSubset(of: old) || tokens.isDisjoint(with: old))
         }
-        #expect(cluster.lastRequest?.state == .done && cluster.runs("a").count == 2 && nodes(cluster) == [target])
+        #expect(cluster.lastRequest?.state == .done && cluster.runs("a").count == 3 && nodes(cluster) == [target])
         #expect(old.isDisjoint(with: cluster.runs("a").map(\.run.token)))
+    }
+
+    @Test func aMoveThatNotAllCanFollowEndsWithTheGroupAtItsData() throws {
+        var worker = sharer("worker", of: ["media": "web"])
+        worker.ports = [.init(name: "main", number: 80)]
+        var cluster = SimulatedCluster.calm([sharer("web", of: ["media": "web"]), worker])
+        let home = nodes(cluster)
+        cluster.launch("b", [part("front")])
+        cluster.expect(.done)
+        let taken = try #require(cluster.runs("b").first?.node)
+        try order(&cluster, to: taken)
+        for _ in 0..<1_200 where cluster.lastRequest?.state != .failed {
+            cluster.run(atMost: 1_000)
+            #expect(nodes(cluster) == home)
+        }
+        cluster.run(atMost: 10_000)
+        #expect(cluster.lastRequest?.state == .failed && cluster.runs("a").count == 2 && nodes(cluster) == home)
+    }
+
+    @Test(arguments: [true, false])
+    func aVolumeChangesHandsOnlyWhenItsFormerUserHasEnded(takerIsNew: Bool) {
+        var (db, taker) = (part("db"), part("taker"))
+        var cluster = SimulatedCluster.calm(takerIsNew ? [db] : [db, taker])
+        cluster.oracle.isGentle = false
+        let first = cluster.runs("a").first { $0.instance.component == "db" }
+        (db.volumes, db.arguments) = ([.init(name: "fresh")], ["2"])
+        taker = sharer("taker", of: ["data": "db"])
+        taker.arguments = ["2"]
+        cluster.revise("a") { $0.components = [taker, db] }
+        for _ in 0..<400 {
+            cluster.run(atMost: 50)
+            let users = cluster.runs("a").filter { $0.run.assignment.component.volumes?.first?.name == "data" }
+            #expect(users.count <= 1 && users.allSatisfy { $0.node == first?.node })
+        }
+        #expect(cluster.lastRequest?.state == .done)
     }
 
     @Test(arguments: ["run", "sick"])

@@ -20,7 +20,7 @@ extension Translator {
 
     func readStorage(of active: [Service]) {
         let all = active.map { (service: $0, mounts: mounts(of: $0)) }
-        let dataFolders = Set(all.flatMap(\.mounts).compactMap(dataFolder))
+        let dataFolders = dataFolders(among: all.flatMap(\.mounts))
         let uses = all.map { service, mounts in (service: service, uses: place(mounts, of: service, dataFolders)) }
         var users: [String: Set<String>] = [:]
         var origins: [String: Mount.Source] = [:]
@@ -31,13 +31,14 @@ extension Translator {
                 note(use.mount.item.error("another mount becomes the volume \(use.volume) too; rename one"))
             }
         }
-        var explained: Set<String> = []
+        var (explained, sharedAnonymous): (Set<String>, Set<String>) = ([], [])
         for (service, own) in uses {
             let startsFirst =
                 (try? service.keys["deploy"]?["update_config"]?["order"].map(string)) == "start-first"
                 || (try? service.keys["x-megam"]?["update"]?["order"].map(string)) == "start-first"
             let hasReplicas =
                 ((try? (service.keys["deploy"]?["replicas"] ?? service.keys["scale"]).map(number)) ?? 1) > 1
+            let onlyReads = own.allSatisfy(\.mount.isReadOnly)
             var written: Set<String> = []
             // A volume has one path of its own. That is the writable one, if there is one.
             for use in own.filter({ !$0.mount.isReadOnly }) + own.filter(\.mount.isReadOnly) {
@@ -45,8 +46,12 @@ extension Translator {
                 let isShared =
                     isNamed
                     ? users[use.volume, default: []].count > 1 || hasReplicas || startsFirst
-                        || own.allSatisfy(\.mount.isReadOnly)
+                        || onlyReads
                     : startsFirst && !hasReplicas
+                if !isNamed, isShared, !sharedAnonymous.insert(use.volume).inserted {
+                    note(
+                        use.mount.item.error("another service that starts first has such a volume too; give it a name"))
+                }
                 let isWhole = use.mount.subpath == nil && written.insert(use.volume).inserted
                 write(use, isWhole: isWhole, isShared: isShared, of: service)
                 if case .project(let folder) = use.origin, explained.insert(folder).inserted {
@@ -56,18 +61,29 @@ extension Translator {
         }
     }
 
-    /// Returns the folder of a mount that holds data: it is written to, and has neither the compose file nor a build's context.
-    private func dataFolder(of mount: Mount) -> String? {
-        guard case .project(let path) = mount.source, !mount.isReadOnly, !path.hasPrefix("~"),
-            around.isFolder(path) != false
-        else { return nil }
-        let holdsProject = path.split(separator: "/").allSatisfy { $0 == "." || $0 == ".." }
-        return holdsProject || contexts.contains { ($0 + "/").hasPrefix(path + "/") } ? nil : path
+    /// Returns the mounted folders that hold data: some service writes to them or below them, and they have neither the
+    /// compose file nor a build's context.
+    private func dataFolders(among mounts: [Mount]) -> Set<String> {
+        let code = Set(contexts.flatMap(Self.folders))
+        let folders = mounts.compactMap { mount -> (path: String, isWritten: Bool)? in
+            guard case .project(let path) = mount.source, !path.hasPrefix("~"), around.isFolder(path) != false,
+                !code.contains(path), !path.split(separator: "/").allSatisfy({ $0 == "." || $0 == ".." })
+            else { return nil }
+            return (path, !mount.isReadOnly)
+        }
+        return Set(folders.filter(\.isWritten).flatMap { Self.folders(downTo: $0.path) }).intersection(
+            folders.map(\.path))
+    }
+
+    /// Returns a path and the folders above it, the topmost first. No project nests deeper than the limit.
+    private static func folders(downTo path: String) -> [String] {
+        let steps = path.split(separator: "/", maxSplits: 32)
+        return steps.indices.map { steps[...$0].joined(separator: "/") }
     }
 
     /// Writes the mounts that are no volumes, and returns the others.
     private func place(_ mounts: [Mount], of service: Service, _ dataFolders: Set<String>) -> [Use] {
-        var (uses, files): ([Use], [String]) = ([], [])
+        var (uses, files, isTied): ([Use], [String], Bool) = ([], [], false)
         for var mount in mounts {
             switch mount.source {
             case .anonymous:
@@ -85,16 +101,15 @@ extension Translator {
                 let isOfSystem =
                     Self.systemFolders.contains(path.split(separator: "/").first ?? "")
                     || ["/var/run/", "/var/log/", "/var/lib/docker/"].contains(where: (path + "/").hasPrefix)
-                guard !isOfSystem, !uses.contains(where: { $0.volume == Self.nodeTie }) else { continue }
+                guard !isOfSystem, !isTied else { continue }
+                isTied = true
                 let tie = Mount(
                     source: .node(""), target: "/volumes/\(Self.nodeTie)", item: mount.item, isReadOnly: true,
                     copiesImage: false)
                 uses.append(Use(volume: Self.nodeTie, origin: tie.source, mount: tie))
             case .project(let path):
                 let isFolder = path.hasPrefix("~") ? nil : around.isFolder(path)
-                let steps = path.split(separator: "/")
-                let above = steps.indices.lazy.map { steps[...$0].joined(separator: "/") }.first(
-                    where: dataFolders.contains)
+                let above = Self.folders(downTo: path).first(where: dataFolders.contains)
                 guard let top = isFolder == false ? nil : above ?? (isFolder == nil ? path : nil) else {
                     files.append(copy(path, isFolder: isFolder == true, for: mount, of: service))
                     continue
@@ -131,10 +146,7 @@ extension Translator {
 
     private func write(_ use: Use, isWhole: Bool, isShared: Bool, of service: Service) {
         let (mount, item) = (use.mount, use.mount.item)
-        // Two services may have anonymous volumes at the same path.
-        let name =
-            use.origin == .anonymous && isShared
-            ? Self.ownName(String("\(service.component)-\(use.volume)".suffix(63))) : use.volume
+        let name = use.volume
         func flag(_ field: String) { set("volumes", name, field, to: .text("true"), of: service, from: item) }
         set("volumes", name, to: .map(OwnForm()), of: service, from: item)
         if isWhole {

@@ -110,7 +110,9 @@ extension ComponentSpecification {
         try check("hostname", options.hostname.map { [$0] }, "a host name of at most 64 characters") {
             isWord($0) && $0.utf8.count <= 64
         }
-        try check("tmpfs", options.tmpfs?.keys.sorted(), "an absolute path below /", isPath)
+        try check("tmpfs", options.tmpfs?.keys.sorted(), "an absolute path below /, without `:` or `,`") {
+            isPath($0) && !$0.contains { ":,".contains($0) }
+        }
         for (path, text) in (options.tmpfs ?? [:]).sorted(by: <) {
             try check("tmpfs.\(path)", text.split(separator: ",").map(String.init), "an option such as size=64m") {
                 Self.tmpfsOptions.contains($0.prefix { $0 != "=" }) && $0.consists(ofLettersDigitsAnd: "=_%")

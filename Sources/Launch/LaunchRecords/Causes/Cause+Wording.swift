@@ -166,7 +166,8 @@ extension Cause {
         case .standInEnded: "it has stood in during an update"
         case .waitsForStandIn: "\(who) serves on until its stand-in \(other) has proven healthy"
         case .waitsForVolume: "\(who) waits until \(other) has left their shared volume"
-        case .volumesApart: "\(who) shares volumes on \(place), but has others elsewhere; move them together first"
+        case .volumesApart:
+            "\(who) shares volumes on \(place), but has newer data elsewhere; move it first, or delete that"
         case .waitsForPort: "\(who) waits for \(other) to end"
         case .waitsForNode: "\(subject) waits for its node"
         case .waitsForVolumes: "\(subject) waits for its lost node, which has its volumes"

@@ -156,8 +156,8 @@ package final class NodeVolumes: AgentPart {
     func runner(in key: VolumeKey) -> InstanceID? {
         let isShared = store.find(key)?.user != nil
         return context.openRuns.keys.sorted().first { instance in
-            guard instance != key.id.instance else { return true }
-            guard instance.assembly == key.id.instance.assembly, isShared else { return false }
+            guard isShared else { return instance == key.id.instance }
+            guard instance.assembly == key.id.instance.assembly else { return false }
             let assignment =
                 assignment(of: instance) ?? context.data.record(at: context.data.state(of: instance))?.assignment
             return assignment?.component.volumeIDs(of: instance).contains(key.id) ?? true

@@ -35,6 +35,12 @@ extension ContainerEngine {
 
     /// Creates a container without starting it, and returns its id.
     package func create(_ settings: ContainerSettings, named name: String) async throws -> String {
+        let paths = settings.hostConfig.mounts.flatMap { [$0.source, $0.target] }
+        if let path = paths.first(where: { !ContainerSettings.Mount.isSafe($0) }) {
+            throw DockerError.refused(
+                status: 400,
+                message: "cannot mount \(path.prefix(200)); use a path without a comma, a quote or a line break")
+        }
         let request = Request(
             method: .POST, path: "/containers/create", query: ["name": name], body: settings, patience: .minutes(5))
         return try await decode(Created.self, from: request).id

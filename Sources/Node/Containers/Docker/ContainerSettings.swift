@@ -8,6 +8,9 @@ package struct ContainerSettings: Codable, Sendable {
         package var source: String
         package var target: String
         package var readOnly: Bool
+
+        /// podman joins a mount's fields by commas and parses them again, so `/x,source=/etc` would mount the node's /etc.
+        static func isSafe(_ path: String) -> Bool { !path.utf8.contains(where: ",\"\r\n".utf8.contains) }
     }
 
     /// A device of the machine that the container may use.

@@ -28,6 +28,7 @@ extension LaunchStore {
         }
         for id in records { holders[id.name, default: []].append(id.instance.component) }
         file.keepVolumes(of: holders)
+        try current?.refuseEnclosing(volumes: Set(records.map(\.name)), by: file)
 
         var warnings: Set<String> = []
         for (index, component) in file.components.enumerated() {
@@ -43,5 +44,26 @@ extension LaunchStore {
             }
         }
         return warnings.sorted()
+    }
+}
+
+extension AssemblySpecification {
+    /// Refuses a file in which a mount of `./data` makes the volume of `./data/db` a folder of a new, empty volume.
+    ///
+    /// - Parameter volumes: the names of those that exist.
+    fileprivate func refuseEnclosing(volumes: Set<String>, by file: AssemblySpecification) throws(OperationError) {
+        for old in components {
+            for mount in file.component(old.name)?.container?.mounts ?? [] {
+                guard let outer = mount.volume, mount.file != nil, !volumes.contains(outer),
+                    let own = old.volumes?.first(where: { $0.path == mount.path && $0.isNamed == true }),
+                    volumes.contains(own.name)
+                else { continue }
+                throw OperationError(
+                    .refused,
+                    "\(old.name) would find \(mount.path) in the new volume \(outer), without the data of \(own.name); "
+                        + "mount the same folders in all services, and none that encloses another",
+                    cause: .init(.conflict, .volume))
+            }
+        }
     }
 }

@@ -150,7 +150,7 @@ private struct Route {
             })
             where id != instance {
                 let held = dryRun.holdings(of: id).last
-                if held?.hasEnded != true {
+                if held?.isCompleted != true {
                     members.append(Member(instance: id, component: other, token: held?.token ?? 0))
                 }
             }
@@ -207,6 +207,16 @@ private struct Route {
             // The holder of a port may belong to another organisation.
             let cause = refusal.cause.map { if $0.holder?.assembly != instance.assembly { $0.holder = nil } }
             throw OperationError(.refused, cause.sentence)
+        }
+        // The engine would move those that fit, and none of them could start.
+        var trial = placement
+        for member in members where members.count > 1 && to != from {
+            let own = member.component
+            if case .failure(let refusal) = trial.place(member.instance, own, in: assembly.steered, only: to) {
+                let cause = refusal.cause.map { if $0.holder?.assembly != instance.assembly { $0.holder = nil } }
+                throw OperationError(.refused, cause.sentence)
+            }
+            trial.occupy(to, member.instance, own.requirements.resources, ports: own.fixedPorts)
         }
         // The node decides which data the instance gets, so the engine must take the one that the warning names.
         order = MoveOrder(

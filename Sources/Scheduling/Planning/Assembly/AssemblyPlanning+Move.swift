@@ -65,7 +65,10 @@ extension AssemblyPlanning {
             progress.blockers[instance] = Cause.cannotMove(because: [reason, tie])
             return false
         }
-        if old.assignment.run, let other = goal.isOutdated(old) ? turn.awaited : old.isServing ? turn.missing : nil {
+        // Sharers start again only when all have left, so none waits for another before it leaves.
+        if old.assignment.run, departure.order?.groupSince == nil,
+            let other = goal.isOutdated(old) ? turn.awaited : old.isServing ? turn.missing : nil
+        {
             progress.waits[instance] = Cause.waitsToMove(instance: instance, node: old.node, component: other)
             return false
         }

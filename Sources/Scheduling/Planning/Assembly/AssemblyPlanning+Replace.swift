@@ -35,6 +35,7 @@ extension AssemblyPlanning {
 
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.
     mutating func admit(_ holding: Holding, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
+        if goal.wanted.moveOrder(for: holding)?.groupSince != nil { return true }
         if !holding.isServing || turn.admit(holding.instance, ignoringStuck: ignoringStuck) { return true }
         waitForTurn(holding, turn)
         return false

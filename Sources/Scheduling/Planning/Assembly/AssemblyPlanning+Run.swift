@@ -57,6 +57,9 @@ extension AssemblyPlanning {
                 continue
             }
             passOnBackup(to: holding)
+            if holding.notes.standsIn == true, goal.wants(instance) {
+                roster.change(holding) { $0.notes.standsIn = nil }
+            }
             if holding.assignment.generation < generation {
                 roster.change(holding) { $0.assignment.generation = generation }
             }
@@ -147,6 +150,8 @@ extension AssemblyPlanning {
         guard newest.token != 0 else { return }
         if held.count > 1 {
             resolve(old: held[0], new: newest, turn)
+        } else if let reason = reasonToRejoin(newest) {
+            return remove(newest, because: reason)
         } else if !depart(newest, &turn), goal.isOutdated(newest) {
             update(newest, &turn)
         }
@@ -164,7 +169,7 @@ extension AssemblyPlanning {
                 }
             } else if let reason = formerRun(of: instance, holding.component, on: holding.node) {
                 progress.waits[instance] = reason
-            } else if !holding.isCompleted, let other = user(inTheWayOf: holding) {
+            } else if !holding.isCompleted, let other = user(inTheWayOf: holding, running: holding.component) {
                 progress.waits[instance] = Cause.waitsForVolume(instance: instance, holder: other)
             } else if !holding.isCompleted, let missing = allowance.missingPermission(of: holding.component) {
                 progress.refusals[instance] = missing

@@ -19,7 +19,11 @@ extension AssemblyPlanning {
             guard standIn.notes.standsIn == true else { return .none }
             if standIn.isServing, !isUnproven(standIn), !goal.isOutdated(standIn) { return .ready }
             guard old.isServing else { return .none }
-            if goal.isOutdated(standIn) { dismiss(id) } else { progress.standIns.insert(id) }
+            if goal.isOutdated(standIn) || nodes.lost.contains(standIn.node) {
+                dismiss(id)
+            } else {
+                progress.standIns.insert(id)
+            }
         } else {
             guard let node = nodeForStandIn(for: old, turn) else { return .none }
             if !old.wasWithdrawn, admit(old, &turn, ignoringStuck: false, toRun: turn.component, on: old.node),
@@ -39,7 +43,9 @@ extension AssemblyPlanning {
     /// Returns nil if the run needs no stand-in, or there is no room for one.
     func nodeForStandIn(for old: Holding, _ turn: Turn) -> String? {
         let (id, component) = (standInID(for: old), turn.component)
-        guard component.count == 1, component.allowsStandIn, old.isServing, old.component.onDisconnect == .keep,
+        // A stand-in would begin without the data of the image's volumes.
+        guard component.count == 1, component.allowsStandIn, old.latest?.hasImageData != true, old.isServing,
+            old.component.onDisconnect == .keep,
             nodes.knowsRevisions(old.node), allowance.refusal(of: id, running: component) == nil
         else { return nil }
         if case .success = placement.place(id, component.standIn, only: old.node) { return old.node }

@@ -97,6 +97,12 @@ extension AssemblyPlanning {
     }
 
     private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn, because reason: Cause) {
+        let gainsVolume = !Set(turn.component.volumeIDs(of: old.instance)).isSubset(
+            of: old.component.volumeIDs(of: old.instance))
+        if gainsVolume, let other = user(inTheWayOf: old, running: turn.component) {
+            progress.waits[old.instance] = Cause.waitsForVolume(instance: old.instance, holder: other)
+            return
+        }
         let cover = cover(old, &turn)
         // The preflight has passed before the stand-in was started.
         switch cover {

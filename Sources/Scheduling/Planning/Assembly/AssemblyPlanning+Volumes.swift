@@ -31,7 +31,7 @@ extension AssemblyPlanning {
                 let held = view.holdings(of: instance)
                 let isBehind =
                     held.isEmpty
-                    ? group.newest?.token ?? 0 <= since : held.contains { $0.token == order.token && !$0.hasEnded }
+                    ? group.newest?.token ?? 0 <= since : held.contains { $0.token == order.token && !$0.isCompleted }
                 if isBehind { group.pendingOrders[instance] = order }
             }
             for one in components { groups[one.name] = group }
@@ -65,34 +65,62 @@ extension AssemblyPlanning {
         if let moving { return Cause.waitsForVolume(instance: instance, holder: moving) }
         guard let home = home(of: instance, component) else { return nil }
         let isApart = component.volumeIDs(of: instance).map(view.places).contains { places in
-            !places.isEmpty && !places.contains { $0.node == home }
+            // A copy that a move has left there is not the data.
+            places.max { $0 < $1 }.map { $0.node != home } ?? false
         }
         return isApart ? Cause.volumesApart(instance: instance, node: home) : nil
     }
 
-    /// Returns an instance that must leave a volume before this assignment may start. An unwanted one is ended for that.
-    mutating func user(inTheWayOf holding: Holding) -> InstanceID? {
-        guard holding.component.hasVolumes else { return nil }
-        // A renamed component gets the volumes of its former self, and a database must not run twice on them.
-        let own = Set(holding.component.volumeIDs(of: holding.instance))
-        let unwanted = surplus.filter { other in
-            roster[other].contains {
-                $0.notes.standsIn != true && !own.isDisjoint(with: $0.component.volumeIDs(of: other))
-            }
-        }
-        progress.inTheWay.formUnion(unwanted)
-        if let first = unwanted.first { return first }
-        // A report does not say which volumes its run has.
-        if holding.component.sharesVolumes || goal.isRestoring,
-            let ending = view.reports.keys.filter({
-                !goal.wants($0) && nodesWithFormerRun(of: $0).contains(holding.node)
-            }).min()
-        {
-            return ending
-        }
-        guard let group = volumeGroups[holding.component.name],
-            goal.wanted.moves?["\(holding.instance)"]?.groupSince != nil || holding.assignment.seed != nil
+    /// Returns why an assignment without a run must go, so that its instance is placed with its group again.
+    func reasonToRejoin(_ holding: Holding) -> Cause? {
+        guard holding.component.sharesVolumes, !holding.isCompleted, let group = volumeGroups[holding.component.name]
         else { return nil }
+        // A failed run would otherwise start again on the copy that the others have left.
+        if holding.hasEnded, let order = group.pendingOrders[holding.instance] {
+            return Departure.ordered(order).reason(leaving: holding.node)
+        }
+        // A move was given up before all had left.
+        guard group.pendingOrders.isEmpty, !holding.assignment.run, holding.latest?.startedAt == nil,
+            let home = group.newest?.node, let other = sharer(apartFrom: holding, in: group), other.node == home
+        else { return nil }
+        return volumesStay(of: holding.instance, on: home)
+    }
+
+    private func sharer(apartFrom holding: Holding, in group: VolumeGroup) -> Holding? {
+        group.members.lazy.flatMap { roster[$0.instance] }.first {
+            $0.node != holding.node && $0.component.sharesVolumes && !$0.isCompleted
+        }
+    }
+
+    /// Returns an instance that must leave a volume before `component` may start. An unwanted one is ended for that.
+    mutating func user(inTheWayOf holding: Holding, running component: ComponentSpecification) -> InstanceID? {
+        // Only a shared volume changes hands, or one that a rollback takes back.
+        guard component.hasVolumes, component.sharesVolumes || goal.isUpdating else { return nil }
+        let own = Set(component.volumeIDs(of: holding.instance))
+        // A database must not run twice on its files, under its former name and its new one.
+        let leaving = roster.holdings.filter { other, held in
+            let kept = goal.wants(other) ? goal.components[other.component]?.volumeIDs(of: other) ?? [] : []
+            return other != holding.instance
+                && held.contains { one in
+                    one.notes.standsIn != true && !one.isCompleted && !(one.isScheduled && !goal.isOutdated(one))
+                        && !own.subtracting(kept).isDisjoint(with: one.component.volumeIDs(of: other))
+                }
+        }.keys
+        progress.inTheWay.formUnion(leaving)
+        if let first = leaving.min() { return first }
+        guard component.sharesVolumes || goal.isRestoring else { return nil }
+        // A report does not say which volumes its run has.
+        let ending = view.reports.keys.filter { other in
+            goal.wants(other)
+                ? other != holding.instance && roster[other].contains { $0.node == holding.node && $0.awaitsOldRun }
+                : nodesWithFormerRun(of: other).contains(holding.node)
+        }
+        if let first = ending.min() { return first }
+        guard let group = volumeGroups[component.name] else { return nil }
+        if let other = sharer(apartFrom: holding, in: group), !goal.isOutdated(other) { return other.instance }
+        guard goal.wanted.moves?["\(holding.instance)"]?.groupSince != nil || holding.assignment.seed != nil else {
+            return nil
+        }
         return group.pendingOrders.keys.filter { $0 != holding.instance }.min()
             ?? group.members.map(\.instance).first { other in
                 !nodesWithFormerRun(of: other).isEmpty || roster[other].contains { $0.isScheduled && !$0.hasEnded }

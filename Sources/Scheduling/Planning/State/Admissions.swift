@@ -64,15 +64,13 @@ package struct Admissions: Sendable, Hashable {
 extension VolumeRecord {
     /// Returns the instance whose assignment shows that a worker may have this volume.
     ///
-    /// - Parameter specification: nil if the assembly has none, or it is not at hand.
-    package func voucher(for id: ID, in specification: AssemblySpecification?) -> InstanceID {
+    /// - Parameters:
+    ///   - specification: nil if the assembly has none, or it is not at hand.
+    ///   - isUpdating: an update may have taken the volume from its last user, before the next one has opened it.
+    package func voucher(for id: ID, in specification: AssemblySpecification?, isUpdating: Bool = false) -> InstanceID {
         guard let user, user.assembly == id.instance.assembly else { return id.instance }
-        let isOwn = specification?.component(id.instance.component)?.volumes?.contains {
-            $0.name == id.name && !$0.isShared
-        }
-        // A volume that is no longer shared names its last user until its own instance opens it.
-        let wasUser = specification?.component(user.component) == nil
-        return isOwn == true && !wasUser ? id.instance : user
+        let mounts = specification?.component(user.component)?.volumeIDs(of: user).contains(id)
+        return mounts != false || isUpdating ? user : id.instance
     }
 }
 
@@ -86,6 +84,7 @@ extension AssemblyView {
             return admissions.tokenLimit(on: node, created: created, assigned: token)
         }
         var view = self
+        let isUpdating = specification?.value?.revisionNumber ?? 1 > currentRecord?.lastRevisionThatRan ?? 1
         for (instance, stored) in reports {
             for (node, report) in stored where limit(instance, node, created: report.createRevision) == nil {
                 view.reports.set(instance, node, to: nil)
@@ -93,7 +92,8 @@ extension AssemblyView {
         }
         for (id, stored) in volumes {
             for (node, volume) in stored {
-                let user = volume.value?.voucher(for: id, in: specification?.value) ?? id.instance
+                let user =
+                    volume.value?.voucher(for: id, in: specification?.value, isUpdating: isUpdating) ?? id.instance
                 guard let limit = limit(user, node, created: volume.createRevision) else {
                     view.volumes.set(id, node, to: nil)
                     continue

@@ -20,3 +20,14 @@ import Testing
     #expect(try source("near").hasSuffix("/files/conf"))
     for file in ["far", "missing"] { #expect(throws: AgentError.self) { try source(file) } }
 }
+
+@Test func aPathThatPodmanWouldReadAsOptionsNeverReachesTheEngine() async throws {
+    var settings = ContainerSettings(image: ImageName("a"))
+    settings.mount("/tmp", at: "/x,source=/etc")
+    let engine = try #require(ContainerEngine("unix:///nonexistent"))
+    let error = await #expect(throws: DockerError.self) { try await engine.create(settings, named: "a") }
+    #expect(error?.description.contains("without a comma") == true)
+    var image = ImageSettings()
+    image.volumes = ["/x,source=/etc": [:], "/data/": [:]]
+    #expect(ContainerRuntime.dataPaths(of: ComponentSpecification(name: "a", command: ""), image: image) == ["/data"])
+}

@@ -112,7 +112,10 @@ struct Oracle {
             let home = own.first?.node ?? before.newestData(of: instance) ?? seat.node
             require(home == seat.node || seat.component.sharesVolumes, "\(instance) leaves its data on \(home)")
             let ids = Set(seat.component.volumeIDs(of: instance))
-            for other in new where !other.isDone && !ids.isDisjoint(with: other.component.volumeIDs(of: other.instance))
+            // A moved group is split until its last member has left.
+            for other in new
+            where !other.isDone && seat.assignment.seed == nil
+                && !ids.isDisjoint(with: other.component.volumeIDs(of: other.instance))
             {
                 require(other.node == seat.node, "\(instance) and \(other.instance) share a volume on two nodes")
             }

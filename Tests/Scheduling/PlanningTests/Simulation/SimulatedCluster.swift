@@ -86,7 +86,7 @@ struct SimulatedCluster {
 
 /// The transactions of `megam` and of the policy manager.
 extension SimulatedCluster {
-    private mutating func ask(
+    mutating func ask(
         _ action: Request.Action, _ subject: String, revision: Int? = nil, instance: InstanceID? = nil,
         _ puts: [(String, [UInt8])]
     ) {
