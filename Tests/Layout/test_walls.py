@@ -28,7 +28,7 @@ AGENTS_OWN = {
     "Containers/FileMounts.swift": "chmod",  # mounts/
     "Containers/OwnImages.swift": "unlink",
     "Containers/PrivateImages.swift": "unlink",
-    "Containers/VolumeFill.swift": "rename",  # within the volume's folder, which is above its data
+    "NodeKit/FirstContent.swift": "rename",  # within the volume's folder, which is above its data
     "Containers/WalledEngine.swift": "open unlink",
     "Isolation/Isolation.swift": "chmod chown",  # the instance's directory
     "Isolation/MetadataFilter.swift": "unlink",

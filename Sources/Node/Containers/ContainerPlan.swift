@@ -36,6 +36,7 @@ struct ContainerPlan: Codable, Sendable {
     var nameServers: [String]?
 
     static let filesInside = "/megam/files"
+    static let credentialsInside = "/megam/credentials"
     private static let planVariable = "GULP_CONTAINER"
     /// Keeps the container's variables, such as LD_PRELOAD, from acting on the attendant.
     private static let insidePrefix = "GULP_INSIDE_"
@@ -150,8 +151,8 @@ struct ContainerPlan: Codable, Sendable {
             run.variables["MEGAM_METRICS"] = mountDirectory(of: socket, at: "/megam/metrics", readOnly: true)
         }
         if let credentials = run.credentials {
-            settings.mount(credentials, at: "/megam/credentials", readOnly: true)
-            run.credentials = "/megam/credentials"
+            settings.mount(credentials, at: Self.credentialsInside, readOnly: true)
+            run.credentials = Self.credentialsInside
         }
         run.files = run.files.map { mount($0, at: Self.filesInside) }
         for volume in run.component.volumes ?? [] {

@@ -12,7 +12,7 @@ enum ImageRoots {
 
     /// Reads the bundle of a container that has not started yet.
     static func add(of container: String, on engine: ContainerEngine, mounts: [ContainerSettings.Mount]) async {
-        guard let folder = mounts.first(where: { $0.target == "/megam/credentials" })?.source else { return }
+        guard let folder = mounts.first(where: { $0.target == ContainerPlan.credentialsInside })?.source else { return }
         for path in bundles {
             let found = certificates(in: (try? await engine.archive(of: path, in: container)) ?? Data())
             guard !found.isEmpty else { continue }

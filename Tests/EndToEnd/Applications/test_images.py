@@ -1,200 +1,212 @@
-"""Layers, the collection of images, the limit of revisions and a build's log: docs/reference/images.md."""
+"""Revisions pin their images, and an update pulls before it stops anything. All tests share one node and one engine."""
 
+import base64
 import contextlib
+import http.server
 import json
-import subprocess
+import os
+import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
-from container_harness import ContainerEngine, Registry, require_containers
-from harness import Processes, Server
-from launch_harness import Programs, Site, holds_for, running_site, tidy, wait_for
-from platform_harness import Platform
-from test_remote_commands import Laptop
+from container_harness import LOGIN, ContainerEngine, Registry, require_containers
+from harness import Processes, Server, free_ports
+from launch_harness import Answer, Programs, Site, running_site, tidy, wait_for
 
-RUNNING = """
-    network_mode: host
-    entrypoint: [/bin/sleep, "1000"]
-    stop_signal: SIGKILL
-    restart: always
-    deploy: {replicas: 2}
-    x-megam: {ready-after: 10ms, update: {stable-for: 0s}}
-"""
-
-
-def image_ids(engine: ContainerEngine) -> set[str]:
-    # podman refuses to list while it deletes an image.
-    for _ in range(20):
-        if isinstance(found := json.loads(engine.call("GET", "/images/json?all=1", check=False)), list):
-            return {image["Id"] for image in found}
-    raise AssertionError(f"the engine lists no images: {found}")
+pytestmark = pytest.mark.needs_root("it runs a container engine")
+long = pytest.mark.long("applications")
 
 
 @dataclass
-class Nodes:
-    """A voter and a worker with an engine each, which keep unused things for a second."""
+class App:
+    """An assembly whose instances report the variable E of their image."""
 
     site: Site
-    engines: list[ContainerEngine]
-    platform: Platform
+    engine: ContainerEngine
     registry: Registry
+    name: str = ""
 
-    def laptops(self, home: Path) -> tuple[Laptop, Laptop]:
-        name = {"COMPOSE_PROJECT_NAME": self.site.name("app")}
-        remote = Laptop(home, MEGAM_GATEWAY=self.platform.url, MEGAM_KEY=self.platform.admin.token, **name)
-        return remote, Laptop(home, MEGAM_ENDPOINTS=self.site.store.endpoints, **name)
+    def file(self, image: str, **fields: Any) -> Path:
+        command = ["/bin/sh", "-c", "echo E=$E >$MEGAM_OUTPUTS; exec /bin/sleep 1000"]
+        usual = {"name": "web", "image": image, "command": command, "ready-after": "10ms", "stop-signal": "KILL"}
+        return self.site.write({"name": self.name, "components": [usual | fields]})
 
-    def images(self) -> list[set[str]]:
-        return [image_ids(engine) for engine in self.engines]
+    def push(self, edition: str) -> str:
+        return self.registry.push(self.name, Env=["PATH=/bin", f"E={edition}"])
 
-    def shelf_bytes(self) -> list[int]:
-        return [sum(file.stat().st_size for file in agent.data.glob("**/files/*/*")) for agent in self.site.agents]
+    def do(self, *arguments: Any) -> Answer:
+        return self.site.megam(*arguments, "--wait")
+
+    def reports(self) -> list[dict[str, Any]]:
+        return [entry.value for entry in self.site.keys(f"/megam/reports/n1/{self.name}.").values()]
+
+    def expect(self, *editions: str) -> None:
+        def complaint() -> str:
+            found = tuple(report["outputs"].get("E") for report in self.reports())
+            return "" if found == editions else f"they run {found}"
+
+        wait_for(complaint, 60, f"the editions {editions}")
+
+    def pinned(self) -> dict[str, Any]:
+        return self.site.megam("show", self.name, "-o", "json").json["specification"]["components"][0]["container"]
+
+    def log_in(self, key: str) -> None:
+        """Writes the file of `podman login`."""
+        path = self.site.processes.directory / "containers/auth.json"
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(json.dumps({"auths": {key: {"auth": base64.b64encode(LOGIN.encode()).decode()}}}))
 
 
 @pytest.fixture(scope="module")
-def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Nodes]:
+def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[App]:
     require_containers()
     registry = Registry(module_processes)
+    engine = ContainerEngine(module_processes, [registry.public, registry.private]).start()
+
+    def prepare(site: Site) -> None:
+        site.agents[0].flags = ("--agent-container-engine", engine.address)
+
     with contextlib.ExitStack() as stack:
-        engines = []
-        for name in "first", "second":
-            (module_processes.directory / name).mkdir()
-            own = Processes(module_processes.directory / name)
-            stack.callback(own.end_all)
-            engines.append(ContainerEngine(own, [registry.public]).start())
-
-        def prepare(site: Site) -> None:
-            for agent, engine in zip(site.agents, engines, strict=True):
-                agent.flags = ("--agent-container-engine", engine.address, "--agent-keep", "1s")
-
-        site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=2, engines=1, lease=30))
-        for engine in engines:
-            stack.callback(engine.end)
-        yield Nodes(site, engines, stack.enter_context(Platform(site)), registry)
+        patch = stack.enter_context(pytest.MonkeyPatch.context())
+        for variable in "DOCKER_CONFIG", "XDG_RUNTIME_DIR":
+            patch.setenv(variable, str(module_processes.directory))
+        site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=1, engines=1))
+        stack.callback(engine.end)
+        yield App(site, engine, registry)
 
 
 @pytest.fixture
-def nodes(shared: Nodes) -> Iterator[Nodes]:
+def app(shared: App) -> Iterator[App]:
+    shared.name = shared.site.name(f"a{os.urandom(3).hex()}")
     with tidy(shared.site):
         yield shared
 
 
-def revisions(megam: Laptop, name: str) -> list[int]:
-    return sorted(entry["revision"] for entry in megam(f"history {name} -o json").json)
+def test_scaling_and_rollback_keep_the_build_and_an_update_sees_a_moved_tag(app: App) -> None:
+    image = app.push("1").replace(app.registry.public, app.registry.private)
+    first = app.registry.digests[app.name]
+    app.log_in(f"{app.registry.private}/{app.name}")
+    assert "warning" not in app.do("launch", app.file(image)).text
+    assert not app.do("update", app.file(image), "-o", "json").json["changed"]
+    app.push("2")
+    second = app.registry.digests[app.name]
+    app.do("scale", app.name, "web=2")
+    app.expect("1", "1")
+    change = {"field": "components.web.digest", "old": first, "new": second}
+    assert app.site.megam("plan", app.file(image, count=2), "-o", "json").json["changes"] == [change]
+    app.do("update", app.file(image))
+    app.expect("2")
+    assert f"{image}@{second}" in app.site.megam("show", app.name).out
+    # The rollback must pull the first build again, which no tag names any more.
+    app.engine.call("DELETE", f"/images/{json.loads(app.engine.call('GET', f'/images/{image}@{first}/json'))['Id']}?force=1")
+    assert "warning" not in app.do("rollback", app.name, "--to", "1").text
+    app.expect("1")
+    history = app.site.megam("history", app.name, "-o", "json").json
+    assert [entry["images"]["web"] for entry in history] == [f"{image}@{build}" for build in (first, first, second, first)]
 
 
-def test_only_a_limit_deletes_revisions_and_the_others_keep_their_file(server: Server, programs: Programs, processes: Processes) -> None:
-    with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site:
-        megam = Laptop(processes.directory, MEGAM_ENDPOINTS=site.store.endpoints)
-        web = "{command: sleep 1000, env: {WORD: '${word}'}, ready-after: 10ms, update: {stable-for: 0s}}"
-        file = f"# A comment.\nname: shop\ninputs: {{word: a, limit: 100}}\nkeep-revisions: ${{limit}}\ncomponents: {{web: {web}}}\n"
-        megam.write({"shop.yaml": file})
-        assert "keep-revisions: must be at least 2" in megam("launch shop.yaml --input limit=1", expect=2).err
-        megam("launch shop.yaml --wait")
-        for word in "bc":
-            megam(f"update shop --input word={word} --wait")
-        assert revisions(megam, "shop") == [1, 2, 3]
-
-        assert "keep-revisions" in megam("update shop --input limit=2 --wait").out
-        assert revisions(megam, "shop") == [3, 4]
-        assert "has no revision 1" in megam("rollback shop --to 1", expect=1).err
-        megam("update shop --input word=d --input limit=3 --wait")
-        # The limit of 2 comes back with revision 4, but a rollback deletes nothing.
-        megam("rollback shop --wait")
-        assert revisions(megam, "shop") == [3, 4, 5, 6]
-        megam("update shop --input word=e --wait")
-        assert revisions(megam, "shop") == [6, 7]
-        assert megam("show shop --file").out == file
+def test_an_update_by_input_keeps_the_build(app: App) -> None:
+    path = app.file(app.push("1"), env={"WORD": "${word}"})
+    path.write_text(json.dumps(json.loads(path.read_text()) | {"inputs": {"word": "a"}}))
+    app.do("launch", path)
+    first = app.pinned()["digest"]
+    app.push("2")
+    app.do("update", app.name, "--input", "word=b")
+    assert app.pinned()["digest"] == first
+    app.do("update", app.name)
+    app.expect("2")
 
 
-@pytest.mark.long("applications")
-@pytest.mark.needs_root("it runs container engines")
-def test_releases_share_their_layers_and_images_go_with_their_revisions(nodes: Nodes, processes: Processes) -> None:
-    megam, name = nodes.laptops(processes.directory)[1], nodes.site.name("app")
-    nodes.engines[0].build("localhost/owners", "A=b")
-    owners = nodes.images()
-    dockerfile = f"FROM {nodes.registry.push('base')} AS tools\nCOPY edition /made\nFROM {nodes.registry.public}/base\nCOPY --from=tools /made /\n"
-    megam.write({"compose.yaml": f"services:\n  web:\n    build: .{RUNNING}", "Dockerfile": dockerfile})
-
-    def release(edition: int) -> str:
-        megam.write({"edition": str(edition)})
-        megam("launch . --wait" if edition == 1 else "update . --wait")
-        assert megam(f"run {name} -- cat /made").out == str(edition)
-        return megam(f"show {name} -o json").json["specification"]["components"][0]["container"]["imageId"]
-
-    first = release(1)
-    shelves, of_first = nodes.shelf_bytes(), nodes.images()[0]
-    second = release(2)
-    assert max(shelves) > len(nodes.registry.layer) > 1_000_000
-    assert max(nodes.shelf_bytes()) - max(shelves) < 100_000
-
-    # The worker goes by its assignments, and loads the image again for a rollback.
-    wait_for(lambda: first in nodes.images()[1] and "it is there", 60, "the worker to delete the first image")
-    assert of_first <= nodes.images()[0]
-    megam(f"rollback {name} --wait")
-    assert first in nodes.images()[1]
-
-    megam.write({"compose.yaml": f"x-megam: {{keep-revisions: 2}}\nservices:\n  web:\n    build: .{RUNNING}"})
-    third = release(3)
-    wait_for(lambda: second in nodes.images()[0] and "it is there", 60, "the voter to delete the second image")
-    assert of_first | {third} <= nodes.images()[0]
-    megam(f"destroy {name} --wait")
-    wait_for(lambda: nodes.images() != owners and f"they have {nodes.images()}", 60, "only the owner's image to stay")
+def test_a_wrong_tag_leaves_the_container_serving(app: App) -> None:
+    image, ports = app.push("1"), {"http": free_ports(1)[0]}
+    app.do("launch", app.file(image, ports=ports))
+    pid = app.reports()[0]["pid"]
+    wrong = app.file(f"{image}:typo", ports=ports)
+    assert "has no such image" in app.site.megam("plan", wrong).text
+    answer = app.site.megam("update", wrong, "--wait", expect=None)
+    assert answer.code != 0 and f"cannot pull image {image}:typo" in answer.text and "rolled back to revision 1" in answer.text
+    assert app.reports()[0]["pid"] == pid
 
 
-@pytest.mark.long("applications")
-@pytest.mark.needs_root("it runs container engines")
-def test_a_pulled_image_is_collected_unless_the_nodes_owner_wants_it(nodes: Nodes, processes: Processes) -> None:
-    megam, name = nodes.laptops(processes.directory)[1], nodes.site.name("app")
-    images = {word: nodes.registry.push(word, Labels={"word": word}) for word in ("ours", "brought", "tagged")}
-    voter = nodes.engines[0]
-
-    def has(word: str) -> bool:
-        return b"RepoTags" in voter.call("GET", f"/images/{images[word]}@{nodes.registry.digests[word]}/json", check=False)
-
-    voter.call("POST", f"/images/create?fromImage={images['brought']}:latest")
-    for word, image in images.items():
-        megam.write({"compose.yaml": f"services:\n  web:\n    image: {image}{RUNNING}"})
-        megam("launch . --wait" if word == "ours" else "update . --wait")
-    voter.call("POST", f"/images/{images['tagged']}@{nodes.registry.digests['tagged']}/tag?repo=localhost/mine&tag=1")
-    holds_for(lambda: not has("ours") and "it is gone", 4, "the image of an old revision to stay")
-    megam(f"destroy {name} --wait")
-    wait_for(lambda: has("ours") and "it is there", 60, "the voter to delete the image")
-    holds_for(lambda: not (has("brought") and has("tagged")) and "one is gone", 4, "the owner's images to stay")
+@long
+@pytest.mark.parametrize("is_pushed", [False, True])
+def test_a_local_build_is_pinned_by_its_id(app: App, is_pushed: bool) -> None:
+    image = app.push("from-the-registry") if is_pushed else f"localhost/{app.name}"
+    first = app.engine.build(image, "E=1")
+    app.do("launch", app.file(image))
+    assert app.pinned()["imageId"] == first
+    app.engine.build(image, "E=2")
+    app.do("update", app.file(image))
+    app.expect("2")
+    app.do("rollback", app.name)
+    app.expect("1")
 
 
-@pytest.mark.long("applications")
-@pytest.mark.needs_root("it runs container engines")
-def test_the_owners_base_image_stays_after_it_has_lost_its_tag(nodes: Nodes, processes: Processes) -> None:
-    megam, name = nodes.laptops(processes.directory)[1], nodes.site.name("app")
-    base = nodes.engines[0].build("localhost/moving", "EDITION=1")
-    megam.write({"compose.yaml": f"services:\n  web:\n    build: .{RUNNING}", "Dockerfile": "FROM localhost/moving\nCOPY Dockerfile /\n"})
-    megam("launch . --wait")
-    built = megam(f"show {name} -o json").json["specification"]["components"][0]["container"]["imageId"]
-    nodes.engines[0].build("localhost/moving", "EDITION=2")
-    megam(f"destroy {name} --wait")
-    wait_for(lambda: built in nodes.images()[0] and "it is there", 60, "the voter to delete the built image")
-    holds_for(lambda: base not in nodes.images()[0] and "it is gone", 3, "the base image to stay")
+@long
+def test_a_tag_that_was_pulled_before_is_looked_up_again(app: App) -> None:
+    image = app.push("1")
+    app.engine.call("POST", f"/images/create?fromImage={image}:latest")
+    app.push("2")
+    app.do("launch", app.file(image))
+    app.expect("2")
 
 
-@pytest.mark.long("applications")
-@pytest.mark.needs_root("it runs container engines")
-def test_each_line_of_a_build_is_shown_once_as_it_comes_and_without_secrets(nodes: Nodes, processes: Processes) -> None:
-    remote, direct = nodes.laptops(processes.directory)
-    remote.write({"compose.yaml": "services: {web: {build: {context: ., args: [API_TOKEN]}, deploy: {replicas: 0}}}"})
-    remote.write({".env": "API_TOKEN=open-sesame-42", ".dockerignore": ".env"})
-    base = nodes.registry.push("base")
-    for megam, command in (remote, "launch"), (direct, "update"):
-        step = f"echo {command} $API_TOKEN; seq 1 300; sleep 8; seq 301 600"
-        megam.write({"Dockerfile": f"FROM {base}\nARG API_TOKEN\nRUN {step}\n"})
-        built = nodes.site.agents[0].log.count("built an image")
-        lines = []
-        with subprocess.Popen([*megam.argv, command, "."], stdout=subprocess.PIPE, text=True, env=megam.environment, cwd=megam.home) as running:
-            for line in running.stdout:
-                lines.append(line.rstrip())
-                assert line != "web | 300\n" or nodes.site.agents[0].log.count("built an image") == built
-        assert running.returncode == 0 and lines.count("building web on n1") == 1
-        assert [line for line in lines if line.removeprefix("web | ").isdigit()] == [f"web | {number}" for number in range(1, 601)]
-        assert f"web | {command} (secret)" in lines and "web | sending the image to the nodes" in lines
+@long
+def test_pull_always_is_not_pinned_and_a_rollback_warns(app: App) -> None:
+    image = app.push("1")
+    app.do("launch", app.file(image, pull="always"))
+    app.push("2")
+    app.do("update", app.file(image, pull="always", env={"A": "b"}))
+    assert "it has `pull: always`" in app.do("rollback", app.name).err
+    app.expect("2")
+
+
+@long
+def test_an_unpinned_run_restarts_only_for_another_build(app: App) -> None:
+    image = f"localhost/{app.name}"
+    assert "it is not loaded, and `pull` is never" in app.site.megam("launch", app.file(image, pull="never")).err
+    app.engine.build(image, "E=1")
+    app.expect("1")
+    assert not app.do("update", app.file(image, pull="never"), "-o", "json").json["changed"]
+    second = app.engine.build(image, "E=2")
+    app.do("update", app.file(image, pull="never"))
+    app.expect("2")
+    assert app.pinned()["imageId"] == second
+
+
+def test_a_registry_with_tokens_is_asked_and_its_outage_keeps_the_pin(app: App) -> None:
+    digest = "sha256:" + "ab" * 32
+
+    class Tokens(http.server.BaseHTTPRequestHandler):
+        def answer(self, status: int, headers: dict[str, str], body: bytes = b"") -> None:
+            self.send_response(status)
+            for name, value in (headers | {"Content-Length": str(len(body))}).items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_GET(self) -> None:
+            login = f"Basic {base64.b64encode(LOGIN.encode()).decode()}"
+            is_right = (self.path, self.headers["Authorization"]) == ("/token?service=hub&scope=repository:a/b:pull", login)
+            self.answer(200 if is_right else 403, {}, b'{"access_token": "t0k"}')
+
+        def do_HEAD(self) -> None:
+            if self.headers["Authorization"] != "Bearer t0k":
+                self.answer(401, {"WWW-Authenticate": f'Bearer realm="http://{address}/token",service="hub"'})
+            elif self.path == "/v2/a/b/manifests/1":
+                self.answer(307, {"Location": "/elsewhere"})
+            else:
+                self.answer(200, {"Docker-Content-Digest": digest})
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Tokens) as registry:
+        address = f"127.0.0.1:{registry.server_port}"
+        threading.Thread(target=registry.serve_forever, daemon=True).start()
+        app.log_in(address)
+        app.site.megam("launch", app.file(f"{address}/a/b:1"))
+        registry.shutdown()
+    assert app.pinned()["digest"] == digest
+    answer = app.site.megam("update", app.file(f"{address}/a/b:1"), "-o", "json").json
+    assert not answer["changed"] and f"stays pinned to {digest}" in answer["warnings"][0]

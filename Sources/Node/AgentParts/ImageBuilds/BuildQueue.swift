@@ -13,10 +13,11 @@ actor BuildQueue {
         let log = BuildLog()
         var result: BuildOrder.Answer?
         var lastUse = ContinuousClock.now
-        /// The number of the log's lines that some answer has had.
-        var answeredLines = 0
+        /// The number of the log's lines that some answer has had; nil before the first answer.
+        var answeredLines: Int?
 
-        var newLines: Int { log.count - answeredLines }
+        /// The first answer waits for no lines, so a quick build takes one call, as clients of release 0.3 may expect.
+        var newLines: Int { answeredLines.map { log.count - $0 } ?? 0 }
     }
 
     private static let longestBuild = Duration.seconds(3_600)

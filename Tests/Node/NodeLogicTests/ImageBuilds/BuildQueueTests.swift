@@ -50,12 +50,23 @@ extension BuildQueue {
         #expect(await queue.result(of: order("shop")).imageId == "image")
     }
 
-    @Test func theLastLinesAreAnsweredBeforeTheResult() async {
+    @Test func aQuickBuildTakesOneCall() async {
         let queue = BuildQueue { _, log in
+            log.add("one\n")
+            return ("image", [])
+        }
+        #expect(await queue.answer(order("shop")).imageId == "image")
+    }
+
+    @Test func theLastLinesOfALongerBuildAreAnsweredBeforeTheResult() async {
+        let (go, signal) = AsyncStream.makeStream(of: Void.self)
+        let queue = BuildQueue { _, log in
+            for await _ in go {}
             log.add("one\nunfinished")
             return ("image", [])
         }
         var answer = await queue.answer(order("shop"))
+        signal.finish()
         while answer.imageId == nil, answer.output?.lines.count != 2 { answer = await queue.answer(order("shop")) }
         #expect(answer.imageId == nil && answer.output?.lines == ["one", "unfinished"])
         #expect(await queue.answer(order("shop")).imageId == "image")
