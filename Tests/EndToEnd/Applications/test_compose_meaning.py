@@ -112,7 +112,7 @@ def test_options_names_and_the_images_own_declarations_reach_the_container(world
     world.megam("start", "shop", "--wait")
     assert world.shell("strict", "echo $MODE") == "merged"
 
-    facts = "hostname; ulimit -n; id -G; cat /proc/sys/net/ipv4/tcp_keepalive_time; awk '/CapBnd|NoNewPrivs/ {print $2}' /proc/1/status"
+    facts = "hostname; awk '/open files/ {print $4}' /proc/1/limits; id -G; cat /proc/sys/net/ipv4/tcp_keepalive_time; awk '/CapBnd|NoNewPrivs/ {print $2}' /proc/1/status"
     assert world.shell("strict", facts).split() == ["postbox", "500", "0", "4242", "123", "0000000000000001", "1"]
     assert "Read-only" in world.shell("strict", "touch /own") and world.shell("strict", "touch /run/own/a /kept/a; grep files /etc/hosts").startswith("10.9.8.7")
     assert (kept / "a").exists() and not world.shell("strict", "hostname -i").startswith("242.")

@@ -31,6 +31,8 @@ struct SharedVolumeTests {
         var cluster = SimulatedCluster.calm([sharer("web", of: ["media": "web"]), part("worker")])
         let home = try #require(cluster.runs("a").first { $0.instance.component == "web" }?.node)
         #expect(nodes(cluster).count == 2)
+        // With a volume, its old run stops first.
+        cluster.oracle.isGentle = false
         cluster.revise("a") { $0.components[1] = sharer("worker", of: ["media": "web"]) }
         cluster.expect(.done)
         #expect(nodes(cluster) == [home])

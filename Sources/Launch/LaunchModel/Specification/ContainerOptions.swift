@@ -93,6 +93,7 @@ extension ComponentSpecification {
         func check(_ field: String, _ texts: [String]?, _ example: String, _ isSound: (String) -> Bool)
             throws(SpecificationComplaint)
         {
+            let field = "options.\(field)"
             try requireDistinct(texts ?? [], field)
             for text in texts ?? [] {
                 try require(text.utf8.count <= 256 && isSound(text), field, "\"\(text.shortened)\" must be \(example)")
@@ -123,9 +124,10 @@ extension ComponentSpecification {
         for limit in options.ulimits ?? [] {
             try require(
                 limit.hard == -1 ? limit.soft >= -1 : limit.soft >= 0 && limit.soft <= limit.hard,
-                "ulimits.\(limit.name)", "its soft limit must not exceed the hard one; -1 stands for none")
+                "options.ulimits.\(limit.name)", "its soft limit must not exceed the hard one; -1 stands for none")
         }
-        try require((1...4_194_304).contains(options.pidsLimit ?? 1), "pids-limit", "must be between 1 and 4194304")
+        try require(
+            (1...4_194_304).contains(options.pidsLimit ?? 1), "options.pids-limit", "must be between 1 and 4194304")
         try check("group-add", options.groupAdd, "the name or number of a group", isWord)
         try check("cap-drop", options.capDrop, "a capability such as NET_RAW, or ALL", isWord)
         try check("cap-add", options.capAdd, "a capability such as NET_ADMIN", isWord)

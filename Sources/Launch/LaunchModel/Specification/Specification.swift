@@ -67,7 +67,7 @@ public struct ComponentSpecification: Record {
     public var requirements: Requirements
     /// Components that must run before this one starts.
     public var dependsOn: [String]
-    /// Those of ``dependsOn`` that need only have started. Their health is awaited for a short time.
+    /// The components of ``dependsOn`` that need only have started. Their health is awaited for a short time.
     public var awaitsStartOf: [String]?
     public var onDisconnect: OnDisconnect
     /// How long an instance must have been up to count as running.

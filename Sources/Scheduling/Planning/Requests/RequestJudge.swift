@@ -87,6 +87,11 @@ struct RequestJudge {
         }
         if let wait = outcome.blockers[instance]?.first(.waitsForDoors) { return .working(wait) }
         let fault = held.lazy.compactMap(\.fault).first
-        return (outcome.blockers[instance] ?? fault).map { .blocked($0) } ?? .working(nil)
+        // The instances that share its volumes must follow before it starts.
+        let since = goal.wanted.moves?["\(instance)"]?.groupSince
+        let ofSharer = outcome.blockers.inOrder.first {
+            since != nil && goal.wanted.moves?["\($0.key)"]?.groupSince == since
+        }
+        return (outcome.blockers[instance] ?? ofSharer?.value ?? fault).map { .blocked($0) } ?? .working(nil)
     }
 }

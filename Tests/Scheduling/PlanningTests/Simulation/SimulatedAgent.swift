@@ -304,7 +304,9 @@ struct SimulatedAgent {
             (report.revision, report.restart, report.boundVersion) = (about.revision, about.restart, about.boundVersion)
             (report.ports, report.unhealthy) = (run.ports, run.isUnhealthy ? "status 500" : nil)
             report.isOpenRun = run.isOpenRun
-            if run.assignment.seed != nil, run.state == .running { report.startedAt = report.since }
+            if (run.assignment.seed != nil && run.state == .running) || run.isUnhealthy {
+                report.startedAt = report.since
+            }
             if run.state == .failed {
                 (report.reason, report.hasFailedForGood) = ("it broke", about.component.restart.when == .never)
                 report.lastEnd = .init(time: Timestamp(milliseconds: run.until), text: "exit code 1")
