@@ -18,7 +18,7 @@ package enum SecretPlaces {
             + [
                 "command", "arguments", "workingDirectory", "scriptInputs", "backup.before", "health.command",
                 "health.path", "health.host", "container.image", "container.imageBuild.args", "container.mounts.path",
-                "container.mounts.file", "container.mounts.nodePath", "volumes.path",
+                "container.mounts.file", "volumes.path",
             ].map { "components.\($0)" })
     /// The same for the values of these maps. Answers do not hide their keys.
     private static let sealedValues: Set = ["components.environment", "components.health.headers"]

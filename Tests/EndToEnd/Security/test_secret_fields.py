@@ -80,6 +80,18 @@ REFUSED = {
     "container.mounts.path": {**CONTAINER, "env": {"A": "a"}, "mounts": {f"/{S}": {"variable": "A"}}},
     "container.mounts.file": {**CONTAINER, "mounts": {"/a": S}},
     "container.mounts.variable": {**CONTAINER, "mounts": {"/a": {"variable": S}}},
+    "container.mounts.volume": {**CONTAINER, "mounts": {"/a": {"volume": S}}},
+    "container.mounts.nodePath": {**CONTAINER, "mounts": {"/a": {"node": f"/{S}"}}},
+    "awaitsStartOf": {"only-started": [S]},
+    **{
+        f"container.options.{name}": {**CONTAINER, "options": options}
+        for name, options in {
+            "hostname": {"hostname": S}, "tmpfs": {"tmpfs": {"/a": f"size={S}"}}, "ulimits.name": {"ulimits": {S: 1}}, "sysctls": {"sysctls": {"a": S}},
+            "groupAdd": {"group-add": [S]}, "capDrop": {"cap-drop": [S]}, "capAdd": {"cap-add": [S]}, "securityOpt": {"security-opt": [S]},
+            "extraHosts": {"extra-hosts": [f"{S}:10.0.0.1"]}, "dns": {"dns": [S]}, "dnsSearch": {"dns-search": [S]}, "dnsOpt": {"dns-opt": [S]},
+            "devices": {"devices": [f"/{S}"]}, "nodeNamespaces": {"node-namespaces": [S]},
+        }.items()
+    },  # fmt: skip
     "container.imageBuild.dockerfile": {"build": {"context": "context", "dockerfile": S}},
     "container.imageBuild.target": {"build": {"context": "context", "target": S}},
     "top.policies.name": {"top": {"policies": {S: {"heal": {}}}}},
@@ -93,7 +105,7 @@ REFUSED = {
 }
 #: The platform writes these itself: digests, names of inputs and variables, and the note of a revision.
 DERIVED = """files.digest container.digest container.imageId container.imageBuild.architecture container.imageBuild.context.digest
-    container.imageBuild.archive.digest templatedVariables top.givenInputs top.revision"""
+    container.imageBuild.archive.digest volumes.content.digest volumes.holder templatedVariables top.givenInputs top.revision"""
 #: These have tests of their own: the inputs below, builds in test_compose.py, and templates in test_sealing.py.
 ELSEWHERE = "top.inputs container.imageBuild.args scriptInputs top.outputs top.workflows"
 

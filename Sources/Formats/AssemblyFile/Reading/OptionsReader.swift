@@ -18,8 +18,8 @@ extension FileReader {
         options.tmpfs = tmpfs.isEmpty ? nil : tmpfs
         options.sysctls = sysctls.isEmpty ? nil : sysctls
         for (name, path) in ContainerOptions.lists { options[keyPath: path] = try textList(fields[name]) }
-        options.capAdd = options.capAdd?.map(Self.capability)
-        options.capDrop = options.capDrop?.map(Self.capability)
+        options.capAdd = try capabilities(fields["cap-add"])
+        options.capDrop = try capabilities(fields["cap-drop"])
         return options == ContainerOptions() ? nil : options
     }
 
@@ -49,7 +49,23 @@ extension FileReader {
         return ContainerOptions.Limit(name: name, soft: soft, hard: hard)
     }
 
-    private static func capability(_ name: String) -> String { String(name.uppercased().trimmingPrefix("CAP_")) }
+    /// Reads names of capabilities in any case, and with or without `CAP_`.
+    private func capabilities(_ field: Field?) throws(AssemblyFileError) -> [String]? {
+        guard let field, let written = try textList(field) else { return nil }
+        let names = written.map { String($0.uppercased().trimmingPrefix("CAP_")) }
+        guard names.allSatisfy(Self.capabilityNames.contains) else {
+            throw complaint(about: field, "must list capabilities of Linux, such as NET_ADMIN, or ALL")
+        }
+        return names
+    }
+
+    private static let capabilityNames = Set(
+        """
+        ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE CHOWN DAC_OVERRIDE DAC_READ_SEARCH
+        FOWNER FSETID IPC_LOCK IPC_OWNER KILL LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN NET_BIND_SERVICE
+        NET_BROADCAST NET_RAW PERFMON SETFCAP SETGID SETPCAP SETUID SYSLOG SYS_ADMIN SYS_BOOT SYS_CHROOT SYS_MODULE SYS_NICE
+        SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM
+        """.split(whereSeparator: \.isWhitespace).map(String.init))
 }
 
 extension ContainerOptions {
