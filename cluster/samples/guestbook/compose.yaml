@@ -3,6 +3,7 @@ name: guestbook
 x-app: &app
   build: .
   restart: always
+  init: true
   environment:
     PGHOST: db
     PGUSER: guestbook
