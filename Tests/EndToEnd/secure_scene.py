@@ -90,10 +90,12 @@ class Scene:
         """Gives the default organisation these permissions and no others."""
         self.control("put", "/megam/organisations/default", json.dumps({"permissions": permissions, "quota": {}}))
 
-    def launch(self, name: str, on: str = "worker", verb: str = "launch", **fields: Any) -> "Component":
-        main = {"command": ["/bin/sh", "-c", SERVE], "ready-after": "100ms", "requirements": {"zone": on}, **fields}
+    def launch(self, name: str, on: str = "worker", verb: str = "launch", other: dict[str, Any] | None = None, **fields: Any) -> "Component":
+        """Launches the component `main` with `fields`, and beside it the component `other` if its fields are given."""
+        usual = {"command": ["/bin/sh", "-c", SERVE], "ready-after": "100ms", "requirements": {"zone": on}}
+        components = {"main": usual | fields, **({"other": usual | other} if other else {})}
         path = self.processes.directory / f"{name}.yaml"
-        path.write_text(json.dumps({"name": name, "components": {"main": main}}))
+        path.write_text(json.dumps({"name": name, "components": components}))
         self.megam(verb, path, "--wait", "--timeout=120s")
         return Component(self, name, on)
 

@@ -42,6 +42,9 @@ package struct StoreFlags<Names: StoreFlagNames>: ParsableArguments, Sendable {
     /// The first of these flags that is on the command line.
     package var firstGiven: String? { EtcdAccess.Flag.allCases.first { texts[$0] != nil }.map(Self.spelling) }
 
+    /// Whether the command line has a password, but no user to whom it belongs.
+    package var hasPasswordWithoutUser: Bool { (password ?? passwordFile) != nil && user == nil }
+
     /// Reads the flags. A missing one comes from the program's own variable, or else from etcdctl's.
     ///
     /// - Parameter prefix: begins the program's own variables, such as `MEGAMD_`.

@@ -73,6 +73,7 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
         assert update.returncode == 0 and {request.communicate()[0] for request in requests} == {"finished"}
     assert world.shell("web", "echo $RELEASE") == "2" and page() == "from the folder" and set(world.places()) == {"web.0", "worker.0"}
 
+    assert "run megam backups run shop.web.0" in world.run("backups", "run", "shop.worker.0").stderr
     world.megam("backups", "run", "shop.web.0", "--wait")
     world.shell("worker", "printf later >/uploads/a")
     assert "go with it: shop.web.0" in world.megam("move", "shop.worker.0", "--with-data", "--wait")
@@ -83,7 +84,8 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
 
     compose["services"] = {"site": web, "helper": worker}
     world.write(compose)
-    world.megam("update", "./shop", "--wait")
+    renamed = world.run("update", "./shop", "--wait")
+    assert renamed.returncode == 0 and "the backups of web are not listed" in renamed.stderr and "stays, unused" not in renamed.stderr
     assert world.shell("helper", "cat /uploads/a /notes/n") == "savedown" and set(world.places()) == {"site.0", "helper.0"}
     assert world.run("volumes", "rm", "shop.worker.0:notes", "--yes").returncode != 0
     world.megam("destroy", "shop", "--wait")

@@ -162,8 +162,14 @@ def test_an_added_route_restarts_nothing_and_outlasts_updates(door: Door) -> Non
         (("update", site.write({"name": name, "components": [echo("other", [])]})), f"megam routes remove {name} added.test"),
         (("routes", "add", f"{name}.web", "file.test"), "is in the file"), (("routes", "remove", name, "file.test"), "is in the file"),
         (("routes", "add", f"{name}.web", "a b"), "is no host name"), (("routes", "add", f"{name}.web", "a.test", "--port", "9"), "the ports are http"),
+        (("routes", "add", f"{name}.web", "a.test", "--password", "open sesame"), "write a route's password in the file"),
     ]:  # fmt: skip
         assert words in site.megam(*arguments, expect=None).text
+    site.megam("routes", "add", f"{name}.web", "added.test", "--tls", "off", "--allow-from", "192.0.2.0/24", "--wait")
+    door.wait_status(403, "added.test")
+    assert "keeps its list" in site.megam("routes", "add", f"{name}.web", "added.test", "--tls", "off", "--log", "--wait").text
+    stored = site.keys(f"/megam/assemblies/{name}/")[f"/megam/assemblies/{name}/spec"].value
+    assert stored["components"][0]["routes"][-1]["allowFrom"] == ["192.0.2.0/24"]
     site.megam("routes", "remove", name, "added.test", "--wait")
     door.wait_status(404, "added.test")
 

@@ -179,6 +179,21 @@ def test_a_container_runs_as_its_assemblys_user_unless_it_has_the_engines_powers
     scene.megam("destroy", box.name, "--wait")
 
 
+@pytest.mark.long("security")
+def test_a_new_permission_does_not_take_a_shared_volume_from_a_running_sharer(scene: Scene) -> None:
+    scene.permit()
+    fields = {"image": "localhost/busybox", "pull": "never", "network": "bridge", "volumes": {"data": {"path": "/data", "shared": True}}}
+    box = scene.launch("sharers", other=fields, **fields)
+    own = box("umask 077; echo one >/data/table; id -u")
+    scene.permit("container-engine")
+    scene.launch(box.name, verb="update", other=fields | {"env": {"ROUND": "2"}}, **fields)
+    assert box("echo two >>/data/table; cat /data/table; id -u") == f"one\ntwo\n{own}"
+    scene.megam("stop", box.name, "--wait")
+    scene.megam("start", box.name, "--wait")
+    assert box("id -u; stat -c %u /data/table") == "0\n0"
+    scene.megam("destroy", box.name, "--wait")
+
+
 def test_a_run_restarts_with_its_credentials_while_the_store_is_away(scene: Scene, notes: Component) -> None:
     pid, before = notes.report["pid"], notes("id -u; cat $ETCDCTL_CERT")
     freeze(scene.machines["voter"].pid)

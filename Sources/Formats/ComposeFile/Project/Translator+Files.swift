@@ -8,7 +8,9 @@ extension Translator {
 
     /// - Parameter overlays: the files to merge over it, in order.
     func project(of first: Element, overlays: [String], includedBy chain: [String] = []) throws -> Element {
-        let later = try overlays.map { try document(at: $0, folder: folder(of: first.place), for: first.place) }
+        let later = try overlays.map {
+            try document(at: $0, folder: folder(of: first.place), for: first.place, isOverlay: true)
+        }
         var root = Element(content: .null, place: first.place)
         for file in [first] + later {
             for item in try file["include"]?.items() ?? [] {
@@ -48,14 +50,19 @@ extension Translator {
     }
 
     /// - Parameter folder: nil for the file's own.
-    private func document(at path: String, folder: String? = nil, for place: Place) throws -> Element {
+    private func document(at path: String, folder: String? = nil, for place: Place, isOverlay: Bool = false) throws
+        -> Element
+    {
         let shown = shownName(of: path)
         if let known = documents[shown] { return known }
         guard documents.count < Self.mostFiles else {
             throw place.error("a project has at most \(Self.mostFiles) files; join some")
         }
         guard let bytes = try read(path, at: place, isPrivate: false) else {
-            throw place.error("there is no file \(shown); create it")
+            throw place.error(
+                isOverlay
+                    ? "\(shown) is to be merged over this file, but does not exist; check its path"
+                    : "there is no file \(shown); create it")
         }
         let root = try YAMLReader.read(bytes, file: shown)
         try variables.spend(root.weight / 16, at: place)

@@ -5,6 +5,9 @@ extension ComponentSpecification {
         if let user { needed.append(("user", kind == .container ? .containerEngine : .user(user))) }
         // On the node's network the packet filter can stop only the assembly's own user.
         if user != nil, container?.network == .host { needed.append(("user", .metadata)) }
+        if container?.options?.capAdd != nil, container?.network == .host {
+            needed.append(("options.cap-add", .metadata))
+        }
         // Docker finds any image by the start of its id, also one that another organisation has built.
         if let container, ImageName(container.image).isID { needed.append(("image", .containerEngine)) }
         if pendingBuild != nil { needed.append(("build", .containerEngine)) }

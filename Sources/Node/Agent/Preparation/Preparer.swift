@@ -138,6 +138,12 @@ final class Preparer: Sendable {
             {
                 try ComponentFile(store.path(key)).setMode(0o755)
             }
+            // After a new permission, the sharers that still run as the assembly's user must keep their files.
+            if sharer != nil, run.owner == nil, let user = run.limits?.assemblyUser,
+                context.data.hasRun(as: user.uid, beside: instance)
+            {
+                run.limits?.assemblyUser = nil
+            }
             // A reader must not take the files from the user that writes them.
             if volume?.isReadOnly != true || run.limits?.isConfined == true { try run.takeOver(store.path(key)) }
             run.volumes[key.id.name] = store.path(key)

@@ -8,7 +8,7 @@ public struct RouteOrder: Codable, Sendable {
     /// A port's name, or its number inside the container; absent for the first.
     public var port: String?
     public var tls: RouteSpecification.TLS?
-    /// The addresses and ranges of the clients that the doors admit; absent for all.
+    /// The addresses and ranges of the clients that the doors admit; absent for those of the route that it replaces, or all.
     public var allowFrom: [String]?
     /// The host to which the doors redirect every request.
     public var redirectTo: String?
@@ -28,13 +28,22 @@ extension LaunchStore {
         try await reviseRoutes(of: name) { draft in
             let current = draft.specification
             let component = try current.requireComponent(order.component)
-            let route = try order.route(to: component)
+            var route = try order.route(to: component)
             let isWritten = current.routes.contains { $0.isAdded != true && $0.address == route.address }
             guard !isWritten else { throw Self.refusal(toChange: route.address, of: name) }
             func isReplaced(_ other: RouteSpecification, of owner: String) -> Bool {
                 guard route.needsHost else { return other.address == route.address }
                 return owner == component.name && other.isAdded == true && other.isAutomatic == true
                     && other.path == route.path
+            }
+            let former = current.components.flatMap { each in
+                (each.routes ?? []).filter { isReplaced($0, of: each.name) }
+            }
+            // A forgotten flag must not open a guarded route to everybody.
+            if route.allowFrom == nil, let admitted = former.first?.allowFrom {
+                route.allowFrom = admitted
+                draft.warnings.append(
+                    "the route keeps its list of addresses; to admit everybody, remove it and add it again")
             }
             for (index, each) in current.components.enumerated() {
                 var routes = each.routes ?? []

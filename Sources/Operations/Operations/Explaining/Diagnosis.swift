@@ -136,7 +136,8 @@ struct Diagnosis {
         let component = holding.component
         guard isAlive(holding.node) || holding.latest?.isFinal == true else {
             let cause = component.hasVolumes ? Cause.waitsForVolumes(of: holding) : Cause.cutOff(of: holding)
-            let restore = component.backup == nil ? [] : [NextStep(.restoreBackup, instance: holding.instance)]
+            let isSaved = assembly.steered.saver(of: component) != nil
+            let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []
             return add(.notReachable, cause, steps: restore + cause.nextSteps)
         }
         if let failure = inventory.backupStatus(of: holding.instance, component, on: holding.node)?.failure {

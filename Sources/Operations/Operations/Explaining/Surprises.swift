@@ -33,18 +33,25 @@ extension Assembly {
             warnings.append(
                 "\(idle.name) has no instance then; these run on without it: \(users.joined(separator: ", "))")
         }
-        let shared = Set(
-            next.components.flatMap { $0.volumes ?? [] }.compactMap { volume in
-                volume.holder.map { volume.id(for: InstanceID(assembly: name, component: $0, index: 0)) }
-            })
+        let kept = Set(
+            next.components.flatMap { $0.volumeIDs(of: InstanceID(assembly: name, component: $0.name, index: 0)) })
         for (old, now) in zip(specification.components, steered.components) {
             let component = next.component(old.name)
+            let first = InstanceID(assembly: name, component: old.name, index: 0)
             for volume in old.volumes ?? [] {
-                let isKept = component?.volumes?.contains { $0.name == volume.name } ?? false
-                let id = volume.id(for: InstanceID(assembly: name, component: old.name, index: 0))
-                guard !isKept || component?.count ?? 0 < now.count, !shared.contains(id) else { continue }
+                let same = component?.volumes?.first { $0.name == volume.name }
+                let isKept = same != nil
+                let id = volume.id(for: first)
+                let losesInstances = same?.isShared == false && component?.count ?? 0 < now.count
+                guard isKept ? losesInstances : !kept.contains(id) else { continue }
                 let users = isKept ? "the removed instances of \(old.name)" : old.name
                 warnings.append("volume \(volume.name) of \(users) stays, unused, until megam volumes rm deletes it")
+            }
+            let saved = old.backedUpVolumes.map { old.volumeID($0.name, of: first) }
+            if component == nil, saved.contains(where: kept.contains) {
+                warnings.append(
+                    "the backups of \(old.name) are not listed under its new name; run megam backups run after this update"
+                )
             }
             guard let count = component?.count, let written = new.component(old.name)?.count else { continue }
             if let policy = new.scalingPolicy(of: old.name) {

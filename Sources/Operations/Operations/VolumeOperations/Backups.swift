@@ -83,7 +83,13 @@ extension LaunchStore {
 
     /// Begins a backup outside the schedule.
     public func backUp(_ instance: InstanceID) async throws -> StartedBackup {
-        let (component, _, inventory) = try await component(of: instance)
+        let (component, assembly, inventory) = try await component(of: instance)
+        if let saver = assembly.steered.saver(of: component), saver.name != component.name {
+            throw OperationError(
+                .refused,
+                "\(component.name) has no `backup`, but shares volumes with \(saver.name); run megam backups run "
+                    + "\(InstanceID(assembly: instance.assembly, component: saver.name, index: 0))")
+        }
         _ = try Self.requireBackup(component)
         guard let node = inventory.node(of: instance) else {
             throw OperationError(.refused, "\(instance) is on no node; megam why \(instance.assembly) says why")
@@ -100,8 +106,7 @@ extension LaunchStore {
     /// - Parameter limit: the newest backup up to this time is taken; nil for the newest of all.
     public func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving {
         let (component, assembly, _) = try await component(of: instance)
-        let saver = ([component] + assembly.steered.volumeGroup(of: component)).first { $0.backup != nil }
-        let backup = try Self.requireBackup(saver ?? component)
+        let backup = try Self.requireBackup(assembly.steered.saver(of: component) ?? component)
         return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder) {
             inventory, target, members in
             var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
@@ -184,6 +189,13 @@ extension LaunchStore {
     private static func requireBackup(_ component: ComponentSpecification) throws -> BackupSpecification {
         if let backup = component.backup { return backup }
         throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and megam update FILE")
+    }
+}
+
+extension AssemblySpecification {
+    /// Returns the component if it has a `backup`, or else one with a `backup` that shares volumes with it.
+    func saver(of component: ComponentSpecification) -> ComponentSpecification? {
+        ([component] + volumeGroup(of: component)).first { $0.backup != nil }
     }
 }
 

@@ -60,6 +60,13 @@ struct RoutesCommand: ParsableCommand {
             guard parts.count == 2 else {
                 throw CommandFailure(.usage, "\"\(component)\" is not ASSEMBLY.COMPONENT, such as shop.web")
             }
+            // The store's flag must not pass for a guard of the route, which would then be open to all.
+            guard !global.store.hasPasswordWithoutUser else {
+                throw CommandFailure(
+                    .usage,
+                    "--password logs in to the store, with --user; write a route's password in the file, as `password` of its route"
+                )
+            }
             var order = RouteOrder(component: parts[1], address: address)
             order.port = port
             order.tls = tls
