@@ -111,14 +111,15 @@ def test_a_folder_launches_through_a_gateway_and_its_conversion_wants_the_same(
 
 def test_refusals_name_their_lines_and_an_override_is_not_passed_over(processes: Processes) -> None:
     megam = Laptop(processes.directory)
-    megam.write({"app/compose.yml": "services:\n  web:\n    image: a\n    privileged: true\n    tmpfs: /run\n"})
+    megam.write({"app/compose.yml": "services:\n  web:\n    image: a\n    runtime: nvidia\n    uts: host\n"})
     lines = megam("convert app", expect=2).err.splitlines()
     assert [line.split(": ")[1:3] for line in lines[:2]] == [
-        ["app/compose.yml:4:5", "services.web.privileged"],
-        ["app/compose.yml:5:5", "services.web.tmpfs"],
+        ["app/compose.yml:4:5", "services.web.runtime"],
+        ["app/compose.yml:5:5", "services.web.uts"],
     ]
-    megam.write({"app/compose.override.yml": "services: {}"})
-    assert "compose.override.yml cannot be merged" in megam("check app", expect=2).err
+    megam.write({"app/compose.override.yml": "services: {web: {cgroup_parent: a}}"})
+    assert "app/compose.override.yml:1:18: services.web.cgroup_parent" in megam("check app", expect=2).err
+    assert "absent.yml is to be merged over this file" in megam("check app/compose.yml -f app/absent.yml", expect=2).err
 
 
 def test_a_warning_names_the_secrets_that_would_travel_unsealed(processes: Processes) -> None:

@@ -35,8 +35,8 @@ components:
     command: [sh, -c, 'echo ${word}; echo URL=here > "$MEGAM_OUTPUTS"; exec sleep 600']
     ports: [http]
     routes: [shop.example.com]
+    health: {command: ["true"]}
     volumes: [data]
-    ready-after: 10ms
   worker:
     command:
       - sh
@@ -214,7 +214,8 @@ def tour_volumes(tour: Tour, site: Site) -> None:
     name, volumes = site.name("saved"), "/v2/volumes/{volume}"
     instance, volume = f"{name}.db.0", f"{name}.db.0:data"
     backup = "{schedule: '0 0 29 2 *', to: 'node:n1', password: {secret: word}}"
-    text = f"components: {{db: {{command: sleep 600, ready-after: 10ms, volumes: [data], backup: {backup}}}}}"
+    command = "[sh, -c, 'echo row >$MEGAM_VOLUME_DATA/rows; exec sleep 600']"
+    text = f"components: {{db: {{command: {command}, health: {{command: [sh, -c, 'test -s $MEGAM_VOLUME_DATA/rows']}}, volumes: [data], backup: {backup}}}}}"
     tour.client.ok("PUT", f"/v2/secrets/{name}/word", json={"value": "of-the-repository"})
     tour.change("POST /v2/assemblies", {"text": text, "name": name})
     tour.call("POST /v2/instances/{id}/backup", id=instance)

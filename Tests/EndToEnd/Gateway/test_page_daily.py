@@ -279,7 +279,7 @@ def test_the_manual_is_in_the_program_and_links_only_to_itself(page: Browser, pl
     page.go("#/manual/routes")
     page.see("The forms of a route", "h2")
     assert "routes: [shop.example.com]" in page.text("pre") and "504" in page.text("td")
-    page.press("lingers")
+    page.press("update.finish-within")
     heading = "document.querySelector('[data-anchor=how-an-update-proceeds]')"
     page.wait(lambda: page.run(f"return Math.abs({heading}?.getBoundingClientRect().top) < 30"), "the heading at the top")
     page.go("#/manual/tosca")

@@ -168,7 +168,17 @@ def test_readers_that_share_requests_each_see_their_own_write(member: Member, pr
 def test_keep_alives_are_merged_and_never_answered_from_memory(member: Member, proxy: Proxy) -> None:
     for lease in (1, 2):
         post(proxy, "lease/grant", ID=lease, TTL=600 + lease)
-    assert renew(proxy, *[1, 2] * 200) == [(1, 601), (2, 602)] * 200
+
+    def while_the_member_is_frozen() -> Iterator[pb.LeaseKeepAliveRequest]:
+        """On a busy machine the member would otherwise answer each renewal before the next is sent."""
+        member.process.send_signal(signal.SIGSTOP)
+        try:
+            yield from (pb.LeaseKeepAliveRequest(ID=lease) for lease in [1, 2] * 200)
+        finally:
+            member.process.send_signal(signal.SIGCONT)
+
+    answers = stubs.LeaseStub(proxy.channel).LeaseKeepAlive(while_the_member_is_frozen(), timeout=WAIT)
+    assert [(answer.ID, answer.TTL) for answer in answers] == [(1, 601), (2, 602)] * 200
     assert metric(member, "etcd_debugging_lease_renewed_total") < 200
     post(member, "lease/revoke", ID=1)
     assert renew(proxy, 1, 2) == [(1, 0), (2, 602)]

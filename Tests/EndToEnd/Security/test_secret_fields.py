@@ -37,7 +37,7 @@ KEPT = {
     "health.path": {"ports": ["http"], "health": {"http": f"/{S}", "interval": "200ms", "grace": "0s"}},
     "health.host": {"ports": ["http"], "health": {"http": "/", "host": S, "interval": "200ms", "grace": "0s"}},
     "health.headers": {"ports": ["http"], "health": {"http": "/", "headers": {"A": S}, "interval": "200ms", "grace": "0s"}},
-    "backup.before": backup(before=["sh", "-c", 'test ! -e broken || { echo "cannot use $0"; exit 1; }', S]),
+    "backup.before": backup(before=["sh", "-c", 'touch "$MEGAM_VOLUME_DATA/row"; test ! -e broken || { echo "cannot use $0"; exit 1; }', S]),
     "volumes.path": {**CONTAINER, "command": SAY, "volumes": {"data": f"/{S}"}},
     "routes.password.hash": {"command": SAY, "ports": ["http"], "routes": [{"host": "fields.example", "password": S}]},
     "container.image": {"image": f"localhost/{S}", "pull": "always"},

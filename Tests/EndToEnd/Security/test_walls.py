@@ -141,8 +141,9 @@ def test_the_next_owner_of_a_name_finds_nothing_of_the_first(walls: Walls) -> No
         etcdctl put "$MEGAM_PREFIX"key {word}; curl -fsS --data-binary {word} "$MEGAM_QUEUES/{word}"
         report='import os, socket; socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"left_by_the_first 1", os.environ["MEGAM_METRICS"])'
         while python3 -c "$report"; do sleep 1; done"""
+    route = {"ports": ["http"], "routes": [f"{word}.example"], "health": {"command": ["true"]}}
     components = {
-        "main": {"command": ["sh", "-c", script], "volumes": ["data"], "backup": BACKUP, "ports": ["http"], "routes": [f"{word}.example"], **QUICK},
+        "main": {"command": ["sh", "-c", script], "volumes": ["data"], "backup": BACKUP, **route, **QUICK},
         word: {"command": ["sh", "-c", f"echo {word}; exit 1"], "restart": "never", "depends-on": ["main"], **QUICK},
     }
     first("secrets", "set", "shop", "word", text="the-password-of-the-first")
@@ -157,6 +158,7 @@ def test_the_next_owner_of_a_name_finds_nothing_of_the_first(walls: Walls) -> No
     [snapshot] = walls.agent("voter").glob("backups/first/shop.main.0/snapshots/*")
 
     second.launch("shop", volumes=["data"], backup=BACKUP)
+    second.shell("shop", 'touch "$MEGAM_VOLUME_DATA/own"')
     second("backups", "run", "shop.main.0", "--wait")
     assert len(json.loads(second.get("/v2/assemblies/shop/backups"))["items"][0]["backups"]) == 1 and snapshot.exists()
     inside = """env; ls -a . "$MEGAM_VOLUME_DATA" ..; cat file "$MEGAM_VOLUME_DATA/file"; curl -sS "$MEGAM_QUEUES"
