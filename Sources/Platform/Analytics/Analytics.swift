@@ -38,11 +38,15 @@ public final class Analytics: Sendable {
     }
 
     /// Announces `address` in the store and follows the agents, until the task is cancelled.
-    public func run(advertising address: String) async {
+    ///
+    /// - Parameter takeOverDelay: how long it waits for another analytics that has stopped.
+    public func run(advertising address: String, takeOverDelay: Duration = .zero) async {
         let record = AnalyticsRecord(address: address, token: token.text)
         await withDiscardingTaskGroup { group in
             group.addTask { [self] in
-                await Announcement(store: store, record: record, status: status).hold { await self.followNodes() }
+                await Announcement(store: store, record: record, status: status, takeOverDelay: takeOverDelay).hold {
+                    await self.followNodes()
+                }
             }
             group.addTask { [export] in await export.run() }
             while !Task.isCancelled {

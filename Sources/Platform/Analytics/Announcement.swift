@@ -8,18 +8,21 @@ struct Announcement {
     let store: EtcdClient
     let record: AnalyticsRecord
     let status: Status
+    /// How long it leaves the place to another one that has stopped, whose archive has the past.
+    let takeOverDelay: Duration
 
     /// Runs `work` while no other analytics is known to be announced, also through an outage of the store. It starts
     /// the work again with each lease, because the store may be a restored one.
     func hold(while work: @escaping @Sendable () async -> Void) async {
         var working: Task<Void, Never>?
+        var vacantSince: ContinuousClock.Instant?
         func stopWork() async {
             working?.cancel()
             await working.take()?.value
         }
         while !Task.isCancelled {
             do {
-                let keeper = try await announce()
+                let keeper = try await announce(vacantSince: &vacantSince)
                 await stopWork()
                 if let keeper {
                     status.setTrouble(nil, of: .announcement)
@@ -31,8 +34,9 @@ struct Announcement {
                 }
                 status.setTrouble(
                     "another megam-analytics serves this cluster; waiting until it stops", of: .announcement,
-                    level: .warning)
+                    level: takeOverDelay == .zero ? .warning : .info)
             } catch {
+                vacantSince = nil
                 if Task.isCancelled { break }
                 status.setTrouble("waiting for the store: \(error)", of: .announcement, level: .warning)
             }
@@ -42,10 +46,17 @@ struct Announcement {
     }
 
     /// Returns nil if another analytics is announced.
-    private func announce() async throws -> LeaseKeeper? {
+    private func announce(vacantSince: inout ContinuousClock.Instant?) async throws -> LeaseKeeper? {
         let key = AnalyticsRecord.aliveKey
         let alive = try await store.get(.key(key)).first
+        vacantSince = alive == nil ? vacantSince ?? .now : nil
         if let alive, alive.valueText != record.token { return nil }
+        if let vacantSince, .now - vacantSince < takeOverDelay,
+            let last = try await store.get(.key(AnalyticsRecord.key)).first,
+            (try? AnalyticsRecord(json: last.value))?.token != record.token
+        {
+            return nil
+        }
         let keeper = try await store.keepLease(timeToLive: .seconds(10))
         var isAnnounced = false
         defer { if !isAnnounced { keeper.stop() } }

@@ -46,6 +46,11 @@ struct Flags: ParsableCommand {
     @Option(help: .init("A search that takes longer answers with the lines so far.", valueName: "duration"))
     var searchTime = "2s"
 
+    @Option(
+        help: .init(
+            "Waits this long for another analytics that has stopped, and then takes its place.", valueName: "duration"))
+    var takeOverAfter = "0s"
+
     @Flag(help: "Records that the cluster has no analytics any more, and exits. The archive stays.")
     var retire = false
 
@@ -65,6 +70,7 @@ struct Settings {
     let store: StoreSearch
     let retention: Retention
     let searchTime: Duration
+    let takeOverDelay: Duration
     let logLevel: Logger.Level
     let ganglia: Ganglia
     let receivers: [Receiver]
@@ -89,6 +95,9 @@ struct Settings {
         retention = Retention(bytes: bytes, milliseconds: age)
         searchTime = try readFlag("search-time", flags.searchTime, "a duration of at most 10s") {
             TimeText.age($0).flatMap { $0 <= 10_000 ? Duration.milliseconds($0) : nil }
+        }
+        takeOverDelay = try readFlag("take-over-after", flags.takeOverAfter, "a duration, as 3m") {
+            $0 == "0s" ? Duration.zero : TimeText.age($0).map { Duration.milliseconds($0) }
         }
         ganglia = try Ganglia(flags.ganglia)
         receivers = try flags.otlp.receivers(environment: environment)

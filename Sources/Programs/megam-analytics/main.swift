@@ -46,7 +46,7 @@ func serve(_ flags: Flags, _ settings: Settings, _ choice: StoreChoice, _ logger
             for await port in ports {
                 let address = settings.advertisedAddress(boundTo: port)
                 logger.info("serving searches", metadata: ["address": "\(address)", "data-dir": "\(flags.dataDir)"])
-                await analytics.run(advertising: address)
+                await analytics.run(advertising: address, takeOverDelay: settings.takeOverDelay)
             }
         }
     }

@@ -7,6 +7,7 @@ import resource
 import shlex
 import sqlite3
 import subprocess
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -252,6 +253,24 @@ def test_there_is_one_analytics_or_none(platform: Platform) -> None:
     with contextlib.closing(sqlite3.connect(directory / "lines-999.sqlite")) as newer:
         newer.execute("PRAGMA user_version = 2")
     assert "newer megam-analytics" in run(first.name, *second.argv()[1:]).stderr
+    first.start()
+
+
+@pytest.mark.long("gateway")
+def test_a_standby_leaves_the_place_to_an_analytics_that_comes_back(platform: Platform) -> None:
+    site, first = platform.site, platform.analytics
+    wait_health(first, "true")
+    flags = [*first.flags, "--data-dir", platform.directory / "standby", "--take-over-after"]
+    patient = Service(site.processes, first.name, [*flags, "1h"]).start()
+    wait_health(patient, "another megam-analytics")
+    assert first.stop() == 0
+    # Without the flag it would have taken the place by now.
+    time.sleep(3)
+    wait_health(first.start(), "true")
+    assert patient.stop() == first.stop() == 0
+    quick = Service(site.processes, first.name, [*flags, "2s"]).start()
+    wait_health(quick, "true")
+    assert quick.stop() == 0
     first.start()
 
 
