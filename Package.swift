@@ -499,8 +499,8 @@ addWing(
         .library(
             "Accounts",
             imports: """
-                AccountModel AssemblySources CArgon2 CPostgres CloudModel EtcdClient GRDB LaunchModel Logging REST
-                Refusals Trust
+                AccountModel AssemblySources ByteCoding CArgon2 CPostgres CloudModel EtcdClient GRDB LaunchModel Logging
+                REST Refusals Retry Trust
                 """),
         .library(
             "Analytics",

@@ -65,14 +65,27 @@ package struct PageLayout: Record {
 
             """
         // A check of the only gateway would just delay its return.
-        let check = gateways.count > 1 ? " check inter 2s rise 1 fall 2" : ""
+        let hasChoice = gateways.count > 1
+        if hasChoice { text += Self.choice }
         for (index, gateway) in gateways.enumerated() {
             let file = "\(Layout.folder)/gateway\(index)"
-            text += "  server g\(index) \(gateway.address) ssl verify required ca-file \(file).ca crt \(file).pem"
-            text += "\(check)\n"
+            let server = "\(gateway.address) ssl verify required ca-file \(file).ca crt \(file).pem"
+            text += "  server g\(index) \(server)\(hasChoice ? " check inter 2s rise 1 fall 2" : "")\n"
+            // Without the store all fail their checks, but still answer some calls.
+            if hasChoice { text += "  server b\(index) \(server) backup\n" }
         }
         return text
     }
+
+    /// A client stays at one gateway, which keeps the pieces of its uploads and counts its wrong passwords.
+    private static let choice = """
+          balance source
+          hash-type consistent
+          option allbackups
+          option httpchk
+          http-check send meth GET uri /v2/health?strict=true ver HTTP/1.1 hdr Host gateway
+
+        """
 
     /// It has the form of the gateway's refusals, so that `megam` shows it.
     private static let refusal = """

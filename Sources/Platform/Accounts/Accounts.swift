@@ -1,7 +1,7 @@
 // Accounts keeps people, organisations, credentials, the catalogue and the audit in SQL, and serves their routes.
 //
-// It also tells the server who is calling. A read is checked against the `GrantCache`, so it costs no query and goes on
-// while the database is unreachable. A change is always checked against the database, and is recorded before it runs.
+// It also tells the server who is calling. A read is checked against the `GrantCache`, so it goes on while the
+// database is unreachable. A change is always checked against the database, and is recorded before it runs.
 // Gateways share nothing but the database. docs/decisions/029-accounts.md has the reasons.
 
 import AccountModel
@@ -20,6 +20,8 @@ public final class Accounts: Sendable {
     let sealed: SealedColumns
     let passwords = Passwords()
     let cache = Mutex(GrantCache())
+    /// The checkpoint of a shared database on which the cached grants rest.
+    let loadOfCache = Mutex<Place?>(nil)
     /// The uses of keys that are not written yet: the time by the digest.
     let keyUses = Mutex<[String: Int64]>([:])
     /// The reason why the database is unreachable; nil while it answers.
@@ -32,6 +34,18 @@ public final class Accounts: Sendable {
         sealed = SealedColumns(store)
         database = Database(location, migrations: .accounts)
         self.logger = logger
+    }
+
+    /// Makes accounts in a SQLite file that is shared with other gateways through the store.
+    public init(at location: Location, sharedAs role: SharingRole, in store: EtcdClient, logger: Logger) {
+        sealed = SealedColumns(store)
+        database = Database(location, migrations: .accounts, sharedAs: role, in: store, logger: logger)
+        self.logger = logger
+    }
+
+    /// Whether this is a file that has been shared. A change that does not pass the store would make it differ from the others.
+    public static func isShared(_ location: Location) async throws -> Bool {
+        try await Database(location, migrations: .accounts).hasBeenShared()
     }
 
     /// Returns the routes. `assemblies` names an organisation's assemblies, which keep it from being deleted.

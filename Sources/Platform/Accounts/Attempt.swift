@@ -1,7 +1,9 @@
 import AccountModel
 import REST
 
-/// A try of a password. It counts as wrong from its start, so that tries in parallel or on several gateways gain nothing.
+/// A try of a password. It counts as wrong from its start, so that tries in parallel gain nothing.
+///
+/// Gateways that share their database through the store count separately, so that a stranger's tries need no room there.
 struct Attempt {
     /// A digest, because people sometimes type their password in place of their email.
     private let account: String

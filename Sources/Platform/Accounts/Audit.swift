@@ -16,7 +16,12 @@ private enum Filter {
 
 extension Accounts: Auditor {
     /// Records a change before it runs. If that fails, the change is refused.
-    public func begin(_ call: AuditedCall) async throws -> Int64 { try await database.append { try $0.insert(call) } }
+    public func begin(_ call: AuditedCall) async throws -> Int64 {
+        try await database.append { sql in
+            try sql.spareReserve(unlessBy: call.who)
+            return try sql.insert(call)
+        }
+    }
 
     /// Records what a change is about to do. If that fails, the change is refused.
     public func amend(_ call: AuditedCall, entry: Int64) async throws {
@@ -27,6 +32,8 @@ extension Accounts: Auditor {
     public func finish(_ call: AuditedCall, entry: Int64?) async {
         do {
             try await database.append { sql in
+                // Anybody can fail to log in under an admin's email.
+                if entry == nil { try sql.spareReserve(unlessBy: call.status < 400 ? call.who : nil) }
                 let id = try entry ?? sql.insert(call)
                 try sql.describe(call, in: id)
             }

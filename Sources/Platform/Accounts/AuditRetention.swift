@@ -18,9 +18,10 @@ extension Accounts {
     /// - Returns: whether it has deleted any.
     private func deleteOldestEntries(before time: Int64) async throws -> Bool {
         try await database.append { sql in
-            try sql.finds(
-                "DELETE FROM audit WHERE id IN (SELECT id FROM audit ORDER BY id LIMIT 1000) AND time < \(time) RETURNING id"
-            )
+            // Another gateway replays the deletion, and may have older entries than this one.
+            let last = try sql.integer(
+                "SELECT COALESCE(MAX(id), 0) FROM (SELECT id FROM audit ORDER BY id LIMIT 1000) AS oldest")
+            return try sql.finds("DELETE FROM audit WHERE id <= \(last) AND time < \(time) RETURNING id")
         }
     }
 }

@@ -25,6 +25,8 @@ extension Accounts: Authenticator {
         } else {
             throw Problem.unauthorized("log in first, or send a key as Authorization: Bearer KEY")
         }
+        // Another gateway may have ended the credential just now. Without the store, the cache must do.
+        if isRead, database.replication != nil, outage.withLock({ $0 == nil }) { try? await reloadGrants() }
         guard let grant = try await grant(digest, cached: isRead) else { throw Self.notValid }
         if isKey { keyUses.withLock { $0[digest] = now } }
         return Caller(grant, credential, digest: digest)
@@ -79,6 +81,7 @@ extension Accounts: Authenticator {
         // The second window allows for gateways whose clocks differ.
         let end = signature.time.milliseconds + 2 * Signature.windowMilliseconds
         let isAccepted = try await database.append { sql in
+            try sql.spareReserve(unlessBy: signature.email)
             let code = signature.code
             let isNew = try sql.finds(
                 "INSERT INTO signatures VALUES (\(code), \(isRead), \(end)) ON CONFLICT DO NOTHING RETURNING code")

@@ -7,6 +7,8 @@ import REST
 private let entryInPath = Parameter.path("name", "The entry.", example: "shop")
 private let addSummary = "Puts a file into the catalogue."
 private let maximumEntries: Int64 = 1_000
+/// The limit of all catalogues in a database that the store carries. One organisation gets half of what the others leave.
+let mostSharedCatalogueBytes: Int64 = 128 << 20
 
 extension Accounts {
     var catalogueRoutes: [Route] {
@@ -143,7 +145,18 @@ extension Transaction {
                 "the catalogue of \(organisation) has \(maximumEntries) entries; remove one first",
                 cause: .init(.limitReached, .catalogueEntry, organisation: organisation, limit: Int(maximumEntries)))
         }
+        if isShared { try requireRoom(for: Int64(new.content.count), of: organisation) }
         let summary = String(decoding: try JSONEncoder().encode(new.summary), as: UTF8.self)
         try run("INSERT INTO catalogue VALUES (\(organisation), \(name), \(summary), \(new.entry), \(new.content))")
+    }
+
+    private func requireRoom(for bytes: Int64, of organisation: String) throws {
+        let held: Statement =
+            "SELECT COALESCE(SUM(LENGTH(content) + LENGTH(summary)), 0) FROM catalogue WHERE organisation"
+        let limit = max(0, mostSharedCatalogueBytes - (try integer("\(sql: held) <> \(organisation)"))) / 2
+        guard try integer("\(sql: held) = \(organisation)") + bytes > limit else { return }
+        throw Problem.conflict(
+            "the catalogue of \(organisation) may have \(limit >> 20) MiB, because the store keeps it; remove an entry first",
+            cause: .init(.limitReached, .catalogueEntry, organisation: organisation, limit: Int(limit)))
     }
 }

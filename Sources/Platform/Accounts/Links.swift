@@ -50,19 +50,24 @@ extension Transaction {
             expiresAt: Timestamp(milliseconds: end))
     }
 
-    /// Deletes a link and returns its person.
-    func spendLink(_ token: String) throws -> Int64 {
+    /// Returns the person of a valid link.
+    func requireLink(_ token: String) throws -> Int64 {
+        let digest = Cryptography.digest(of: token)
         let rows = try run(
-            """
-            DELETE FROM credentials
-            WHERE digest = \(Cryptography.digest(of: token)) AND kind = 'link' AND expires_at > \(now) RETURNING person
-            """)
+            "SELECT person FROM credentials WHERE digest = \(digest) AND kind = 'link' AND expires_at > \(now)")
         guard let row = rows.first else {
             throw Problem.unauthorized(
                 "this link was used or has expired; ask an admin for a new one, or run megam-gateway login-link",
                 cause: .init(.credentialEnded))
         }
         return try row.integer("person")
+    }
+
+    /// Deletes a link and returns its person.
+    func spendLink(_ token: String) throws -> Int64 {
+        let person = try requireLink(token)
+        try run("DELETE FROM credentials WHERE digest = \(Cryptography.digest(of: token))")
+        return person
     }
 
     /// Each start of each gateway has printed a link into a log, where it must not stay valid.

@@ -107,8 +107,12 @@ extension Accounts {
                 continue
             }
             let new = try await sealed.seal(plain, named: name)
-            try await database.write {
-                _ = try $0.run("UPDATE catalogue SET content = \(new) WHERE \(sql: condition) AND content = \(old)")
+            try await database.write { sql in
+                // The old content stays out of the statement that a shared database logs.
+                guard try sql.finds("SELECT 1 FROM catalogue WHERE \(sql: condition) AND content = \(old)") else {
+                    return
+                }
+                try sql.run("UPDATE catalogue SET content = \(new) WHERE \(sql: condition)")
             }
         }
     }

@@ -19,6 +19,8 @@ extension Accounts {
         var session: NewSession
         switch (login.token, login.email, login.password) {
         case (let token?, nil, nil):
+            // A guess must not wait among the writes, ahead of people's changes.
+            _ = try await database.read { try $0.requireLink(token) }
             session = try await database.write { try $0.startSession(of: $0.spendLink(token), byLink: true) }
             call.audit(detail: "by a link", who: session.person.email)
         case (nil, let email?, let password?):
@@ -37,10 +39,8 @@ extension Accounts {
     private func checkPassword(_ password: String, of email: String, _ call: Call) async throws -> NewSession {
         let wrong = Problem.unauthorized("the email or the password is wrong", cause: .init(.wrongPassword))
         let attempt = Attempt(email: email, address: call.head.peer)
-        let account = try await database.write { sql in
-            try attempt.admit(in: sql)
-            return try sql.run("SELECT password FROM people WHERE email = \(email)").first
-        }
+        try await database.writeOwn(attempt.admit)
+        let account = try await database.read { try $0.run("SELECT password FROM people WHERE email = \(email)").first }
         // An unknown email may be a password in the wrong field, so it is not recorded.
         call.audit(detail: "by a password", who: account == nil ? "(unknown)" : email)
         let hash = try account?.optionalText("password")
@@ -78,7 +78,7 @@ extension Accounts {
         if let old = try session.optionalText("password"), !mayReset {
             let wrong = Problem.invalid("currentPassword", "give your current password, or log in by a new link")
             guard let current = change.currentPassword else { throw wrong }
-            try await database.write(attempt.admit)
+            try await database.writeOwn(attempt.admit)
             guard try await passwords.verify(current, against: old) else { throw wrong }
         }
         let hash = try await passwords.hash(password)
@@ -103,6 +103,7 @@ extension Transaction {
             // A link is the way back for a person who has forgotten their password.
             try run("UPDATE credentials SET may_reset_until = \(now + 60 * minute) WHERE digest = \(session.digest)")
         }
+        try spareReserve(unlessBy: person(id).email)
         try endFirstRunLinks()
         try run("UPDATE people SET last_login_at = \(now) WHERE id = \(id)")
         return NewSession(token: session.token, person: try person(id), expiresAt: Timestamp(milliseconds: end))

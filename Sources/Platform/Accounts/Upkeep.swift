@@ -26,12 +26,29 @@ extension Accounts {
             do {
                 try await Task.sleep(for: .seconds(1))
                 try await reloadGrants()
-                if second.isMultiple(of: 10) { try await writeKeyUses() }
+                // A full store refuses these, which is no outage.
+                if second.isMultiple(of: 10) { try? await writeKeyUses() }
                 if second.isMultiple(of: 60) { try await deleteExpired() }
                 setOutage(nil)
             } catch {
                 if Task.isCancelled { break }
                 setOutage("\(error)")
+            }
+        }
+    }
+
+    /// Keeps the log of a shared database short, until the task is cancelled.
+    public func writeCheckpoints() async {
+        guard let replication = database.replication else { return }
+        var pause = Duration.seconds(2)
+        while (try? await Task.sleep(for: pause)) != nil {
+            do {
+                if outage.withLock({ $0 == nil }) { try await replication.shortenLog() }
+                pause = .seconds(2)
+            } catch {
+                if Task.isCancelled { return }
+                logger.warning("cannot write a checkpoint of the accounts yet", metadata: ["error": "\(error)"])
+                pause = .seconds(60)
             }
         }
     }
@@ -43,9 +60,11 @@ extension Accounts {
             let digests = self.cache.withLock { $0.outdated(at: generation) }
             return (try sql.grants(digests), digests, generation)
         }
+        let loaded = database.replication?.lastLoaded.withLock { $0 }
+        let isReloaded = loadOfCache.withLock { exchange(&$0, with: loaded) } != loaded
         cache.withLock { cache in
-            // The generation goes back only when the database is restored from a backup.
-            if generation < known { cache = GrantCache() }
+            // After a restore, the generation may have gone back, or may count other changes.
+            if generation < known || isReloaded { cache = GrantCache() }
             cache.store(grants, for: digests, generation: generation, now: now)
         }
     }
@@ -54,6 +73,7 @@ extension Accounts {
         let uses = keyUses.withLock { $0 }
         if uses.isEmpty { return }
         try await database.write { sql in
+            try sql.spareReserve()
             for (digest, time) in uses {
                 try sql.run(
                     """
@@ -68,11 +88,11 @@ extension Accounts {
     private func deleteExpired() async throws {
         cache.withLock { $0.dropIdle(now: now) }
         try await deleteExpiredUploads()
+        try await database.writeOwn { _ = try $0.run("DELETE FROM attempts WHERE expires_at < \(now)") }
         try await database.write { sql in
             // An expired key stays in its list, where its owner can see why a program is refused.
             try sql.run("DELETE FROM credentials WHERE kind <> 'key' AND expires_at < \(now)")
             try sql.run("DELETE FROM signatures WHERE expires_at < \(now)")
-            try sql.run("DELETE FROM attempts WHERE expires_at < \(now)")
         }
     }
 

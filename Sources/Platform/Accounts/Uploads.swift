@@ -15,7 +15,8 @@ private let budgetBytes = Int64(UploadBudget.totalBytes)
 /// Offsets are multiples of this, and each upload counts this much more. So the budget bounds the rows too.
 private let unitBytes: Int64 = 64 << 10
 
-/// Uploads are stored in the database, because a balancer may give each piece to another gateway.
+/// Uploads are stored in the database, because a balancer may give each piece to another gateway. They are too large
+/// for the store, so the doors keep a client at one gateway.
 extension Accounts: UploadStore {
     var uploadRoute: Route {
         Route.json(
@@ -43,7 +44,7 @@ extension Accounts: UploadStore {
         }
         let name = SealedColumns.name(ofPiece: piece.offset, upload: id, by: who)
         let stored = try await sealed.seal(Array(piece.data), named: name)
-        try await database.write { sql in
+        try await database.writeOwn { sql in
             if piece.offset == 0 {
                 try sql.run(
                     """
@@ -76,7 +77,7 @@ extension Accounts: UploadStore {
     }
 
     public func takeUpload(_ id: String, of caller: Caller, limitBytes: Int) async throws -> [UInt8] {
-        let (number, size) = try await database.write { sql in
+        let (number, size) = try await database.writeOwn { sql in
             let upload = try sql.openUpload(id, of: caller.email)
             try sql.run(
                 "UPDATE uploads SET taken = 1, expires_at = \(now + 10 * minute) WHERE number = \(upload.number)")
@@ -106,7 +107,7 @@ extension Accounts: UploadStore {
 
     public func releaseUpload(_ id: String, of caller: Caller, keep: Bool) async {
         // If this fails, the upload expires by itself.
-        _ = try? await database.write { sql in
+        _ = try? await database.writeOwn { sql in
             try sql.run(
                 """
                 UPDATE uploads SET taken = 0, expires_at = \(keep ? now + 2 * minute : 0)
@@ -121,7 +122,7 @@ extension Accounts: UploadStore {
     func deleteExpiredUploads() async throws {
         var hasMore = true
         while hasMore {
-            hasMore = try await database.write { sql in
+            hasMore = try await database.writeOwn { sql in
                 let expired: Statement = "SELECT number FROM uploads WHERE expires_at < \(now)"
                 let hadPieces = try sql.finds(
                     """

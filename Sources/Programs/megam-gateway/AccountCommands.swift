@@ -3,6 +3,8 @@ import Accounts
 import ArgumentParser
 import EtcdClient
 import Foundation
+import HostModel
+import LaunchModel
 import LocalCredentials
 import StandardLog
 import Trust
@@ -57,6 +59,10 @@ struct CatalogueAdd: AsyncParsableCommand {
 /// gateway of a secure cluster seals the entries within a minute.
 private func sealingClient(_ settings: Settings) async throws -> EtcdClient? {
     guard let choice = try await (try? settings.storeSearch())?.choose(), choice.isLocal else { return nil }
+    return try client(of: choice)
+}
+
+private func client(of choice: StoreChoice) throws -> EtcdClient {
     var options = EtcdClientOptions()
     options.sealSecrets()
     choice.access.apply(to: &options, endpoints: choice.endpoints)
@@ -66,14 +72,31 @@ private func sealingClient(_ settings: Settings) async throws -> EtcdClient? {
 private func printResult(_ flags: Flags, sealing: Bool = false, of work: (Accounts, Settings) async throws -> String)
     async throws
 {
-    let settings = try Settings(flags)
+    var settings = try Settings(flags)
     let location = try settings.databaseLocation()
     if location.isFile, !FileManager.default.fileExists(atPath: location.description) {
         StandardLog.print("megam-gateway: creating \(location); give --database if the gateway uses another")
     }
+    var store: EtcdClient?
+    if try await settings.sharing() != nil {
+        store = try client(of: await settings.storeSearch().choose())
+    } else if sealing {
+        store = try await sealingClient(settings)
+    }
     let accounts = try await settings.openAccounts(
-        StandardLog.logger(label: "megam-gateway", level: .error), store: sealing ? sealingClient(settings) : nil,
-        mustAnswer: true)
+        StandardLog.logger(label: "megam-gateway", level: .error), store: store, mustAnswer: true)
+    if settings.isBehindDoors, settings.server.publicURL == nil {
+        settings.server.publicURL = try await store?.urlOfDoors()
+    }
     let status = ServiceProcess.show(try await work(accounts, settings))
     if status != 0 { Foundation.exit(status) }
+}
+
+extension EtcdClient {
+    fileprivate func urlOfDoors() async throws -> String? {
+        let address = try await get(.key(HostKeys.entrance)).first.flatMap {
+            try Entrance(json: $0.value).addresses.first
+        }
+        return address.map { $0.contains(":") ? "https://[\($0)]" : "https://\($0)" }
+    }
 }

@@ -15,6 +15,12 @@ struct Flags: ParsableArguments {
             valueName: "where"))
     var database: String?
 
+    @Option(
+        help: .init(
+            "Shares the SQLite file with other gateways through a secure cluster's store: start puts it there, and join takes it from there.",
+            valueName: "start|join"))
+    var shareDatabase: String?
+
     @Option(help: .init("The URL by which people reach the gateway, for links and cookies.", valueName: "url"))
     var publicURL: String?
 

@@ -42,6 +42,7 @@ private func serveBehindDoors(_ settings: Settings, _ store: StoreChoice, _ clie
 {
     let link = try DoorLink(store, client: client, logger: logger)
     defer { link.folder.remove() }
+    try await settings.waitForSharedAccounts(logger, store: client)
     var secured = settings
     let address = try await link.open(at: settings.namesListener ? settings.server.listen : nil)
     secured.server.listen = address
@@ -59,7 +60,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     // People and their credentials.
     let accounts = try await settings.openAccounts(logger, store: client)
     if let age = settings.auditRetentionMilliseconds { parts.tasks.append { await accounts.expireAudit(after: age) } }
-    parts.add(accounts)
+    parts.add(accounts, printsLink: !settings.isBehindDoors || settings.server.publicURL != nil)
 
     // Assemblies and nodes.
     let launches = Launches(client: client, logger: logger, organisationExists: accounts.organisationExists)

@@ -1,3 +1,4 @@
+import Accounts
 import ArgumentParser
 import Certificates
 import EtcdClient
@@ -22,6 +23,7 @@ struct Settings: Sendable {
     /// Whether `--listen` is given.
     let namesListener: Bool
     let database: String
+    let sharingRole: SharingRole?
     /// nil to keep the whole audit.
     let auditRetentionMilliseconds: Int64?
     let pageDirectory: String?
@@ -55,6 +57,7 @@ struct Settings: Sendable {
         endpoints = try Given("endpoints", flags.endpoints).list("HOST:PORT") { try? EtcdEndpoint($0) }
         store = flags.store
         database = Given("database", flags.database).text ?? Self.defaultDatabase
+        sharingRole = try Given("share-database", flags.shareDatabase).value("start or join", SharingRole.init)
         // The lower limit keeps 6m, meant as months, from deleting the audit.
         auditRetentionMilliseconds = try Given("audit-retention", flags.auditRetention)
             .value("an age of at least a day, such as 90d") { TimeText.age($0).flatMap { $0 >= 86_400_000 ? $0 : nil } }
@@ -73,7 +76,8 @@ struct Settings: Sendable {
         guard server.identity == nil, certifiedHosts.isEmpty, server.trustedProxies.isEmpty else {
             throw ValidationError("with --behind-doors, remove --cert-file, --cluster-certificate and --trusted-proxy")
         }
-        guard server.publicURL?.hasPrefix("https:") == true else {
+        // A gateway that joins takes the address from each request, because the cluster's may change.
+        guard server.publicURL?.hasPrefix("https:") ?? (sharingRole == .join) else {
             throw ValidationError("--behind-doors needs --public-url https://ADDRESS, for login links")
         }
         let listen = server.listen

@@ -163,6 +163,28 @@ def test_people_log_in_at_both_hosts_without_a_cookie_and_the_audit_has_their_ad
             direct.getresponse()
 
 
+def test_the_doors_pass_over_a_gateway_without_its_database(front: Front) -> None:
+    (unused,) = free_ports(1)
+    flags = ["--behind-doors", "--public-url", front.url]
+    broken = HiddenGateway(front.site.processes, front.site.store.endpoints, f"postgres://megam@{IP}:{unused}/megam", flags).start()
+
+    def statuses() -> set[int]:
+        return {front.call(IP, IP, "/v2/health?strict=true", source=f"127.0.1.{number}") for number in range(1, 30)}
+
+    try:
+        wait_for(lambda: "server g1" not in (front.door.directory / "current/haproxy.cfg").read_text(), 60, "the second gateway")
+        wait_for(lambda: (front.door.directory / "changing").exists() or statuses() != {200}, 60, "all clients at the healthy gateway")
+        # If none is healthy, the gateways still answer for themselves.
+        front.gateway.stop()
+        wait_for(lambda: {front.call(IP, IP, source=f"127.0.1.{number}") for number in range(1, 5)} != {200}, 60, "the gateway that is left")
+    finally:
+        broken.stop()
+        for key in (f"/megam/hosts/gateways/{IP}:{broken.port}", f"/megam/hosts/keys/gateways/{IP}:{broken.port}"):
+            front.site.store.members[0].kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=key.encode()), timeout=60)
+        if not front.gateway.is_running:
+            front.gateway.start()
+
+
 def test_allow_from_guards_the_page_and_no_route(front: Front) -> None:
     (port,) = free_ports(1)
     front.change("launch", "open", ["open.test", {"tcp": port}], "--wait")

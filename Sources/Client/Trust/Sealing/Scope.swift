@@ -20,7 +20,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case plans
         /// The analytics' record and presence, which have its token.
         case analytics
-        /// The gateway's catalogue, uploads and signing keys, which are stored in its database.
+        /// The gateway's catalogue, uploads and signing keys, which are stored in its database, and the log by which gateways share that.
         case catalogue
         /// The credentials for clouds and registries, and the records of the clusters that this one has created.
         case cloud
@@ -66,6 +66,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "registries", _): self.init(.cloud)
         case ("megam", "hosts", "keys"): self.init(.certificates)
         case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
+        case ("camp", "accounts", _): self.init(.catalogue)
         default: return nil
         }
     }

@@ -8,6 +8,8 @@ package enum Platform {
     fileprivate static let reports = Array("/megam/reports/".utf8)
     fileprivate static let kept = Array("/megam/kept/".utf8)
     fileprivate static let applications = Array("/app/".utf8)
+    /// Gateways record logins and the audit here, without which nobody could make room.
+    fileprivate static let accountChanges = Array("/camp/accounts/changes/".utf8)
     /// A report's field, and its value for a stopped instance.
     fileprivate static let stateField = Array("state".utf8)
     fileprivate static let stopped = Array("stopped".utf8)
@@ -43,7 +45,7 @@ extension Store {
 extension PutCommand {
     /// The part of the quota's reserve that this put may use.
     package var reserve: SpaceQuota.Reserve {
-        guard hasPrefix(Platform.prefix) else { return .nothing }
+        guard hasPrefix(Platform.prefix) else { return hasPrefix(Platform.accountChanges) ? .whole : .nothing }
         if hasPrefix(Platform.reports) || hasPrefix(Platform.kept) { return .half }
         // A new launch must wait until somebody has made room.
         let parts = key.split(separator: UInt8(ascii: "/"))

@@ -8,7 +8,7 @@
 //
 // - An interpolated value always becomes a parameter.
 // - A write that returns is on disk. A write that throws `unavailable` may or may not have happened.
-// - Every call ends within `Database.patience`, also if the server is frozen.
+// - Every call ends within `Database.patience`, also if the server is frozen. One through the store may take longer: see Replication.
 // - Connections are made when they are needed, and again when they break. Each brings the schema up to date first.
 // - Of several PostgreSQL servers, the one that took the last connection is tried first.
 // - No description and no error contains the password of the location.

@@ -8,6 +8,14 @@ public struct Statement: Sendable, ExpressibleByStringInterpolation, StringInter
     public init(stringInterpolation: Statement) { self = stringInterpolation }
     public init(literalCapacity: Int, interpolationCount: Int) {}
 
+    /// For a statement that a gateway has recorded, or has made from the schema. Never give it a caller's text.
+    init(text: String, values: [Value]) {
+        self.text = text
+        self.values = values
+    }
+
+    static func quoted(_ name: String) -> String { "\"" + name.replacing("\"", with: "\"\"") + "\"" }
+
     public mutating func appendLiteral(_ literal: StaticString) { text += literal.description }
     public mutating func appendInterpolation(_ value: Int64?) { append(value.map(Value.integer)) }
     public mutating func appendInterpolation(_ value: Bool) { append(.integer(value ? 1 : 0)) }
@@ -33,6 +41,9 @@ public struct Statement: Sendable, ExpressibleByStringInterpolation, StringInter
         text += part.text
         values += part.values
     }
+
+    /// Adds the name of a table.
+    mutating func appendInterpolation(name: String) { text += Self.quoted(name) }
 
     private mutating func append(_ value: Value?) {
         text += "?"

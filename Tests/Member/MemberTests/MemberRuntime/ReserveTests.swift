@@ -23,6 +23,8 @@ import Testing
         #expect(reserve(put(report), put(report + "1", state: "stopped")) == .whole)
         #expect(reserve(put(report + "1"), deletion) == .whole)
         #expect(reserve(put(report)) == .half)
+        #expect(reserve(put("/camp/accounts/changes/7")) == .whole)
+        #expect(reserve(put("/camp/accounts/change-pieces/7/a/0")) == .nothing)
         #expect(reserve(put(Keys.state("shop")), put(Keys.binding("shop", "db"))) == .whole)
         #expect(reserve(put(Keys.application("shop") + "own/key")) == .nothing)
         #expect(reserve(put(Keys.kept("n1") + "x")) == .half)
