@@ -58,17 +58,16 @@ def hand_leadership_to(leader: LocalMachine, machines: list[LocalMachine]) -> No
     wait_until(lambda: any(machine.succeeds("gulpctl", "move-leader", member) for machine in machines), "the store keeps its leader")
 
 
-@pytest.mark.parametrize("leads", [False, True])
-def test_the_address_leaves_a_dead_door(laptop: Laptop, leads: bool, capsys: pytest.CaptureFixture) -> None:
+def test_the_address_leaves_a_dead_door_that_leads(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
     visitor = create(laptop, 3)
     door, machines = holder(laptop, visitor), list(laptop.cloud.machines().values())
-    hand_leadership_to(door if leads else next(machine for machine in machines if machine.name != door.name), machines)
+    hand_leadership_to(door, machines)
     began = time.monotonic()
     door.kill()
     wait_until(lambda: not visitor.ask(SITE, seconds=1).startswith("200 "), "the dead door still answers")
     wait_for_site(visitor)
     with capsys.disabled():
-        print(f"\nthe address serves {time.monotonic() - began:.0f} s after the death of a door that {'leads' if leads else 'follows'}")
+        print(f"\nthe address serves {time.monotonic() - began:.0f} s after the death of a door that leads")
     successor = holder(laptop, visitor)
     assert successor.name != door.name
     laptop.megam("clusters", "destroy", "shop", "--yes")
@@ -99,13 +98,30 @@ def test_the_firewall_follows_the_routes_and_the_address_survives_a_stop(laptop:
     assert laptop.megam("clusters", "ssh", "shop", "--", "hostname").stdout == f"{door.name}\n"
 
 
-def test_the_page_and_ssh_work_after_the_address_has_left_the_first_machine(laptop: Laptop) -> None:
+def test_the_cluster_outlasts_each_of_its_first_machines(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
     visitor = create(laptop, 3)
-    founder = holder(laptop, visitor)
-    laptop.cloud.switch("stop", founder)
+    key = laptop.megam("keys", "add", "ci").stdout.strip()
+    # The first machine sorts first, and holds the address.
+    for name in laptop.wait_for_machines(3, 0):
+        began = time.monotonic()
+        laptop.cloud.machines()[name].kill()
+        wait_until(lambda: "site" in laptop.megam("list", "--timeout=2s", code=None).stdout, "the saved login does not work", PATIENCE)
+        wait_until(lambda name=name: laptop.megam("keys", "add", f"after-{name}", code=None).returncode == 0, "accounts cannot change", PATIENCE)
+        with capsys.disabled():
+            print(f"\nmegam reads and writes {time.monotonic() - began:.0f} s after the death of {name}")
+        assert laptop.megam("clusters", "ssh", "shop", "--", "hostname").stdout.strip() in laptop.cloud.machines().keys() - {name}
+        names = laptop.wait_for_machines(3, 0, without=name)
+        machines = [laptop.cloud.machines()[each] for each in names]
+        wait_until(lambda machines=machines: all(each.succeeds("gulpctl", "endpoint", "health") for each in machines), "a voter is not ready", PATIENCE)
+        wait_until(lambda machines=machines: machines[0].run("gulpctl", "member", "list").stdout.count(", false") == 3, "a vote is missing", PATIENCE)
+
     wait_for_site(visitor)
-    laptop.cloud.switch("start", founder)
-    wait_until(lambda: "site" in laptop.megam("list", code=None).stdout, "the saved login does not work", PATIENCE)
-    for name in (founder.name, holder(laptop, visitor).name):
-        assert laptop.megam("clusters", "ssh", "shop", "--machine", name, "--", "hostname").stdout == f"{name}\n"
-    assert f"https://{visitor.address}" in laptop.json("clusters", "login", "shop")["url"]
+    assert laptop.megam("keys").stdout.count("after-") >= 3
+    laptop.environment["MEGAM_KEY"] = key
+    assert "site" in laptop.megam("list").stdout
+    del laptop.environment["MEGAM_KEY"]
+    wait_until(lambda: laptop.megam("search", code=None).returncode == 0, "the analytics does not come back", PATIENCE)
+    made = laptop.json("clusters", "login", "shop")
+    assert made["url"] == f"https://{visitor.address}" and made["isLoggedIn"]
+    laptop.megam("clusters", "destroy", "shop", "--yes")
+    laptop.assert_nothing_left()

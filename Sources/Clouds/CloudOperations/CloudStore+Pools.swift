@@ -130,7 +130,7 @@ extension ChangedPool {
         let staying = inventory.cloud.machines.values.filter {
             $0.pool == pool.name && [.requested, .booting, .ready].contains($0.state)
         }
-        let outdated = staying.filter { $0.template != pool.template && $0.purpose.kind != .founder }
+        let outdated = staying.filter { $0.template != pool.template && !$0.holdsAccounts }
         self.init(pool: pool, isNew: isNew, replaces: outdated.map(\.name).sorted(), warnings: [])
         if staying.count > pool.maximum {
             warnings.append(

@@ -54,7 +54,7 @@ package struct MachineSummary: Codable, Sendable {
         if !instances.isEmpty { lines.append("These instances must move: \(some(instances.map(\.description))).") }
         if !volumes.isEmpty { lines.append("These volumes will be lost: \(volumes.joined(separator: ", ")).") }
         if let backups { lines.append("The backups of \(backups.joined(separator: ", ")) will be lost.") }
-        if machine.purpose.kind == .founder {
+        if machine.holdsAccounts {
             lines.append("It founded the cluster, so the gateway's database of people and keys may be on it.")
         }
         if machine.state == .unclaimed || machine.isUnverified == true {

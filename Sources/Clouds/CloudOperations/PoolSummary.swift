@@ -49,7 +49,7 @@ extension MachineSummary {
         let name = machine.name
         if !volumes.isEmpty { return "\(name) stays, because it has the volumes \(some(volumes))" }
         if let backups { return "\(name) stays, because it keeps the backups of \(some(backups))" }
-        if machine.purpose.kind == .founder || machine.state == .unclaimed || machine.isUnverified == true {
+        if machine.holdsAccounts || machine.state == .unclaimed || machine.isUnverified == true {
             return "\(name) stays until megam machines rm deletes it"
         }
         let load = instances.isEmpty ? "" : "; \(some(instances.map(\.description))) must move"

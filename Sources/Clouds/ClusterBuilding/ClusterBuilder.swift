@@ -15,7 +15,7 @@ package struct ClusterBuilder: Sendable {
     /// The machine to which this builder has moved the cluster's address.
     private var addressHolder: String?
     /// The login that this builder has tried.
-    package private(set) var visit: Founder.Visit?
+    package private(set) var visit: GatewayVisitor.Visit?
 
     package init(_ record: ClusterRecord, credentials: CloudCredentials, shell: SecureShell) throws(BuildProblem) {
         self.credentials = credentials
@@ -106,11 +106,16 @@ package struct ClusterBuilder: Sendable {
             return .report(report)
         case .growing: return .report(try await founder(record).remote.report())
         case .loggingIn:
-            let visit = try await founder(record).visit()
+            let entry = try require(ClusterEntry(record))
+            let visit = try await GatewayVisitor(entry, at: ShellTarget(entry), shell: shell).visit()
             self.visit = visit
             return .login(link: visit.link, authority: visit.authority)
         case .diagnosing: return .console(try await cloud.console(id: require(record.founder).id))
-        case .stopping: try await founder(record).remote.standDown()
+        case .stopping:
+            let finder = try await MachineFinder(require(ClusterEntry(record)), shell: shell) { [cloud] in
+                try await cloud.list()
+            }
+            try await RemoteShell(finder.target(nil), shell).standDown()
         case .deleting: return .machines(try await deleteMachines())
         case .cleaning:
             // A driver skips an address that these credentials may not see, and the cloud would go on billing it.

@@ -1,27 +1,13 @@
 import CloudModel
 import ClusterPlanning
 import Foundation
-import GatewayClient
 import LaunchModel
 import MachineBoot
 
 /// The first machine of a cluster, as its creator reaches it. Each command may be repeated, also beside an orphan of itself.
 package struct Founder: Sendable {
-    /// The result of a login.
-    package struct Visit: Sendable {
-        /// It has the addresses and the domain of today.
-        package var entry: ClusterEntry
-        /// Nil if this computer reaches the cluster only by its jump host.
-        package var session: String?
-        /// An unused link. Its twin has opened the session.
-        package var link: String
-        /// The certificates of the cluster's authority, as PEM.
-        package var authority: String
-    }
-
-    private static let linkPath = "/#/login?token="
     private static let ownHostKey = "/etc/ssh/megam_host_key"
-    private static let gatewaySettings = "/etc/default/megam-gateway"
+    static let gatewaySettings = "/etc/default/megam-gateway"
 
     private let entry: ClusterEntry
     private let shell: SecureShell
@@ -99,7 +85,9 @@ package struct Founder: Sendable {
         let alone = [
             "LISTEN=\(entry.host.contains(":") ? "[::]" : "0.0.0.0"):443", "CLUSTER_CERTIFICATE=\(entry.host)",
         ]
-        let lines = (["PUBLIC_URL=\(entry.url)"] + (record.plan?.hasDoors == true ? ["BEHIND_DOORS=true"] : alone))
+        let lines =
+            (["PUBLIC_URL=\(entry.url)"]
+            + (record.plan?.hasDoors == true ? ["BEHIND_DOORS=true", "SHARE_DATABASE=start"] : alone))
             .map { "MEGAM_GATEWAY_\($0)".quotedForShell }
         let settings = """
             grep -q ^MEGAM_GATEWAY_PUBLIC_URL= \(Self.gatewaySettings) ||
@@ -114,52 +102,5 @@ package struct Founder: Sendable {
                 voters: record.order.voterCount, cloud: record.cloud.kind, beforeServices: settings)
         } catch { throw BuildProblem(.creator, detail: "\(error)") }
         try await remote.run("install and start the packages", "sh -s 2>&1", input: Array(script.utf8), seconds: 1_800)
-    }
-
-    /// Gets two links and the authority by SSH, and logs in by the first link over HTTPS.
-    package func visit() async throws(BuildProblem) -> Visit {
-        let script = """
-            set -a
-            . \(Self.gatewaySettings)
-            cd /
-            [ -e "$MEGAM_GATEWAY_DATABASE" ] || [ "${MEGAM_GATEWAY_DATABASE#/}" = "$MEGAM_GATEWAY_DATABASE" ] ||
-                { echo the gateway has not started >&2; exit 255; }
-            for _ in 1 2; do runuser -u megam-gateway -- megam-gateway login-link; done
-            cat /var/lib/gulpd/credentials/ca.crt
-            """
-        let parts = try await remote.run("make a login link", script).split(separator: "\n", maxSplits: 2).map(
-            String.init)
-        let tokens = parts.prefix(2).compactMap { $0.components(separatedBy: Self.linkPath).dropFirst().first }
-            .filter { $0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
-        guard parts.count == 3, tokens.count == 2 else {
-            throw BuildProblem(.creator, detail: "the first machine's gateway gives no link; use megam login URL")
-        }
-        var present = entry
-        if entry.addresses != nil, let report = try? await remote.report() { present.follow(report) }
-        let start = present.url + Self.linkPath
-        guard entry.addresses != nil || parts[0].hasPrefix(start), let address = GatewayAddress(present.url) else {
-            throw BuildProblem(.creator, detail: "the gateway is not at \(present.url) any more; use megam login URL")
-        }
-        let session = try await logIn(at: address, by: tokens[0], trusting: parts[2])
-        return Visit(entry: present, session: session, link: start + tokens[1], authority: parts[2])
-    }
-
-    /// A jump host carries only SSH, so behind one the cluster is good without a session.
-    private func logIn(at address: GatewayAddress, by token: String, trusting authority: String)
-        async throws(BuildProblem) -> String?
-    {
-        struct Session: Decodable { var token: String }
-        let authorities = try shell.write(authority, as: "ca.crt")
-        let gateway = GatewayClient(address, token: nil, authorities: authorities, timeout: .seconds(10))
-        let deadline = ContinuousClock.now + .seconds(20)
-        repeat {
-            do {
-                let session: Session = try await gateway.send(.post, ["session"], body: ["token": token])
-                return session.token
-            } catch {
-                guard entry.jump != nil else { throw BuildProblem(.gateway, detail: "\(error)") }
-            }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil && ContinuousClock.now < deadline
-        return nil
     }
 }

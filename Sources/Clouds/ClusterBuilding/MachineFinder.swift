@@ -31,10 +31,10 @@ package struct MachineFinder {
         hasWayIn = false
     }
 
-    /// Returns the way to a machine; for nil, to the first one.
+    /// Returns the way to a machine; for nil, to the first one, or else to another voter that answers.
     package func target(_ name: String?) async throws -> ShellTarget {
-        guard let name, name != entry.machine else { return ShellTarget(entry) }
-        if let voter = entry.voters?.first(where: { $0.name == name }) { return ShellTarget(voter, in: entry) }
+        guard let name else { return await answeringVoter() ?? ShellTarget(entry) }
+        if let voter = knownVoters.first(where: { $0.machine == name }) { return voter }
         let machines = try await presentMachines()
         guard let machine = machines.first(where: { $0.name == name }) else {
             let names = machines.map(\.name).sorted().joined(separator: ", ")
@@ -43,13 +43,33 @@ package struct MachineFinder {
         return ShellTarget(machine, in: entry)
     }
 
+    /// The voters of the creation, the first machine first.
+    private var knownVoters: [ShellTarget] {
+        [ShellTarget(entry)]
+            + (entry.voters ?? []).filter { $0.name != entry.machine }.map { ShellTarget($0, in: entry) }
+    }
+
+    /// Prefers those whose host keys are known.
+    private func answeringVoter() async -> ShellTarget? {
+        if await shell.reaches(ShellTarget(entry)) { return ShellTarget(entry) }
+        // The cloud's list spares the waits for machines that are gone.
+        let listed = try? await listedMachines().filter(\.isVoter)
+        let known = knownVoters.dropFirst().filter { voter in listed?.contains { $0.name == voter.machine } != false }
+        let later = (listed ?? []).filter { machine in !knownVoters.contains { $0.machine == machine.name } }
+        for voter in known + later.map({ ShellTarget($0, in: entry) }) where await shell.reaches(voter) { return voter }
+        return nil
+    }
+
     /// Asks a voter whose host key is known, since only the cluster knows the keys of later machines.
     private func presentMachines() async throws -> [KnownMachine] {
-        let others = (entry.voters ?? []).filter { $0.name != entry.machine }.map { ShellTarget($0, in: entry) }
-        for voter in [ShellTarget(entry)] + others where !voter.hostKeys.isEmpty {
+        for voter in knownVoters where !voter.hostKeys.isEmpty {
             if let machines = try? await RemoteShell(voter, shell).report().machines { return machines }
         }
-        return try await listMachines().compactMap { machine in
+        return try await listedMachines()
+    }
+
+    private func listedMachines() async throws -> [KnownMachine] {
+        try await listMachines().compactMap { machine in
             machine.address.map {
                 KnownMachine(name: machine.name, address: $0, isVoter: machine.pool == Handover.voters)
             }

@@ -73,8 +73,17 @@ package struct SecureShell: Sendable {
 
     /// Returns whether a machine at this public address accepts the cluster's key.
     func reaches(_ address: String, for target: ShellTarget) async throws(BuildProblem) -> Bool {
-        var process = ChildProcess(
-            "ssh", try arguments(ofRelay: address, for: target) + ["true"], environment: environment)
+        await logsIn(with: try arguments(ofRelay: address, for: target))
+    }
+
+    /// Returns whether the machine itself answers, with its host key.
+    func reaches(_ target: ShellTarget) async -> Bool {
+        guard let arguments = try? arguments(for: target) else { return false }
+        return await logsIn(with: arguments)
+    }
+
+    private func logsIn(with arguments: [String]) async -> Bool {
+        var process = ChildProcess("ssh", arguments + ["true"], environment: environment)
         process.timeout = .seconds(30)
         return await process.run().ending == .exited(0)
     }

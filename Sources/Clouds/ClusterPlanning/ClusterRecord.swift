@@ -56,6 +56,7 @@ package struct ClusterRecord: Record, CustomStringConvertible {
             if hasDoors == true {
                 voter.labels[NodeRecord.doorLabel] = "true"
                 voter.isPublic = true
+                voter.services = [.engine, .gateway, .analytics]
             }
             return voter
         }

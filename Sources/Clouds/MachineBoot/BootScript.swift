@@ -24,6 +24,8 @@ struct BootScript {
     /// The script gives up waiting after this long.
     var patienceSeconds: Int
     var mayVote = false
+    /// Whether its gateway serves the page through the doors, with the accounts from the store.
+    var joinsGateways = false
     var cloud: Cloud.Kind?
 
     /// - Parameter cluster: a join URL, or the addresses of an open cluster's members.
@@ -91,6 +93,7 @@ struct BootScript {
         let services = MachineTemplate.Service.allCases.filter(services.contains)
         var starts = services.isEmpty ? [] : ["start_units " + services.map(\.unit).joined(separator: " ")]
         if services.contains(.analytics) { starts.insert(Self.analyticsSetting, at: 0) }
+        if joinsGateways { starts.insert(Self.gatewaySettings, at: 0) }
         return """
             set -eu
             umask 022
@@ -116,11 +119,18 @@ struct BootScript {
             printf 'GULPD_BACKUP_%s\n' DIR=/var/backups/gulpd INTERVAL=6h KEEP=4 >>/etc/default/gulpd
         """#
 
-    /// Gateways on other machines must reach the analytics, which by default listens on loopback.
+    /// Gateways on other machines must reach the analytics, which by default listens on loopback. A reboot takes less
+    /// than the delay, so it does not cost the kept logs.
     private static let analyticsSetting = #"""
         address=$(sed -n 's/^GULPD_AGENT_LISTEN_ADDRESS=\(.*\):2390$/\1/p' /etc/default/gulpd-join)
         grep -q ^MEGAM_ANALYTICS_FLAGS= /etc/default/megam-analytics ||
-            echo "MEGAM_ANALYTICS_FLAGS=--listen $address:9010" >>/etc/default/megam-analytics
+            echo "MEGAM_ANALYTICS_FLAGS=--listen $address:9010 --take-over-after 3m" >>/etc/default/megam-analytics
+        """#
+
+    /// An image may bring its own settings.
+    private static let gatewaySettings = #"""
+        grep -Eq '^MEGAM_GATEWAY_(PUBLIC_URL|LISTEN|BEHIND_DOORS)=' /etc/default/megam-gateway ||
+            printf 'MEGAM_GATEWAY_%s\n' BEHIND_DOORS=true SHARE_DATABASE=join >>/etc/default/megam-gateway
         """#
 
     private static let functions = #"""

@@ -108,7 +108,8 @@ package actor MachineBoot {
             labels: machine.nodeLabels.filter { url == nil || $0.key == NodeRecord.doorLabel },
             services: machine.template.services, patienceSeconds: joinSeconds,
             // In an open cluster any machine may become a voter.
-            mayVote: machine.template.mayVote || url == nil, cloud: cloud)
+            mayVote: machine.template.mayVote || url == nil, joinsGateways: url != nil && machine.template.servesPage,
+            cloud: cloud)
         let text = try await script.joining(
             url?.text ?? addresses.joined(separator: ","), packages: packages, from: sources(near: voters))
         let keys = try await client.sshKeys(for: machine, isSecure: url != nil)

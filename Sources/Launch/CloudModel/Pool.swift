@@ -60,6 +60,9 @@ package struct MachineTemplate: Record {
     /// It holds the system, the store's quota and backups, the analytics' archive, and some images.
     package static let standardDiskBytes: Int64 = 30 << 30
 
+    /// Whether its machines run gateways behind their doors. Those share their database through the store.
+    package var servesPage: Bool { services.contains(.gateway) && labels[NodeRecord.doorLabel] == "true" }
+
     package init(size: String, image: String) {
         self.size = size
         self.image = image

@@ -19,7 +19,7 @@ package struct PoolMachine: Record {
     /// Why a machine exists.
     package struct Purpose: Record {
         package enum Kind: String, Codable, Sendable, CaseIterable {
-            /// The first machine of a cluster. It holds the gateway's database, so only a person's order deletes it.
+            /// The first machine of a cluster.
             case founder
             case minimum
             /// Instances waited for capacity. The subject is the first of them.
@@ -76,6 +76,9 @@ package struct PoolMachine: Record {
     package var isUnverified: Bool?
     /// The release whose boot script sets it up; nil before 0.4. An upgrade of its packages does not change this.
     package var release: String?
+
+    /// Whether it may have the only copy of the gateway's database. Only a person's order deletes such a machine.
+    package var holdsAccounts: Bool { purpose.kind == .founder && !template.servesPage }
 
     package init(
         name: String, pool: String, cloud: String, zone: String?, template: MachineTemplate, purpose: Purpose,

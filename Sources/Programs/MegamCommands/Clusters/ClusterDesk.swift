@@ -63,14 +63,17 @@ struct ClusterDesk: Printing {
         SecureShell(folder: try files.path(name, "ssh"), environment: environment)
     }
 
-    func visit(_ entry: ClusterEntry) async throws -> Founder.Visit {
-        try await Founder(entry, shell: shell(of: entry.name)).visit()
+    func visit(by finder: MachineFinder) async throws -> GatewayVisitor.Visit {
+        let name = finder.entry.name
+        let known = try? String(contentsOfFile: files.path(name, "crt"), encoding: .utf8)
+        return try await GatewayVisitor(finder.entry, at: finder.target(nil), shell: shell(of: name)).visit(
+            trusting: known)
     }
 
     /// Saves the authority and perhaps the login, and says how to get in.
     ///
     /// - Parameter visit: nil if a platform has tried the login.
-    func welcome(to entry: ClusterEntry, _ visit: Founder.Visit?, replacingLogin: Bool) async throws {
+    func welcome(to entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, replacingLogin: Bool) async throws {
         let authority = try files.path(entry.name, "crt")
         try files.write(Array((visit?.authority ?? entry.authority ?? "").utf8), to: authority)
         var isLoggedIn = false

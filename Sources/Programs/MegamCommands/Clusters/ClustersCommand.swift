@@ -62,8 +62,8 @@ struct ClustersCommand: ParsableCommand {
         @OptionGroup var options: Options
 
         func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
-            let entry = try await desk.finder(for: name, of: creator).entry
-            try await desk.welcome(to: entry, desk.visit(entry), replacingLogin: true)
+            let finder = try await desk.finder(for: name, of: creator)
+            try await desk.welcome(to: finder.entry, desk.visit(by: finder), replacingLogin: true)
         }
     }
 
@@ -71,7 +71,8 @@ struct ClustersCommand: ParsableCommand {
         static let configuration = command("ssh", "Open a shell as root on a machine of a cluster.")
 
         @Argument(help: "The cluster.") var name: String
-        @Option(help: "A machine of megam machines (default: the first one).") var machine: String?
+        @Option(help: "A machine of megam machines (default: the first one, or else another voter).") var machine:
+            String?
         @Argument(parsing: .postTerminator, help: "A command in place of the shell, after --.") var words: [String] = []
         @OptionGroup var options: Options
 

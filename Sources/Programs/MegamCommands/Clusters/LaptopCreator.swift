@@ -54,7 +54,7 @@ struct LaptopCreator: ClusterCreator {
         let (record, visit) = try await carryOut(start)
         if let failure = record.failure { throw CommandFailure(failure: failure) }
         let entry = try entry(of: order.name)
-        let login = if let visit { visit } else { try await desk.visit(entry) }
+        let login = if let visit { visit } else { try await desk.visit(by: desk.finder(for: order.name, of: self)) }
         try await desk.welcome(to: entry, login, replacingLogin: false)
     }
 
@@ -122,7 +122,8 @@ struct LaptopCreator: ClusterCreator {
     }
 
     /// Works until the cluster is ready or gone, and then deletes the files of one that is gone.
-    private func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, visit: Founder.Visit?) {
+    private func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, visit: GatewayVisitor.Visit?)
+    {
         let began = ContinuousClock.now
         var told: Set<String> = []
         func tell(_ line: String) {

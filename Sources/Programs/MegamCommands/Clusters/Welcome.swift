@@ -16,7 +16,7 @@ struct Welcome: Encodable {
     private let hasAcme: Bool
     private let isOutOfReach: Bool
 
-    init(_ entry: ClusterEntry, _ visit: Founder.Visit?, authorityFile: String, isLoggedIn: Bool) {
+    init(_ entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, authorityFile: String, isLoggedIn: Bool) {
         let entry = visit?.entry ?? entry
         name = entry.name
         url = entry.url

@@ -84,7 +84,7 @@ extension Round {
             return PoolReason(.volumes, machine: machine.name, names: Array(volumes.sorted().prefix(8)))
         }
         if order != nil { return nil }
-        if machine.purpose.kind == .founder { return PoolReason(.founder, machine: machine.name) }
+        if machine.holdsAccounts { return PoolReason(.founder, machine: machine.name) }
         if isGone { return nil }
         if !node.backups.isEmpty {
             return PoolReason(.backups, machine: machine.name, names: Array(node.backups.sorted().prefix(8)))

@@ -1,0 +1,95 @@
+import ClusterPlanning
+import Foundation
+import GatewayClient
+
+/// Logs in to a cluster as its first admin, with the help of root on one voter.
+package struct GatewayVisitor: Sendable {
+    /// The result of a login.
+    package struct Visit: Sendable {
+        /// It has the addresses and the domain of today.
+        package var entry: ClusterEntry
+        /// Nil if this computer reaches the cluster only by its jump host.
+        package var session: String?
+        /// An unused link. Its twin has opened the session.
+        package var link: String
+        /// The certificates of the cluster's authority, as PEM.
+        package var authority: String
+    }
+
+    private static let linkPath = "/#/login?token="
+
+    private let entry: ClusterEntry
+    private let target: ShellTarget
+    private let shell: SecureShell
+
+    package init(_ entry: ClusterEntry, at target: ShellTarget, shell: SecureShell) {
+        self.entry = entry
+        self.target = target
+        self.shell = shell
+    }
+
+    private var remote: RemoteShell { RemoteShell(target, shell) }
+
+    /// Gets two links and the authority by SSH, and logs in by the first link over HTTPS.
+    ///
+    /// - Parameter known: the authority of an earlier login. It alone counts if the machine's host key is not known.
+    package func visit(trusting known: String? = nil) async throws(BuildProblem) -> Visit {
+        let script = """
+            [ -e \(Founder.gatewaySettings) ] || { echo only the first machine has a gateway, and it does not answer >&2; exit 255; }
+            set -a
+            . \(Founder.gatewaySettings)
+            cd /
+            [ -e "$MEGAM_GATEWAY_DATABASE" ] || [ "${MEGAM_GATEWAY_DATABASE#/}" = "$MEGAM_GATEWAY_DATABASE" ] ||
+                { echo the gateway has not started >&2; exit 255; }
+            for _ in 1 2; do runuser -u megam-gateway -- megam-gateway login-link || exit 255; done
+            cat /var/lib/gulpd/credentials/ca.crt
+            """
+        let parts = try await remote.run("make a login link", script).split(separator: "\n", maxSplits: 2).map(
+            String.init)
+        let tokens = parts.prefix(2).compactMap { $0.components(separatedBy: Self.linkPath).dropFirst().first }
+            .filter { $0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f } }
+        guard parts.count == 3, tokens.count == 2 else {
+            throw BuildProblem(.creator, detail: "the gateway of \(target.machine) gives no link; use megam login URL")
+        }
+        let authority = target.hostKeys.isEmpty ? known ?? entry.authority ?? "" : parts[2]
+        var present = entry
+        if target.hostKeys.isEmpty {
+            // Nothing that this machine says counts until the known authority has vouched for the gateway.
+            present.url = ClusterRecord.url(of: entry.host)
+        } else if entry.addresses != nil, let report = try? await remote.report() {
+            present.follow(report)
+        }
+        let start = present.url + Self.linkPath
+        guard entry.addresses != nil || parts[0].hasPrefix(start), let address = GatewayAddress(present.url) else {
+            throw BuildProblem(.creator, detail: "the gateway is not at \(present.url) any more; use megam login URL")
+        }
+        let session = try await logIn(at: address, by: tokens[0], trusting: authority)
+        return Visit(entry: present, session: session, link: start + tokens[1], authority: authority)
+    }
+
+    /// A jump host carries only SSH, so behind one the cluster is good without a session.
+    private func logIn(at address: GatewayAddress, by token: String, trusting authority: String)
+        async throws(BuildProblem) -> String?
+    {
+        struct Session: Decodable { var token: String }
+        let authorities = try shell.write(authority, as: "ca.crt")
+        let gateway = GatewayClient(address, token: nil, authorities: authorities, timeout: .seconds(10))
+        let deadline = ContinuousClock.now + .seconds(20)
+        repeat {
+            do {
+                let session: Session = try await gateway.send(.post, ["session"], body: ["token": token])
+                return session.token
+            } catch {
+                guard !target.hostKeys.isEmpty else {
+                    throw BuildProblem(
+                        .gateway,
+                        detail:
+                            "\(error); if the authority was rotated, put a voter's /var/lib/gulpd/credentials/ca.crt into \(entry.name).crt"
+                    )
+                }
+                guard entry.jump != nil else { throw BuildProblem(.gateway, detail: "\(error)") }
+            }
+        } while (try? await Task.sleep(for: .seconds(1))) != nil && ContinuousClock.now < deadline
+        return nil
+    }
+}
