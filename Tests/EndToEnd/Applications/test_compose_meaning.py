@@ -39,7 +39,7 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
         command=["httpd", "-f", "-h", "/www", "-p", "${LISTEN:-8000}"], ports=["8080:8000"], volumes=["./data:/www"],
         environment={"RELEASE": "${RELEASE:-1}"}, deploy={"update_config": {"order": "start-first"}},
     )  # fmt: skip
-    web["x-megam"] = {"routes": [{"host": "shop.test", "tls": "off"}], "update": {"healthy-within": "20s"}, "backup": backup}
+    web["x-megam"] = {"routes": [{"host": "shop.test", "tls": "off"}], "update": {"healthy-within": "${WITHIN:-3m}"}, "backup": backup}
     worker = service(user="app", volumes=["./data/uploads:/uploads", "./data:/all:ro", "notes:/notes", "notes:/again:ro"])
     compose = {"services": {"web": web, "worker": worker}, "volumes": {"notes": None}}
     slow = "#!/bin/sh\ntouch /www/begun; sleep 8; printf 'Content-Type: text/plain\\n\\nfinished'\n"
@@ -60,7 +60,7 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
 
     (world.folder / "data/index.html").write_text("edited")
     with no_request_fails(world.load()):
-        failed = world.run("update", "./shop", "--input", "LISTEN=8001", "--wait")
+        failed = world.run("update", "./shop", "--input", "LISTEN=8001", "--input", "WITHIN=20s", "--wait")
         assert failed.returncode != 0 and "does not listen" in failed.stderr and "has changed, but fills only a new volume" in failed.stderr
         wait_until(lambda: "web.1" not in world.places(), 120, "the failed stand-in to go")
         update = subprocess.Popen([*as_root(world.outside), world.programs.megam, "--endpoints", world.url, "update", "shop", "--input", "RELEASE=2", "--wait"])
@@ -108,7 +108,7 @@ def test_options_names_and_the_images_own_declarations_reach_the_container(world
     world.write(compose, Dockerfile=recipe, **{"compose.override.yaml": "services: {strict: {environment: [MODE=merged]}}"})
     assert "needs the permission privileged" in world.megam("check", "./shop")
     world.megam("launch", "./shop")
-    wait_until(lambda: "has not passed its health check" in world.megam("show", "shop", "-o", "json"), 120, "the image's check to fail")
+    wait_until(lambda: "the command ended with exit code 1" in world.megam("events", "shop"), 120, "the image's check to fail")
     assert set(world.places()) == {"app.0"}
     assert world.shell("app", "touch /tmp/well; echo second >>/state/seed; echo $PORT $(hostname)") == "7000 app-0"
     world.megam("start", "shop", "--wait")
