@@ -130,7 +130,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None
     key = laptop.megam("keys", "add", "ci", "--assembly", "guestbook", "--verb", "update").stdout.strip()
     with visitor.load(SITE) as answers:
         reader.edit("guestbook.py", "8000", "8001")
-        assert "does not listen" in laptop.megam("update", str(reader.folder / "compose.yaml"), "--wait", code=1).stderr
+        assert "does not listen" in laptop.megam("update", str(reader.folder / "compose.yaml"), "--wait", code=3).stderr
         reader.edit("guestbook.py", "8001", "8000")
         reader.type("megam update", key=key)
         wait_until(lambda: answers[-10:] == [after] * 10, "the old release still answers")
