@@ -15,12 +15,14 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 
 # Each target may import the ones before it.
 FOLDERS = {
-    **{name: f"Sources/Shared/{name}" for name in ["Release", "Retry", "SeededRandom"]},
+    **{name: f"Sources/Shared/{name}" for name in ["HostPort", "Release", "Retry", "SeededRandom"]},
     **{name: f"Sources/Launch/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "SecretHiding", "Timetable"]},
     **{name: f"Sources/Scheduling/{name}" for name in ["Planning", "PoolPlanning"]},
     "PoolSimulation": "Tests/Scheduling/SchedulingLogicTests/PoolPlanning/Simulation",
     "simulate": "Tests/Scheduling/PlanningTests/Simulation",
 }
+# The planner does not use these files, which need the logging package or a module in C.
+LEFT_OUT = {"Sources/Launch/SecretHiding/LogSecrets.swift", "Sources/Shared/HostPort/ServiceRecords/ServiceRecords.swift"}
 MAIN = r"""import Foundation
 @testable import PoolSimulation
 
@@ -35,12 +37,15 @@ print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 """
 
 
+def sources(folder: str) -> dict[str, str]:
+    """The texts of a module's files in the copy, by path."""
+    paths = {str(path.relative_to(ROOT)): path for path in (ROOT / folder).rglob("*.swift")}
+    return {file: path.read_text() for file, path in paths.items() if file not in LEFT_OUT}
+
+
 def build(variants: list[Variant], directory: Path) -> Simulator:
     """Makes or refreshes the copy, and builds it. The variants need hundreds of seeds, so it is optimised."""
-    contents = {
-        str(path.relative_to(ROOT)): path.read_text() for folder in FOLDERS.values() for path in (ROOT / folder).rglob("*.swift")}
-    # The planner does not use this file, which needs the logging package.
-    del contents["Sources/Launch/SecretHiding/LogSecrets.swift"]
+    contents = {file: text for folder in FOLDERS.values() for file, text in sources(folder).items()}
     for file, changes in edits_by_file(variants).items():
         contents[file] = "import CPlanted\n" + edited(contents[file], changes)
     targets = [

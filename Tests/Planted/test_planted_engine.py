@@ -2,12 +2,12 @@
 
 import re
 
-from planted_engine import FOLDERS, ROOT
+from planted_engine import FOLDERS, ROOT, sources
 
 
 def test_each_module_imports_only_those_before_it() -> None:
     ours = {folder.name for folder in (ROOT / "Sources").glob("*/*")}
     for index, (name, folder) in enumerate(FOLDERS.items()):
-        texts = [path.read_text() for path in (ROOT / folder).rglob("*.swift")]
+        texts = sources(folder).values()
         imported = {module for text in texts for module in re.findall(r"(?m)^(?:[@\w]+ )*import (\w+)$", text)}
         assert texts and imported & ours <= set(list(FOLDERS)[:index]), f"add what {name} imports to FOLDERS in planted_engine.py"
