@@ -178,6 +178,7 @@ addWing(
 addWing(
     "Wire",
     [
+        .library("AWSWire", imports: "COpenSSL Digests"),
         .library("AgentAPI", imports: "SwiftProtobuf", exclude: ["Protos"]),
         .library("Certificates", imports: "COpenSSL Digests"),
         .library("EtcdAPI", imports: "SwiftProtobuf", exclude: ["Protos"]),
@@ -298,10 +299,19 @@ addWing(
         .library("LaunchModel", imports: "HostPort LaunchRecords"),
         .library("LaunchRecords"),
         .library("Lifecycle", imports: "LaunchRecords TOSCAModel"),
+        .library(
+            "Offsite",
+            imports: "AWSWire Certificates CloudModel Digests EtcdClient LaunchRecords NIOCore NIOHTTP1 Retry WebClient"
+        ),
         .library("SecretHiding", imports: "LaunchModel Logging"),
         .library("TOSCAModel"),
         .library("Timetable", imports: "LaunchRecords"),
-        .tests("LaunchTests", imports: "Bundles LaunchModel SecretHiding SeededRandom Store TestSupport Timetable"),
+        .tests(
+            "LaunchTests",
+            imports: """
+                Bundles Certificates CloudModel LaunchModel Offsite SecretHiding SeededRandom Store TestSupport
+                Timetable
+                """),
     ])
 
 addWing(
@@ -351,6 +361,7 @@ addWing(
                 AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations SecretHiding TOSCA
                 TOSCAMapping TOSCAModel TextForms YAMLInput
                 """),
+        .library("Caretaker", imports: "Engine EtcdClient LaunchModel Logging Operations Planning"),
         .library(
             "Operations",
             imports: """
@@ -361,8 +372,8 @@ addWing(
         .tests(
             "OperationsTests",
             imports: """
-                AssemblyFile AssemblySources Bundles EtcdClient Feedback HostModel LaunchModel Operations Planning
-                SeededRandom
+                AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel LaunchModel
+                Operations Planning SeededRandom
                 """),
     ])
 
@@ -392,21 +403,22 @@ addWing(
         .library(
             "CloudOperations",
             imports: """
-                AssemblyFile CloudModel ClusterPlanning EtcdClient HostModel LaunchModel Operations PoolPlanning
-                Provisioners Refusals RouteOperations Trust
+                AssemblyFile Certificates CloudModel ClusterPlanning EtcdClient GRPC HostModel LaunchModel
+                MachineBoot NIOCore Offsite Operations PoolPlanning Provisioners Refusals RouteOperations Trust
+                Voters
                 """),
         .library(
             "ClusterBuilding",
             imports: """
                 AtomicFiles ChildProcess CloudModel ClusterPlanning Digests EtcdClient GatewayClient LaunchModel
-                Logging MachineBoot NIOCore Provisioners WebClient
+                Logging MachineBoot NIOCore Offsite Provisioners WebClient
                 """),
         .library("ClusterPlanning", imports: "CloudModel HostModel LaunchRecords"),
         .library(
             "MachineBoot",
             imports: """
                 Certificates CloudModel Digests EtcdClient GRPC HostPort LaunchModel Logging NIOCore NIOPosix
-                Release Trust
+                Release Trust WebClient
                 """),
         .library(
             "PoolManager",
@@ -417,10 +429,10 @@ addWing(
         .library(
             "Provisioners",
             imports: """
-                CArchive COpenSSL ChildProcess CloudModel Digests HostPort LaunchRecords NIOCore NIOHTTP1 Retry TLS
-                TextForms WebClient Yams
+                AWSWire CArchive COpenSSL ChildProcess CloudModel Digests HostPort LaunchRecords NIOCore NIOHTTP1
+                Retry TLS TextForms WebClient Yams
                 """),
-        .tests("CloudsLogicTests", imports: "CloudModel ClusterPlanning LaunchModel Provisioners SeededRandom"),
+        .tests("CloudsLogicTests", imports: "AWSWire CloudModel ClusterPlanning LaunchModel Provisioners SeededRandom"),
         .tests(
             "CloudsTests",
             imports: """
@@ -444,11 +456,11 @@ addWing(
         .library(
             "AgentParts",
             imports: """
-                AgentAPI AgentCalls AgentCore Bundles ByteCoding CGuard CLinux Certificates ChildProcess
+                AgentAPI AgentCalls AgentCore Bundles ByteCoding CGuard CLinux Certificates ChildProcess CloudModel
                 ComponentFiles Containers Digests DoorCore EtcdClient EventStream Feedback GRPC Guard HostModel
                 HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOConcurrencyHelpers NIOCore
-                NIOPosix NodeKit Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms Timetable Trust
-                Waiting
+                NIOPosix NodeKit Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms
+                Timetable Trust Waiting WebClient
                 """),
         .library("ComponentFiles", imports: "CGuard"),
         .library(
@@ -577,10 +589,10 @@ addWing(
             "MegamCommands",
             imports: """
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
-                AtomicFiles Bundles CloudModel CloudOperations ClusterBuilding ClusterPlanning EtcdClient
-                EventStream Feedback GatewayClient HostModel LaunchModel LaunchRequests Lifecycle LocalCredentials
-                MessageQueues Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
-                StoreFlags TextForms Trust Voters Waiting Yams
+                AtomicFiles Bundles Certificates CloudModel CloudOperations ClusterBuilding ClusterPlanning Digests
+                EtcdClient EventStream Feedback GatewayClient HostModel LaunchModel LaunchRequests Lifecycle
+                LocalCredentials MachineBoot MessageQueues Offsite Operations Policy Provisioners REST Refusals
+                Release RouteOperations SecretHiding StoreFlags TextForms Trust Voters Waiting Yams
                 """),
         .library(
             "MegamdFlags",
@@ -625,8 +637,8 @@ addWing(
         .program(
             "megamd",
             imports: """
-                ArgumentParser CertificateManager ClusterBuilding Engine EtcdClient LocalCredentials Logging
-                MachineBoot MegamdFlags PoolManager StandardLog StatusPages Trust
+                ArgumentParser Caretaker CertificateManager ClusterBuilding Engine EtcdClient LocalCredentials
+                Logging MachineBoot MegamdFlags PoolManager StandardLog StatusPages Trust
                 """, links: ["COpenSSLStart"], linking: staticSwift),
         .program("raft-bench", imports: "Raft"),
         .program("raft-scenario", imports: "RaftScenario"),

@@ -75,6 +75,12 @@ REFUSED = {
         POST="/v2/clusters /v2/clusters/{cluster}/entry", DELETE="/v2/clusters/{cluster}",
     ),
     **_rows(STRANGERS, GET="/v2/routes /v2/domain /v2/certificates /v2/route-authority"),
+    **_rows(set(), GET="/v2/authority /v2/recovery"),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        GET="/v2/rollout /v2/offsite", POST="/v2/upgrade /v2/reboot /v2/offsite/backup /v2/recovery/key /v2/errands/{errand}",
+        PUT="/v2/offsite", DELETE="/v2/rollout /v2/offsite",
+    ),
     **_rows(STRANGERS, GET="/v2/registries"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST="/v2/registries", DELETE="/v2/registries/{registry}"),
     **_rows(
@@ -119,6 +125,8 @@ class Probes:
                 expected = (200,) if not is_refused else (401,) if name in STRANGERS else (403, 404)
                 # A plan tells an outsider that the name is taken, as a launch would.
                 expected += (409,) if (line, name) == ("POST /v2/plan", OUTSIDER) else ()
+                # Only a created cluster has these.
+                expected += (404,) if line in ("GET /v2/authority", "GET /v2/recovery") else ()
                 is_stream = "event-stream" in answer.headers.get("Content-Type", "")
                 if answer.status_code not in expected:
                     self.faults.append(f"{line} by {name}: {answer.status_code} {'' if is_stream else answer.text[:200]}")

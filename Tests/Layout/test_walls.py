@@ -21,8 +21,12 @@ AGENTS_OWN = {
     "Agent/Store/LeaseNote.swift": "unlink",
     "AgentParts/Door/DoorFiles.swift": "rename symlink unlink unlink unlink",
     "AgentParts/Door/HAProxy.swift": "open",
+    "AgentParts/Maintenance/MaintenanceJob.swift": "rename",
     "AgentParts/Naming/NameInstaller.swift": "open",  # the instance's file `hosts`
+    "AgentParts/NodeVolumes/NodeVolumes+Offsite.swift": "unlink",  # offsite-pieces/
     "AgentParts/NodeVolumes/RepositoryShelf.swift": "open open rename rename unlink unlink",
+    "AgentParts/OffsiteBackups/ClusterBackup.swift": "link",  # the bundles
+    "AgentParts/OffsiteBackups/EtcdClient+SnapshotFile.swift": "rename unlink",
     "AgentParts/Telemetry/MetricSocket.swift": "fchmodat open symlink unlink unlink",  # metrics/, and the link to it
     "AgentParts/Telemetry/ProcFiles.swift": "open opendir",
     "Containers/FileMounts.swift": "chmod",  # mounts/

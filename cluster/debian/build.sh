@@ -137,7 +137,8 @@ make_gulpd() {
     program gulpd gulp-guard 8 "holds one component for gulpd"
     program gulpd gulpctl 1 "command line of the store" $("$programs/gulpctl" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z -]*[a-z]\)   .*/\1/p' | tr ' ' +)
     install -m 755 cluster/gulp-join "$work/gulpd/usr/bin/"
-    install -D -m 755 cluster/gulpd-prepare "$work/gulpd/usr/libexec/gulpd-prepare"
+    install -D -m 755 -t "$work/gulpd/usr/libexec" cluster/gulpd-prepare cluster/gulpd-upgrade
+    install -D -m 644 -t "$work/gulpd/usr/share/gulpd" $source/gulpd/formats
     python3 $source/manual.py "$work/gulpd/usr/bin/gulp-join" 8 "$version" "joins this machine to a cluster" |
         gzip -9n >"$work/gulpd/usr/share/man/man8/gulp-join.8.gz"
     completion gulpd gulpctl "completion SHELL"
@@ -165,7 +166,7 @@ make_megam() {
     install -D -m 755 $source/megam/keep-packages "$work/megam/usr/libexec/megam-keep-packages"
     install -D -m 644 $source/megam/apt.conf "$work/megam/etc/apt/apt.conf.d/80megam"
     mkdir -p "$work/megam/var/lib/megam/packages"
-    documents megam docs/{start,guides}/*.md docs/operate/booting.md \
+    documents megam docs/{start,guides}/*.md docs/operate/{backups,booting}.md \
         docs/reference/{assemblies,commands,components,containers,files,glossary,messaging,policies,routes,tosca,updates}.md cluster/samples/hello.yaml
     pack megam
 }

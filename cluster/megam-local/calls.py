@@ -32,7 +32,7 @@ def carry_out(cloud: Cloud, request: dict) -> dict:
     match request["call"]:
         case "check":
             check_host(cloud)
-            return {"account": socket.gethostname(), "zones": ZONES, "defaultSize": "medium", "abilities": ["address", "door-ports"]}
+            return {"account": socket.gethostname(), "zones": ZONES, "defaultSize": "medium", "abilities": ["address", "door-ports", "owners"]}
         case "size":
             cores, memory = capacity(request["size"])
             return {"millicores": cores * 1000, "memoryBytes": memory, "architecture": ARCHITECTURES.get(platform.machine())}
@@ -45,6 +45,8 @@ def carry_out(cloud: Cloud, request: dict) -> dict:
             return {"machine": create(cloud, owner, request["machine"]).describe()}
         case "list":
             return {"machines": [machine.describe() for machine in owned(cloud, owner)]}
+        case "owners":
+            return {"owners": sorted({machine.record["owner"] for machine in Machine.all(cloud)})}
         case "get":
             machine = find(cloud, request)
             return {"machine": machine and machine.describe()}

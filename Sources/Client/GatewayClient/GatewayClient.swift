@@ -51,6 +51,14 @@ public struct GatewayClient: Sendable {
         }
     }
 
+    /// Makes a client that accepts any server, and so has no token. The caller must be able to check the answer itself.
+    package init(unverified address: GatewayAddress, timeout: Duration) {
+        self.address = address
+        self.timeout = timeout
+        let proxies = ProxyRules(environment: ProcessInfo.processInfo.environment)
+        web = WebClient(proxies: proxies, connectTimeout: TimeAmount(timeout)) { try TLSClient(verifies: false) }
+    }
+
     /// Reads a document.
     public func get<Answer: Decodable>(_ path: [String], query: Query = [:]) async throws -> Answer {
         try await send(.get, path, query: query)
@@ -201,7 +209,8 @@ public struct GatewayClient: Sendable {
             throw GatewayError("\(address): \(error); to use no proxy for this gateway, add its host to NO_PROXY")
         } catch let error as TLSError {
             throw GatewayError(
-                "\(address): \(error); check the URL, and name a private authority by megam login --cacert or MEGAM_CACERT"
+                "\(address): \(error); check the URL, and name a private authority by megam login --cacert or MEGAM_CACERT. "
+                    + "After a rotation of the cluster's authority, run megam login \(address) --authority FINGERPRINT; an admin's megam store authority prints that"
             )
         }
         if failure.isOutage, isConnected, !request.mayRepeat { failure.noteDoubt() }

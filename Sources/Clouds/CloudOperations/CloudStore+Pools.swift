@@ -33,6 +33,9 @@ extension CloudStore {
                 try await store.requireEngine(with: .publicDoors, for: "a public pool")
             }
             try await resolve(&pool, change, after: old, in: records.requireCloud(pool.cloud))
+            let movesData = change.withData ?? (pool.template == old?.template && old?.movesData == true)
+            pool.movesData = movesData ? true : nil
+            if change.withData == true { try await store.requireEngine(with: .upkeep, for: "--with-data") }
             if !isDryRun {
                 let stored = keys.first { $0.keyText == key }
                 let write = unchanged([.prefix(CloudKeys.pools), .key(CloudKeys.cloud(pool.cloud))], since: inventory)

@@ -14,7 +14,7 @@ package struct CloudStore: CloudAccess {
     ]
 
     let store: LaunchStore
-    private let environment: [String: String]
+    let environment: [String: String]
     let isServer: Bool
 
     /// - Parameter isServer: the environment is not the caller's, so only an open cluster takes credentials from it.

@@ -26,6 +26,8 @@ package struct PoolChange: Codable, Sendable {
     package var idleTimeout: String?
     package var joinTimeout: String?
     package var lostTimeout: String?
+    /// Whether volumes follow to the new machines. It holds until a later change replaces the machines again.
+    package var withData: Bool?
 
     package init() {}
 

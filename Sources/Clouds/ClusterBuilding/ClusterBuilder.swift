@@ -16,6 +16,8 @@ package struct ClusterBuilder: Sendable {
     private var addressHolder: String?
     /// The login that this builder has tried.
     package private(set) var visit: GatewayVisitor.Visit?
+    /// Set when this builder has finished the creation.
+    package private(set) var recoveryKey: String?
 
     package init(_ record: ClusterRecord, credentials: CloudCredentials, shell: SecureShell) throws(BuildProblem) {
         self.credentials = credentials
@@ -99,7 +101,13 @@ package struct ClusterBuilder: Sendable {
             for file in try await PackageSource(record.order.packages ?? standardPackages, shell: shell).files {
                 try await founder.upload(file)
             }
-            try await founder.found(record, require(Handover(record, credentials: credentials)))
+            let handover = try require(Handover(record, credentials: credentials))
+            if let doomed = record.restoration?.doomed, !doomed.isEmpty {
+                // Their disks are all that is left if the backup does not open.
+                try await founder.found(record, handover, onlyFetches: true)
+                for id in doomed { try await cloud.delete(id: id) }
+            }
+            try await founder.found(record, handover)
         case .handingOver:
             let report = try await founder(record).remote.takeOver(require(Handover(record, credentials: credentials)))
             if let error = report.status.problem { throw BuildProblem(.cloudFromCluster, error: error) }
@@ -109,13 +117,17 @@ package struct ClusterBuilder: Sendable {
             let entry = try require(ClusterEntry(record))
             let visit = try await GatewayVisitor(entry, at: ShellTarget(entry), shell: shell).visit()
             self.visit = visit
+            do { recoveryKey = try await RemoteShell(ShellTarget(entry), shell).enrol(record) } catch {
+                // Packages of 0.3 lack the command.
+                guard error.kind == .command else { throw error }
+            }
             return .login(link: visit.link, authority: visit.authority)
         case .diagnosing: return .console(try await cloud.console(id: require(record.founder).id))
         case .stopping:
             let finder = try await MachineFinder(require(ClusterEntry(record)), shell: shell) { [cloud] in
                 try await cloud.list()
             }
-            try await RemoteShell(finder.target(nil), shell).standDown()
+            return .stoodDown(try await RemoteShell(finder.target(nil), shell).standDown())
         case .deleting: return .machines(try await deleteMachines())
         case .cleaning:
             // A driver skips an address that these credentials may not see, and the cloud would go on billing it.
@@ -173,7 +185,8 @@ package struct ClusterBuilder: Sendable {
                 "the machines get no public address; unless you reach their network, interrupt this and add --jump HOST"
             )
         }
-        return .planned(plan, ShellKeys(client: try await shell.makePair(), firstHost: try await shell.makePair()))
+        let client = if let kept = record.restoration?.clientKey { kept } else { try await shell.makePair() }
+        return .planned(plan, ShellKeys(client: client, firstHost: try await shell.makePair()))
     }
 
     private func checkPackages(at place: String, for plan: ClusterRecord.Plan) async throws {
@@ -197,6 +210,7 @@ package struct ClusterBuilder: Sendable {
             // The step is repeated after a passing failure, and one answer is enough.
             consent = { _ in true }
         }
+
         return .prepared(
             delegation, address: record.plan?.wantsAddress == true ? try await cloud.reserveAddress().ip : nil)
     }

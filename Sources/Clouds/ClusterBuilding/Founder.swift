@@ -3,6 +3,7 @@ import ClusterPlanning
 import Foundation
 import LaunchModel
 import MachineBoot
+import Offsite
 
 /// The first machine of a cluster, as its creator reaches it. Each command may be repeated, also beside an orphan of itself.
 package struct Founder: Sendable {
@@ -80,8 +81,47 @@ package struct Founder: Sendable {
         try await remote.run("store \(file.name)", script, input: file.read(), seconds: 3_600)
     }
 
-    /// Installs the packages, founds the store, and starts the engine, the gateway and the analytics.
-    func found(_ record: ClusterRecord, _ handover: Handover) async throws(BuildProblem) {
+    /// Returns the commands that put a backup's store and bundles in place. `ClusterBackup` has the names of its files.
+    private func restoring(_ backup: ClusterRecord.Restoration) -> String {
+        let variables = [
+            "RESTIC_REPOSITORY": "\(backup.bucket.to)/\(BackupLabel.repository)", "RESTIC_PASSWORD": backup.recoveryKey,
+            "AWS_ACCESS_KEY_ID": backup.bucket.accessKey, "AWS_SECRET_ACCESS_KEY": backup.bucket.secretKey,
+            "AWS_DEFAULT_REGION": backup.bucket.region ?? "",
+        ].map { "\($0)=\($1.quotedForShell)" }.sorted().joined(separator: " ")
+        let name = entry.machine.quotedForShell
+        return """
+            data=/var/lib/gulpd fetched=/var/lib/gulpd-restore
+            if [ ! -e $data/member ]; then
+                rm -rf $fetched $data/unfinished-restore
+                mkdir -m 700 $fetched
+                said=$(\(variables) restic --no-cache --no-lock --quiet restore \(backup.snapshot.quotedForShell) --verify --target $fetched 2>&1) ||
+                    fail "cannot fetch the backup: $said"
+                peer=$(gulp-join --found --name \(name) --print | sed -n 's/^GULPD_INITIAL_ADVERTISE_PEER_URLS=//p')
+                said=$(gulpctl snapshot restore $fetched/data/store.db --sealing-key $fetched/data/sealing-key.json --data-dir $data \\
+                    --name \(name) --initial-advertise-peer-urls "$peer" --initial-cluster \(name)="$peer" --initial-cluster-token \(name) \\
+                    --bump-revision 1000000000 --mark-compacted 2>&1) || fail "cannot restore the store: $said"
+            fi
+            if [ -e $fetched/data/files ]; then
+                mkdir -p -m 711 $data/agent
+                mv -T $fetched/data/files $data/agent/files
+                sync -f $data
+            fi
+            rm -rf $fetched
+            """
+    }
+
+    /// No engine may see the lost cluster's machines, and they must not get in again.
+    private func reviving(voters: Int) -> String {
+        """
+        said=$(\(RemoteShell.megam) revive --machine \(entry.machine.quotedForShell) 2>&1 && gulpctl member voters \(voters) 2>&1) ||
+            fail "cannot remove the lost machines from the store: $said"
+        """
+    }
+
+    /// Installs the packages, founds or restores the store, and starts the engine, the gateway and the analytics.
+    ///
+    /// - Parameter onlyFetches: it ends when the backup is in place, before gulpd starts.
+    func found(_ record: ClusterRecord, _ handover: Handover, onlyFetches: Bool = false) async throws(BuildProblem) {
         let alone = [
             "LISTEN=\(entry.host.contains(":") ? "[::]" : "0.0.0.0"):443", "CLUSTER_CERTIFICATE=\(entry.host)",
         ]
@@ -99,7 +139,10 @@ package struct Founder: Sendable {
         do {
             script = try MachineBoot.foundingScript(
                 name: entry.machine, pool: handover.founder.pool, zone: handover.founder.zone, template: template,
-                voters: record.order.voterCount, cloud: record.cloud.kind, beforeServices: settings)
+                voters: record.order.voterCount, cloud: record.cloud.kind,
+                restoring: record.restoration.map { restoring($0) + (onlyFetches ? "\nexit 0" : "") },
+                beforeServices: settings
+                    + (record.restoration == nil ? "" : "\n" + reviving(voters: record.order.voterCount)))
         } catch { throw BuildProblem(.creator, detail: "\(error)") }
         try await remote.run("install and start the packages", "sh -s 2>&1", input: Array(script.utf8), seconds: 1_800)
     }

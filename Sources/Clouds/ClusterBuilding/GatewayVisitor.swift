@@ -84,7 +84,7 @@ package struct GatewayVisitor: Sendable {
                     throw BuildProblem(
                         .gateway,
                         detail:
-                            "\(error); if the authority was rotated, put a voter's /var/lib/gulpd/credentials/ca.crt into \(entry.name).crt"
+                            "\(error); if the authority was rotated, run megam clusters recover \(entry.url)"
                     )
                 }
                 guard entry.jump != nil else { throw BuildProblem(.gateway, detail: "\(error)") }

@@ -3,8 +3,6 @@ import ClusterPlanning
 import Digests
 import Foundation
 import MachineBoot
-import NIOCore
-import WebClient
 
 /// The files from which a new cluster installs its machines: the packages, or their URL and their digests.
 struct PackageSource {
@@ -17,7 +15,7 @@ struct PackageSource {
     }
 
     private static let urlFile = "URL"
-    private static let digestsFile = "SHA256SUMS"
+    private static let digestsFile = PackageSite.digestsFile
 
     let files: [File]
     /// The architectures for which all packages are there.
@@ -27,7 +25,11 @@ struct PackageSource {
     init(_ place: String, shell: SecureShell) async throws(BuildProblem) {
         var folder = place
         if folder.contains("://") {
-            try shell.write(await Self.fetchDigests(at: folder, shell.environment), as: Self.digestsFile)
+            let digests: String
+            do { digests = try await PackageSite.digests(at: folder, environment: shell.environment) } catch {
+                throw BuildProblem(.packages, detail: error.detail)
+            }
+            try shell.write(digests, as: Self.digestsFile)
             try shell.write(folder + "\n", as: Self.urlFile)
             folder = shell.folder
         }
@@ -55,22 +57,5 @@ struct PackageSource {
             throw BuildProblem(.packages, detail: "\(path) cannot be read")
         }
         return Array(data)
-    }
-
-    private static func fetchDigests(at base: String, _ environment: [String: String]) async throws(BuildProblem)
-        -> String
-    {
-        // The URL goes into the user data of every machine.
-        guard !base.contains("@"), let url = WebURL(base + (base.hasSuffix("/") ? "" : "/") + digestsFile) else {
-            throw BuildProblem(.packages, detail: "the URL must be http or https, without a user")
-        }
-        let web = WebClient(proxies: ProxyRules(environment: environment), connectTimeout: .seconds(10))
-        let reason: String
-        do {
-            let answer = try await web.request(url, timeout: .seconds(30))
-            if answer.status == 200 { return String(decoding: answer.body, as: UTF8.self) }
-            reason = "HTTP \(answer.status)"
-        } catch { reason = "\(error)" }
-        throw BuildProblem(.packages, detail: "\(digestsFile) cannot be fetched from \(base): \(reason)")
     }
 }

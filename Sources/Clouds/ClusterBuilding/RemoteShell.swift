@@ -1,17 +1,18 @@
 import ChildProcess
+import CloudModel
 import ClusterPlanning
 import LaunchModel
 import MachineBoot
 
 /// Runs the creator's commands as root on one machine.
-struct RemoteShell: Sendable {
+package struct RemoteShell: Sendable {
     /// A login that root has saved would lead megam to a gateway.
-    private static let megam = "XDG_CONFIG_HOME=/nonexistent megam clusters inside"
+    static let megam = "XDG_CONFIG_HOME=/nonexistent megam clusters inside"
 
     private let target: ShellTarget
     private let shell: SecureShell
 
-    init(_ target: ShellTarget, _ shell: SecureShell) {
+    package init(_ target: ShellTarget, _ shell: SecureShell) {
         self.target = target
         self.shell = shell
     }
@@ -25,12 +26,25 @@ struct RemoteShell: Sendable {
         try read(await run("report on the cluster", "\(Self.megam) report"))
     }
 
-    func standDown() async throws(BuildProblem) {
-        try await run("stop the pools", "\(Self.megam) stand-down", seconds: 40)
+    /// Returns the id in the cluster's store; nil from release 0.3.
+    func standDown() async throws(BuildProblem) -> CloudOwner? {
+        let said = try await run("stop the pools", "\(Self.megam) stand-down", seconds: 40)
+        return (try? CloudOwner(json: Array(said.utf8))).flatMap { $0.isSound ? $0 : nil }
     }
 
-    private func read(_ text: String) throws(BuildProblem) -> GrowthReport {
-        do { return try GrowthReport(json: Array(text.utf8)) } catch {
+    /// Leaves the creator's record with the cluster, and returns the recovery key.
+    package func enrol(_ record: ClusterRecord) async throws(BuildProblem) -> String {
+        let said = try await run("keep its record", "\(Self.megam) enrol", input: record.json)
+        return String(said.filter(\.isHexDigit).prefix(64))
+    }
+
+    /// Orders the restore of each volume whose machine is lost, unless it is ordered already.
+    package func refill() async throws(BuildProblem) -> RefillReport {
+        try read(await run("restore the volumes", "\(Self.megam) refill"))
+    }
+
+    private func read<Report: Record>(_ text: String) throws(BuildProblem) -> Report {
+        do { return try Report(json: Array(text.utf8)) } catch {
             throw BuildProblem(.packages, detail: "their megam answers in another form: \(error)")
         }
     }

@@ -13,6 +13,8 @@ package struct ClusterProgress: Sendable {
         case report(GrowthReport)
         case login(link: String, authority: String)
         case console(String)
+        /// The cluster has stopped its pools, and has named the id in its store.
+        case stoodDown(CloudOwner?)
         case problem(BuildProblem)
     }
 
@@ -109,11 +111,15 @@ package struct ClusterProgress: Sendable {
         case (.loggingIn, .login(let link, let authority)):
             record.link = link
             record.authority = authority
+            record.restoration = nil
             record.step = .ready
         case (.diagnosing, .console(let text)):
             record.failure = record.failure?.showing(text)
             record.step = .deleting
         case (.stopping, .done): record.step = .deleting
+        case (.stopping, .stoodDown(let owner)):
+            record.otherOwner = owner == record.owner ? nil : owner
+            record.step = .deleting
         case (.deleting, .machines(let machines)): followDeletion(of: machines)
         case (.cleaning, .done): end()
         default: preconditionFailure("the step \(record.step) has another kind of finding")
@@ -206,7 +212,8 @@ package struct ClusterProgress: Sendable {
     }
 
     private mutating func fail(_ problem: BuildProblem) {
-        guard !record.step.isEnding, !mayBeInUse else {
+        // A restored cluster shares its id with the lost one's workers, whose disks may be all that is left of some data.
+        guard !record.step.isEnding, !mayBeInUse, record.restoration == nil else {
             record.blocker = problem
             return
         }

@@ -62,6 +62,28 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         }
     }
 
+    /// The backup from which the cluster is made. It takes the id of the lost cluster, and with it the address.
+    package struct Restoration: Record {
+        package var bucket: BucketAccess
+        package var recoveryKey: String
+        /// The id of restic's snapshot.
+        package var snapshot: String
+        /// The lost cluster's cloud. Its pools know it by this name.
+        package var former: Cloud?
+        /// The ids of its voters that a person has agreed to delete.
+        package var doomed: [String]
+        /// This computer's key for the lost cluster, which still opens its workers.
+        package var clientKey: ShellKeys.Pair?
+
+        package init(bucket: BucketAccess, recoveryKey: String, snapshot: String, former: Cloud?, doomed: [String]) {
+            self.bucket = bucket
+            self.recoveryKey = recoveryKey
+            self.snapshot = snapshot
+            self.former = former
+            self.doomed = doomed
+        }
+    }
+
     package var order: ClusterOrder
     /// A copy, so that a later change of the cloud's region cannot hide the machines. It has no credentials.
     package var cloud: Cloud
@@ -92,6 +114,14 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     /// Why the work cannot go on for now.
     package var blocker: BuildProblem?
     package var isDestroyOrdered = false
+    /// Set until a restored cluster is ready. Its secrets then go.
+    package var restoration: Restoration?
+    /// Set until the volumes of a restored cluster are filled.
+    package var awaitsVolumes: Bool?
+    /// The end of the first machine's name in a restored cluster, whose id has named one before.
+    package var founderSuffix: String?
+    /// The id under which the cluster's store makes machines, if a restore by hand has made that another one.
+    package var otherOwner: CloudOwner?
 
     package init(_ order: ClusterOrder, in cloud: Cloud, caller: String?, at time: Timestamp, random: (UInt64, UInt64))
     {
@@ -99,15 +129,16 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         self.cloud = cloud
         self.caller = caller
         created = time
-        // The highest bit gives each half 13 digits.
-        owner = CloudOwner(id: [random.0, random.1].map { String($0 | 1 << 63, radix: 36) }.joined())
+        owner = CloudOwner(naming: order.name, random: random.0 ^ random.1)
     }
 
     package var name: String { order.name }
     package var description: String { "the cluster \(name)" }
 
     /// Each attempt has a name of its own, because a cloud may take the name for a token.
-    package var founderName: String { "\(name)-\(owner.id.suffix(6))" + (fullZones == 0 ? "" : "-\(fullZones)") }
+    package var founderName: String {
+        "\(name)-\(founderSuffix ?? String(owner.id.suffix(6)))" + (fullZones == 0 ? "" : "-\(fullZones)")
+    }
     package var founderZone: String? { plan?.zones.dropFirst(fullZones).first }
     /// The address at which people reach the cluster; nil until its first machine has one.
     package var host: String? { (founder?.publicAddress ?? founder?.address).map { address ?? $0 } }
@@ -141,6 +172,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         isDestroyOrdered = true
         link = nil
         blocker = nil
+        restoration = nil
+        awaitsVolumes = nil
         switch step {
         case .checking, .failed, .destroyed: step = .destroyed
         case .stopping, .deleting, .cleaning: break
@@ -149,7 +182,10 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     }
 
     /// Before the handover no engine makes machines, so none must be stopped.
-    var stepThatEnds: Step { [.handingOver, .growing, .loggingIn, .ready].contains(step) ? .stopping : .deleting }
+    var stepThatEnds: Step { hasStore ? .stopping : .deleting }
+
+    /// Whether its first machine runs the store and the services.
+    package var hasStore: Bool { [.handingOver, .growing, .loggingIn, .ready].contains(step) }
 }
 
 /// The keys with which the creator and the first machine know each other, in OpenSSH's formats.

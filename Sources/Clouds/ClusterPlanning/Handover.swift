@@ -3,7 +3,7 @@ import LaunchRecords
 
 /// The records with which a new cluster begins to own itself. Its description hides the credentials.
 package struct Handover: Record {
-    package static let voters = "voters"
+    package static let voters = Pool.ofVoters
     package static let workers = "workers"
 
     package var owner: CloudOwner
@@ -17,13 +17,20 @@ package struct Handover: Record {
     /// It names the domain and the ACME service.
     package var order: ClusterOrder?
     package var caller: String?
+    /// Whether the store is a restored one, which has an id, pools and settings already.
+    package var isRestore: Bool?
+    /// Whether it is restored in the lost cluster's region, where the sizes and images of its pools still exist.
+    package var keepsSizes: Bool?
+    /// The bucket from which it is restored. The store may have a former place or former keys.
+    package var bucket: BucketAccess?
 
     /// Returns nil before the first machine exists.
     package init?(_ record: ClusterRecord, credentials: CloudCredentials) {
         guard let plan = record.plan, let machine = record.founder else { return nil }
+        let cloudName = record.restoration?.former?.name ?? record.cloud.name
         func pool(_ name: String, _ counts: ClosedRange<Int>) -> Pool {
             var pool = Pool(
-                name: name, cloud: record.cloud.name, minimum: counts.lowerBound, maximum: counts.upperBound,
+                name: name, cloud: cloudName, minimum: counts.lowerBound, maximum: counts.upperBound,
                 template: plan.template, capacity: plan.capacity)
             pool.zones = plan.zones
             pool.architecture = plan.architecture
@@ -36,9 +43,15 @@ package struct Handover: Record {
         pools = [voters, pool(Self.workers, 0...record.order.mostWorkers)]
         owner = record.owner
         cloud = record.cloud
+        cloud.name = cloudName
+        isRestore = record.restoration == nil ? nil : true
+        bucket = record.restoration?.bucket
+        keepsSizes = record.restoration.map {
+            $0.former?.kind == record.cloud.kind && $0.former?.settings["region"] == record.cloud.settings["region"]
+        }
         cloud.settings = record.delegation?.settings ?? cloud.settings
         self.credentials = record.delegation?.role == nil ? credentials : CloudCredentials()
-        address = record.address.map { ClusterAddress(cloud: record.cloud.name, ip: $0) }
+        address = record.address.map { ClusterAddress(cloud: cloudName, ip: $0) }
         creatorKey = record.keys?.client.line
         order = record.order
         caller = record.caller
@@ -74,4 +87,16 @@ package struct GrowthReport: Record {
         if let error = status.problem, !error.isPassing { return BuildProblem(.cloudFromCluster, error: error) }
         return status.failures.last { $0.error?.isPassing != true }.map(BuildProblem.init)
     }
+}
+
+/// Says how far the volumes of a restored cluster are.
+package struct RefillReport: Record {
+    /// These instances are being restored from their backups.
+    package var pending: [InstanceID] = []
+    /// These had volumes, and no backup outside the cluster.
+    package var lost: [InstanceID] = []
+    /// Why a restore cannot be ordered or keeps failing, by instance.
+    package var refusals: [String: String] = [:]
+
+    package init() {}
 }

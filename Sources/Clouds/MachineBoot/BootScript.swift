@@ -57,13 +57,15 @@ struct BootScript {
             """)
     }
 
-    func founding(voters: Int, beforeServices: String) throws(CloudError) -> String {
-        text(
+    /// - Parameter restoring: commands that fill gulpd's data directory; nil to found a new store.
+    func founding(voters: Int, restoring: String? = nil, beforeServices: String) throws(CloudError) -> String {
+        let founding = restoring == nil ? "--found --size \(voters)" : ""
+        return text(
             """
             sources=$(cat URL 2>/dev/null || true)
             if [ -n "$sources" ]; then sources=${sources%/}/ sums=$(tr '*' ' ' <SHA256SUMS); else sums=$(find . -name '*.deb' -printf '%P\\n' | xargs -r sha256sum); fi
             \(installation)
-            said=$(gulp-join --found --size \(voters) \(try joinOptions()) $engine 2>&1) || fail "$said"
+            \(restoring.map { $0 + "\n" } ?? "")said=$(gulp-join \(founding) \(try joinOptions()) $engine 2>&1) || fail "$said"
             await gulpctl join-url -- "the store does not start" "read journalctl -u gulpd on this machine"
             say "founded the cluster"
             \(beforeServices)

@@ -147,10 +147,12 @@ extension MachineBoot {
     /// Returns the script by which one machine installs the packages of ``standardFolder``, and founds a secure cluster.
     /// Root runs it with `sh`, as often as it takes.
     ///
-    /// - Parameter beforeServices: shell commands that run when the store serves, before the template's services start.
+    /// - Parameters:
+    ///   - restoring: shell commands that fill gulpd's data directory, in place of the founding.
+    ///   - beforeServices: shell commands that run when the store serves, before the template's services start.
     package static func foundingScript(
         name: String, pool: String, zone: String?, template: MachineTemplate, voters: Int, cloud: Cloud.Kind? = nil,
-        beforeServices: String = ""
+        restoring: String? = nil, beforeServices: String = ""
     ) throws(CloudError) -> String {
         var labels = template.labels
         labels[NodeRecord.poolLabel] = pool
@@ -158,7 +160,7 @@ extension MachineBoot {
             name: name, zone: zone, labels: labels, services: template.services, patienceSeconds: 300, mayVote: true,
             cloud: cloud
         )
-        .founding(voters: voters, beforeServices: beforeServices)
+        .founding(voters: voters, restoring: restoring, beforeServices: beforeServices)
     }
 
     /// Refuses the labels that `gulp-join --labels` would refuse.

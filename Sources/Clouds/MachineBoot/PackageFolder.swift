@@ -14,7 +14,7 @@ package struct PackageFile: Hashable, Sendable {
     package internal(set) var sha256 = ""
 
     /// Returns nil for any other file. A name that passes needs no quotes, and leads out of no folder.
-    init?(name: String) {
+    package init?(name: String) {
         let parts = name.dropLast(".deb".count).split(separator: "_", omittingEmptySubsequences: false).map(String.init)
         guard name.hasSuffix(".deb"), name.utf8.count <= 200, name.hasOnlyLettersDigits(and: "._+~-"), parts.count == 3,
             Self.packages(for: MachineTemplate.Service.allCases).contains(parts[0])
@@ -28,6 +28,23 @@ package struct PackageFile: Hashable, Sendable {
     /// The names of the packages that a machine with these services installs.
     static func packages(for services: [MachineTemplate.Service]) -> [String] {
         ["gulpd"] + services.map(\.debianPackage)
+    }
+
+    /// Reads the output of `sha256sum`, and skips the lines of other files.
+    package static func listed(in sums: String) -> [PackageFile] {
+        sums.split(whereSeparator: \.isNewline).compactMap { line in
+            let digest = line.prefix(64)
+            guard digest.allSatisfy({ $0.isASCII && $0.isHexDigit }) else { return nil }
+            var file = PackageFile(name: String(line.dropFirst(66)))
+            file?.sha256 = digest.lowercased()
+            return file
+        }
+    }
+
+    /// Returns the files of the highest version, whatever its release.
+    package static func newestBuild(among files: [PackageFile]) -> [PackageFile] {
+        let newest = files.map(\.version).max { $0.compare($1, options: .numeric) == .orderedAscending }
+        return files.filter { $0.version == newest }
     }
 
     /// Whether it is a build of the release that this program belongs to.
@@ -49,15 +66,21 @@ package final class PackageFolder: Sendable {
 
     /// Returns the newest build of this release, for each package and architecture that such a machine may need.
     ///
+    /// The file `BUILD`, which `megam upgrade` writes, names another one.
+    ///
     /// An engine passes all packages on. An older release is never chosen, because the cluster may refuse its machines.
     package func packages(for services: [MachineTemplate.Service] = MachineTemplate.Service.allCases) throws(CloudError)
         -> [PackageFile]
     {
         let isListed = try url() != nil
-        let found = isListed ? try listedFiles() : presentFiles()
+        let found = isListed ? PackageFile.listed(in: try text(of: "SHA256SUMS")) : presentFiles()
+        let stated = (try? text(of: "BUILD"))?.trimmingCharacters(in: .whitespacesAndNewlines)
+        let builds =
+            found.contains { $0.version == stated }
+            ? found.filter { $0.version == stated } : found.filter(\.isOfThisRelease)
         let needed = PackageFile.packages(for: services)
         var newest: [[String]: PackageFile] = [:]
-        for file in found where file.isOfThisRelease && (needed.contains(file.package) || services.contains(.engine)) {
+        for file in builds where needed.contains(file.package) || services.contains(.engine) {
             let rival = newest[[file.package, file.architecture]]?.version ?? ""
             if file.version.compare(rival, options: .numeric) == .orderedDescending {
                 newest[[file.package, file.architecture]] = file
@@ -75,6 +98,13 @@ package final class PackageFolder: Sendable {
         return files
     }
 
+    /// Returns the files of the folder's highest version, with their digests.
+    package func newestBuild() throws(CloudError) -> [PackageFile] {
+        var files = PackageFile.newestBuild(among: presentFiles())
+        for index in files.indices { files[index].sha256 = try digest(of: files[index].name) }
+        return files
+    }
+
     /// Returns the content of the file `URL`, with a slash at its end; nil if the folder has the packages itself.
     package func url() throws(CloudError) -> String? {
         guard FileManager.default.fileExists(atPath: path + "/URL") else { return nil }
@@ -89,17 +119,6 @@ package final class PackageFolder: Sendable {
 
     private func presentFiles() -> [PackageFile] {
         ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted().compactMap(PackageFile.init)
-    }
-
-    /// Reads the output of `sha256sum`, and skips the lines of other files.
-    private func listedFiles() throws(CloudError) -> [PackageFile] {
-        try text(of: "SHA256SUMS").split(whereSeparator: \.isNewline).compactMap { line in
-            let digest = line.prefix(64)
-            guard digest.allSatisfy({ $0.isASCII && $0.isHexDigit }) else { return nil }
-            var file = PackageFile(name: String(line.dropFirst(66)))
-            file?.sha256 = digest.lowercased()
-            return file
-        }
     }
 
     private func text(of name: String) throws(CloudError) -> String {

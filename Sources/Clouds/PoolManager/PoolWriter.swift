@@ -68,7 +68,11 @@ struct PoolWriter {
             deletes += [CloudKeys.machine(name), Keys.node(name), RepairRecords.demotionKey(of: name)].map { .key($0) }
             deletes += [Keys.volumes(name), Keys.kept(name), Keys.deletions(name)].map { .prefix($0) }
         }
-        if edit.beginsDrain { puts.append(.put(Keys.drain(name), Drain(since: .now, by: "pool \(pool)").json)) }
+        if edit.beginsDrain {
+            var drain = Drain(since: .now, by: "pool \(pool)")
+            drain.withData = edit.new?.isHandingOver
+            puts.append(.put(Keys.drain(name), drain.json))
+        }
         if edit.endsDrain || edit.new == nil {
             deletes += [.key(Keys.drain(name)), .key(RepairRecords.retirementKey(of: name))]
         }

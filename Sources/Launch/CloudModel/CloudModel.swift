@@ -66,6 +66,23 @@ package struct CloudOwner: Record {
         id = String((cluster?.id ?? "").lowercased().filter { $0.isASCII && ($0.isLetter || $0.isNumber) }.prefix(32))
         if id.count < 8 { id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16) }
     }
+
+    /// Makes the id of a created cluster. It has the name, so that a person finds the cluster by the cloud's tags alone.
+    package init(naming cluster: String, random: UInt64) {
+        // The highest bit gives the random part 13 digits.
+        id = "n" + Self.label(of: cluster) + String(random | 1 << 63, radix: 36)
+    }
+
+    /// The ``label(of:)`` of the cluster's name; nil for an id without one.
+    package var label: String? { id.hasPrefix("n") && id.count > 14 ? String(id.dropFirst().dropLast(13)) : nil }
+
+    /// Returns as much of a cluster's name as fits into an id.
+    package static func label(of cluster: String) -> String { String(cluster.filter { $0 != "-" }.prefix(18)) }
+
+    /// Whether it has the form of an id. A cloud's tags may hold any text.
+    package var isSound: Bool {
+        (1...32).contains(id.utf8.count) && id.utf8.allSatisfy { (48...57).contains($0) || (97...122).contains($0) }
+    }
 }
 
 /// The public SSH keys that new machines accept, one line of `authorized_keys` each.

@@ -2,6 +2,9 @@ import LaunchRecords
 
 /// A set of like machines, whose number the engine keeps between two bounds.
 package struct Pool: Record {
+    /// The name of the pool with which a created cluster begins.
+    package static let ofVoters = "voters"
+
     package var name: String
     package var cloud: String
     package var minimum: Int
@@ -23,6 +26,8 @@ package struct Pool: Record {
     package var hasDefaultImage: Bool?
     /// Debian's name for the CPU of the template's size, if the cloud says.
     package var architecture: String?
+    /// An admin lets volumes follow to machines of the present template, and lets their originals be deleted.
+    package var movesData: Bool?
 
     package init(
         name: String, cloud: String, minimum: Int, maximum: Int, template: MachineTemplate, capacity: Resources

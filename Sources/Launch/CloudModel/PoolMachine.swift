@@ -77,6 +77,9 @@ package struct PoolMachine: Record {
     /// The release whose boot script sets it up; nil before 0.4. An upgrade of its packages does not change this.
     package var release: String?
 
+    /// Its successor has joined, and its instances move there with their volumes.
+    package var isHandingOver: Bool?
+
     /// Whether it may have the only copy of the gateway's database. Only a person's order deletes such a machine.
     package var holdsAccounts: Bool { purpose.kind == .founder && !template.servesPage }
 

@@ -79,9 +79,9 @@ package struct PoolReason: Record, CustomStringConvertible {
         switch kind {
         case .volumes:
             return
-                "it keeps the volumes \(list); delete them by megam volumes rm, or give them up by \(remove) --volumes"
+                "it keeps the volumes \(list); save them by megam volumes export, then delete them by megam volumes rm, or give them up by \(remove) --volumes"
         case .volumeInUse:
-            return "\(id) has volumes on it; free it by megam move \(id) --with-data or, if the machine is lost, "
+            return "\(id) has volumes on it; free it by megam drain \(machine) --with-data or, if the machine is lost, "
                 + "by megam backups restore \(id)"
         case .backups:
             return "it keeps the backups of \(list); give them another backup.to, or give them up by \(remove)"

@@ -46,6 +46,9 @@ package protocol Provisioner: Sendable {
     func reserveAddress() async throws(CloudError) -> CloudAddress
     /// Lets the cluster's public address lead to this machine, also if it leads to another.
     func moveAddress(to machineID: String) async throws(CloudError)
+    /// Returns the ids of all clusters that have machines, in any order and perhaps repeated. Only this call looks
+    /// beyond the cluster's own id.
+    func owners() async throws(CloudError) -> [CloudOwner]
 }
 
 /// The answers of a cloud without quotas, roles, a firewall or addresses that move.
@@ -59,6 +62,10 @@ extension Provisioner {
     package func address() async throws(CloudError) -> CloudAddress? { nil }
     package func reserveAddress() async throws(CloudError) -> CloudAddress { throw lackOfAddresses }
     package func moveAddress(to machineID: String) async throws(CloudError) { throw lackOfAddresses }
+
+    package func owners() async throws(CloudError) -> [CloudOwner] {
+        throw CloudError(.refused, detail: "it cannot list its clusters", advice: "name the cluster by its id")
+    }
 
     private var lackOfAddresses: CloudError { CloudError(.refused, detail: "it has no address that can be moved") }
 }

@@ -11,6 +11,7 @@ extension ComponentSpecification {
             needed += [("secret inputs", .scriptInputsInEngine), ("secret inputs", .scriptInputs)]
         }
         if backup != nil { needed += [("backup", .backupsInEngine), ("backup", .backups)] }
+        if backup?.isOffsite == true { needed += [("backup.to", .upkeep), ("backup.to", .offsite)] }
         if processLimits != nil { needed.append(("limits", .limitsInEngine)) }
         if routes != nil { needed.append(("routes", .routes)) }
         if hasNewerRoutes { needed += [("routes", .routeRulesInEngine), ("routes", .routeRules)] }

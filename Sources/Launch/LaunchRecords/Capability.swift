@@ -78,7 +78,13 @@ public struct Capability: Hashable, Sendable {
     /// The engine passes these on to the agents, places the users of a volume together, and knows `update.order`.
     public static let composeFieldsInEngine = Capability(name: "compose-fields", program: .engine)
 
+    /// The agent backs up to the cluster's bucket, and asks the repository for the newest backup. Release 0.3 lacks this too.
+    public static let offsite = Capability(name: "offsite", program: .agent)
+    /// The engine carries out rollouts, drains with data, and orders that wait for a node.
+    public static let upkeep = Capability(name: "upkeep", program: .engine)
+
     private static let all = [
+        offsite, upkeep,
         composeFields, composeFieldsInEngine,
         limits, limitsInEngine,
         registries, registriesInEngine,

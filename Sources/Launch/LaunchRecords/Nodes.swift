@@ -25,6 +25,8 @@ public struct NodeRecord: Record {
     public var fullDisk: FullDisk?
     /// The TCP ports that the node's door holds, and no instance can have.
     public var doorPorts: [Int]?
+    /// nil unless its gulpd runs as root from the Debian package, of release 0.4 or later.
+    public var system: NodeSystem?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],

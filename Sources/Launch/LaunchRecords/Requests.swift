@@ -55,6 +55,18 @@ public struct Request: Record {
 
 /// A person's order to move an instance. It means nothing once the assignment with this token is gone.
 public struct MoveOrder: Record {
+    /// A move with data or a restore that waits for a node. The engine gives the real order when one fits.
+    package struct Deferral: Record {
+        package var restores: Bool
+        /// The limit of a restore's backup.
+        package var upTo: Timestamp?
+
+        package init(restores: Bool, upTo: Timestamp? = nil) {
+            self.restores = restores
+            self.upTo = upTo
+        }
+    }
+
     public var token: Int64
     /// The node to go to; nil for the best one.
     public var node: String?
@@ -64,6 +76,7 @@ public struct MoveOrder: Record {
     public var seed: VolumeSeed?
     /// Set if all instances that share its volumes have such an order: the store's revision before they got them.
     public var groupSince: Int64?
+    package var deferral: Deferral?
 
     public init(token: Int64, node: String? = nil, withoutData: Bool = false) {
         self.token = token
@@ -79,6 +92,8 @@ public struct Drain: Record {
     public var by: String?
     /// A gateway has checked the login of ``by``.
     public var verified: Bool?
+    /// Instances take their volumes along, and each original is deleted when its instance runs on the copy.
+    public var withData: Bool?
 
     public init(since: Timestamp, by: String? = nil) {
         self.since = since

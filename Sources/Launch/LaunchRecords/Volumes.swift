@@ -24,6 +24,18 @@ public struct VolumeRecord: Record {
         public static func < (a: Self, b: Self) -> Bool { (a.instance, a.name) < (b.instance, b.name) }
     }
 
+    /// The volume from which a drain with data has copied this one.
+    public struct Original: Record {
+        public var node: String
+        /// Its token then. With another one it has been used since.
+        public var token: Int64
+
+        public init(node: String, token: Int64) {
+            self.node = node
+            self.token = token
+        }
+    }
+
     /// When it was created.
     public var since: Timestamp
     /// The token of the last assignment that used it. The highest token among an instance's volumes marks its newest
@@ -37,6 +49,7 @@ public struct VolumeRecord: Record {
     public var isMissing: Bool?
     /// nil if its component has never had `backup` on this node.
     public var backups: BackupStatus?
+    public var copyOf: Original?
 
     public init(since: Timestamp, token: Int64, bytes: Int64? = nil) {
         self.since = since
@@ -106,11 +119,41 @@ public struct BackupStatus: Record {
         self.repository = repository
         self.since = since
     }
+
+    /// Chooses the newest time at which all volumes were saved. A volume does not count before its first backup.
+    package static func choose(among snapshots: [String: [Snapshot]], upTo limit: Timestamp?)
+        -> (time: Timestamp, sources: [VolumeSeed.Source])?
+    {
+        for time in Set(snapshots.values.joined().map(\.time)).sorted(by: >) where time <= limit ?? time {
+            let sources = snapshots.filter { $0.value.contains { $0.time <= time } }.sorted { $0.key < $1.key }
+                .map { VolumeSeed.Source(volume: $0.key, snapshot: $0.value.first { $0.time == time }) }
+            if sources.allSatisfy({ $0.snapshot != nil }) { return (time, sources) }
+        }
+        return nil
+    }
+
+    /// Returns the time to give a new backup. It is later than all in the repository, whatever a clock says or has said.
+    package static func time(after snapshots: some Sequence<Snapshot>, at now: Timestamp) -> Timestamp {
+        max(now, snapshots.map { Timestamp(milliseconds: $0.time.milliseconds + 1_000) }.max() ?? now)
+    }
 }
 
 /// The content with which an instance's volumes begin under a new assignment. Present content is kept under another name.
 public struct VolumeSeed: Record {
-    /// One volume's source. Exactly one of ``snapshot``, ``upload`` and ``node`` is set.
+    /// Says which backups a restore chooses among.
+    public struct Newest: Record {
+        /// nil for the newest of all.
+        public var upTo: Timestamp?
+        /// The volumes that must be of one backup.
+        public var volumes: [String]
+
+        public init(upTo: Timestamp?, volumes: [String]) {
+            self.upTo = upTo
+            self.volumes = volumes
+        }
+    }
+
+    /// One volume's source: a backup, an import, or another node.
     public struct Source: Record {
         public var volume: String
         /// A ``BackupStatus/Snapshot`` in the repository of ``VolumeSeed/backup``.
@@ -119,6 +162,11 @@ public struct VolumeSeed: Record {
         public var upload: String?
         /// The node that has the volume.
         public var node: String?
+        /// The token of the volume on ``node``, if that is to be deleted afterwards.
+        public var token: Int64?
+        /// Set for a restore. The node then asks the repository for the newest backup, and ``snapshot`` is only the
+        /// newest that the store knows, if it knows any.
+        public var newest: Newest?
         /// For a shared volume's snapshot: the instance that has saved it, and the place of its repository.
         public var saver: InstanceID?
         public var backup: BackupSpecification?

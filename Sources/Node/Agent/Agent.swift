@@ -113,7 +113,8 @@ public final class Agent: Sendable {
         let volumes = NodeVolumes(context, runtimes: runtimes, commands: commands, isolation: isolation) {
             inbox.post(.plan($0))
         }
-        let parts = try Parts.all(context, walled: walled, commands: commands) + [collection, volumes]
+        let parts =
+            try await Parts.all(context, walled: walled, commands: commands, volumes: volumes) + [collection, volumes]
         await isolation?.start()
         let runs = RunSupervisor(
             context, runtimes: runtimes, parts: parts, collection: collection, isolation: isolation
@@ -185,6 +186,7 @@ public final class Agent: Sendable {
             refresh: { record in
                 record.fullDisk = await disks.fullDisk()
                 record.doorPorts = context.doorPorts
+                record.system = context.system
                 record.isolationGaps = isolation?.gaps
             },
             logger: logger, tell: tell)

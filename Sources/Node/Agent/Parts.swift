@@ -11,7 +11,8 @@ enum Parts {
     }
 
     /// Returns the parts, in the order in which they prepare and amend a run.
-    static func all(_ context: NodeContext, walled: WalledEngine?, commands: InstanceCommands) throws -> [any AgentPart]
+    static func all(_ context: NodeContext, walled: WalledEngine?, commands: InstanceCommands, volumes: NodeVolumes)
+        async throws -> [any AgentPart]
     {
         let files = NodeFiles(context)
         var always: [any AgentPart] = [
@@ -19,6 +20,8 @@ enum Parts {
         ]
         always.append(NodeCommands(context, commands: commands))
         always.append(Door(context))
+        if let backups = OffsiteBackups(volumes: volumes, files: files) { always.append(backups) }
+        if let maintenance = await Maintenance(context, files: files) { always.append(maintenance) }
         always.append(NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })
         guard let builds = ImageBuilds(context, files: files, walled: walled),
             let images = NodeImages(context, walled: walled)

@@ -15,6 +15,7 @@ package final class NodeContext: Sendable {
     private let runTokens = Mutex<[InstanceID: Int64]>([:])
     private let logins = Mutex<[InstanceID: RegistryCredentials]>([:])
     private let tenancies = Mutex<[InstanceID: Tenant]>([:])
+    private let installation = Mutex<NodeSystem?>(nil)
     private let tcpRoutes = Mutex<[Int]>([])
     private let traffic = Mutex<[InstanceID: RouteTraffic]>([:])
 
@@ -50,6 +51,12 @@ package final class NodeContext: Sendable {
     package var tenants: [InstanceID: Tenant] {
         get { tenancies.withLock { $0 } }
         set { tenancies.withLock { $0 = newValue } }
+    }
+
+    /// The state of the machine's packages. Only the maintenance sets it.
+    package var system: NodeSystem? {
+        get { installation.withLock { $0 } }
+        set { installation.withLock { $0 = newValue } }
     }
 
     /// The ports at which this node's door serves TCP routes. Only the door sets them.

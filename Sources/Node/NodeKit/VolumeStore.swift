@@ -21,6 +21,7 @@ package struct VolumeStore: Sendable {
         var since: Timestamp
         var token: Int64
         var user: InstanceID?
+        var copyOf: VolumeRecord.Original?
     }
 
     /// One of the instances that share a volume.
@@ -75,6 +76,7 @@ package struct VolumeStore: Sendable {
         let token = note?.cluster == key.cluster ? note?.token ?? 0 : 0
         var record = VolumeRecord(since: note?.since ?? .now, token: token)
         record.user = note?.user
+        record.copyOf = note?.cluster == key.cluster ? note?.copyOf : nil
         record.backups = (try? readSmallFile("\(folder(key))/backups")).flatMap { try? BackupStatus(json: $0) }
         return record
     }
@@ -100,7 +102,9 @@ package struct VolumeStore: Sendable {
         if isMarked || (sharer != nil && found?.user != nil && found?.token ?? 0 > token) { return found }
         let folders = [root, "\(root)/\(key.cluster)", folder(key)]
         for folder in folders { try makeDirectory(folder, mode: 0o711) }
-        let note = Note(cluster: key.cluster, since: found?.since ?? .now, token: token, user: sharer?.instance)
+        let note = Note(
+            cluster: key.cluster, since: found?.since ?? .now, token: token, user: sharer?.instance,
+            copyOf: found?.copyOf)
         try replaceFile("\(folder(key))/note", note.json, isDurable: true)
         if found == nil {
             try makeDirectory(path(key), mode: 0o700)
@@ -198,10 +202,13 @@ extension VolumeStore {
 
     /// Puts a complete stage in a volume's place, as used under `token`. The former content becomes the volume
     /// `NAME-replaced-TOKEN`.
-    package func replace(_ key: VolumeKey, by staged: String, token: Int64, as sharer: Sharer? = nil, report: Report)
+    package func replace(
+        _ key: VolumeKey, by staged: String, token: Int64, as sharer: Sharer? = nil,
+        copyOf original: VolumeRecord.Original? = nil, report: Report
+    )
         throws
     {
-        let note = Note(cluster: key.cluster, since: .now, token: token, user: sharer?.instance)
+        let note = Note(cluster: key.cluster, since: .now, token: token, user: sharer?.instance, copyOf: original)
         try replaceFile("\(staged)/note", note.json, isDurable: true)
         guard chmod(staged, 0o711) == 0 else { throw AgentError(cannot: "set the rights of", staged) }
         let name = "\(key.id.name.prefix(32))-replaced-\(token)"

@@ -18,6 +18,9 @@ static const page_file files[] = {
     {"docs/assemblies.md", (const unsigned char[]){
 #embed "../../../docs/reference/assemblies.md"
     , 0}},
+    {"docs/backups.md", (const unsigned char[]){
+#embed "../../../docs/operate/backups.md"
+    , 0}},
     {"docs/booting.md", (const unsigned char[]){
 #embed "../../../docs/operate/booting.md"
     , 0}},

@@ -1,3 +1,4 @@
+import CloudOperations
 import EtcdClient
 import Logging
 import Operations
@@ -20,6 +21,7 @@ public final class Launches: Sendable {
     let organisationExists: @Sendable (String) async throws -> Bool
     let graphs = SharedAnswers<Encoded<FeedbackSeries>>()
     let recordings = SharedAnswers<Recording>()
+    let entries = SharedAnswers<SealedEntry>()
     let outputs = SharedAnswers<[String: String]?>()
 
     /// - Parameter organisationExists: checks the organisation of a launch.
@@ -52,7 +54,7 @@ public final class Launches: Sendable {
             workflowRoutes, volumeRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
             cloudRoutes,
-            poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes,
+            poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes, upkeepRoutes,
             ClusterRoutes(client: client).routes,
         ].joined().map(KeyVerbs.applied)
     }

@@ -33,6 +33,7 @@ struct Megam: ParsableCommand {
             LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
             CatalogueCommand.self, AuditCommand.self,
+            UpgradeCommand.self, OffsiteCommand.self, ErrandCommands.self,
         ])
 
     @OptionGroup var global: GlobalOptions

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Caretaker
 import CertificateManager
 import ClusterBuilding
 import Dispatch
@@ -28,13 +29,17 @@ func runEngine(
     _ configuration: EngineConfiguration, _ pools: PoolManager, _ logger: Logger, metricsAddress: EtcdEndpoint?,
     isSecure: Bool, packages: String
 ) async throws {
+    var configuration = configuration
+    let name = configuration.name
+    configuration.standsBack = { try await Caretaker.mustStandBack(name, in: $0) }
     let engine = Engine(configuration: configuration, logger: logger) { leading in
+        async let upkeep: Void = Caretaker.run(leading, engine: name, logger: logger)
         async let policies: Void = PolicyManager.run(leading, logger: logger)
         async let clusters: Void = ClusterManager.run(leading.client, packages: packages, logger: logger)
         async let certificates: Void = CertificateManager.run(
             leading, environment: ProcessInfo.processInfo.environment, logger: logger)
         await pools.run(leading)
-        _ = await (policies, clusters, certificates)
+        _ = await (policies, clusters, certificates, upkeep)
     }
     if let address = metricsAddress {
         let pages = StatusPages(

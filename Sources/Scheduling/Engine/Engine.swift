@@ -91,6 +91,7 @@ public final class Engine: Sendable {
             logger.info("standing by", metadata: ["leader": "\(leader?.valueText ?? "none")"])
             let leadership = try await client.campaign(
                 Keys.engineElection, value: configuration.name, under: keeper)
+            if try await configuration.standsBack?(client) == true { throw LeadershipLost("an upgraded engine's turn") }
             logger.info(
                 "leading", metadata: ["name": "\(configuration.name)", "token": "\(leadership.fencingToken)"])
             elected()

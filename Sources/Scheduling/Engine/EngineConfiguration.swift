@@ -29,6 +29,8 @@ public struct EngineConfiguration: Sendable {
     public var stableFor: Duration = .milliseconds(UpdateRule.defaultStableForMilliseconds)
     /// How many transactions may be in flight at once.
     public var maximumCommits = 8
+    /// Is asked after each election that this engine wins. With true it queues again, behind the other candidates.
+    package var standsBack: (@Sendable (EtcdClient) async throws -> Bool)?
 
     public init(name: String, endpoints: [EtcdEndpoint]) {
         self.name = name

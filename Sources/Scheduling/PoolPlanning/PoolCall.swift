@@ -53,9 +53,15 @@ package struct PoolWrite: Sendable {
         package var dropsOrder = false
 
         /// The order to drain is written with the state, so that a node which joins late gets no instance.
-        package var beginsDrain: Bool { old?.state != .draining && new?.state == .draining }
+        package var beginsDrain: Bool {
+            (old?.state != .draining && new?.state == .draining)
+                || (old?.isHandingOver != true && new?.isHandingOver == true)
+        }
         /// The drain and the retirement are called off.
-        package var endsDrain: Bool { old?.state == .draining && new?.state == .ready }
+        package var endsDrain: Bool {
+            new?.state == .ready && new?.isHandingOver != true
+                && (old?.state == .draining || old?.isHandingOver == true)
+        }
     }
 
     package var pool: String

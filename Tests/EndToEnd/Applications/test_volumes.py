@@ -121,6 +121,21 @@ def test_a_volume_is_exported_imported_and_moved_and_nothing_is_lost(platform: P
     assert "/exports" in audited and "/imports/" in audited
 
 
+def test_a_drain_with_data_moves_each_volume_and_deletes_only_its_original(platform: Platform, site: Site) -> None:
+    kept, first, second = (launch(site, word, on="n3") for word in ("kept", "first", "second"))
+    site.megam("move", kept, "--with-data", "--wait")
+    for db in first, second:
+        fill(folder(site, db))
+    before = content(folder(site, first))
+    try:
+        through(platform, "drain", "n3", "--with-data", "--wait")
+        assert content(folder(site, first)) == content(folder(site, second)) == before
+        wait_until(lambda: not any(list(site.agent("n3").data.glob(f"**/{db}.data")) for db in (first, second)), 120, "the originals to go")
+        assert folder(site, kept, node="n3").exists()
+    finally:
+        site.megam("drain", "n3", "--cancel")
+
+
 @pytest.mark.long("applications")
 def test_an_unreadable_file_is_named_by_an_export_and_a_restore(platform: Platform, site: Site, tmp_path: Path) -> None:
     set_secret(site, site.name("closed"), "word", PASSWORD)
@@ -194,6 +209,22 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     site.megam("volumes", "cancel", db, "--wait")
     assert content(folder(site, db)) == present
     assert all(PASSWORD not in program.log for program in site.agents + site.engines)
+
+
+@pytest.mark.long("applications")
+def test_an_instance_whose_restore_finds_no_backup_starts_empty_on_the_last_node(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=2, engines=1, lease=10) as site:
+        set_secret(site, site.name("young"), "word", PASSWORD)
+        db = launch(site, "young", on="n2", backup={"schedule": NEVER, "to": "node:n1", "password": {"secret": "word"}})
+        wait_until(lambda: "no backup yet" in site.megam("backups", "list", site.name("young")).out, 120, "the repository to be made")
+        site.agent("n2").kill()
+        wait_until(lambda: not site.keys("/megam/agents/n2/alive"), 120, "the node to be lost")
+        site.megam("backups", "restore", db)
+        wait_until(lambda: "has no backup" in site.megam("why", site.name("young"), expect=None).out, 120, "the restore to fail")
+        site.megam("move", db, "--without-data", "--wait")
+        assert node_of(site, db) == "n1" and not list(folder(site, db).iterdir())
+        site.agent("n2").start()
+        site.wait_up()
 
 
 @pytest.fixture

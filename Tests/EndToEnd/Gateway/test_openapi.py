@@ -173,6 +173,24 @@ def tour_clouds(tour: Tour, site: Site) -> None:
         tour.call("DELETE /v2/acme")
 
 
+def tour_upkeep(tour: Tour) -> None:
+    """Some operations succeed only in a created cluster, and Tests/Packages calls them there. Here an admin learns what is missing."""
+    for line in ("POST /v2/reboot", "GET /v2/rollout", "DELETE /v2/rollout", "GET /v2/offsite", "DELETE /v2/offsite"):
+        tour.call(line)
+    packages = {"files": [{"name": "gulpd_9_amd64.deb", "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}}]}
+    bucket = {"to": "elsewhere", "accessKey": "dummy", "secretKey": "dummy"}
+    for line, body, reason in (
+        ("POST /v2/upgrade", packages, "from a package"), ("POST /v2/errands/{errand}", None, "from a package"),
+        ("PUT /v2/offsite", bucket, "s3:https"), ("POST /v2/offsite/backup", None, "no bucket"),
+        ("GET /v2/recovery", None, "no record"), ("POST /v2/recovery/key", None, "open cluster"), ("GET /v2/authority", None, "open cluster"),
+    ):  # fmt: skip
+        method, path = line.format(errand="reclaim").split()
+        tour.probes.attempt(line, path, {}, body)
+        answer = tour.client.request(method, path, json=body)
+        assert answer.ok or reason in answer.json()["detail"], f"{line}: {answer.text}"
+        tour.left.remove(line)
+
+
 def tour_certificates(tour: Tour, site: Site) -> None:
     def wait_for_authority() -> None:
         wait_for(lambda: not tour.client.get("/v2/route-authority").ok, 60, "the authority of routes")
@@ -248,8 +266,8 @@ def tour(platform: Platform) -> Tour:
     call("POST /v2/bundles", {"bundle": {"digest": "0" * 64, "bytes": 1}, "nodes": [], "upload": 0, "offset": 0})
 
     tour_clouds(tour, platform.site)
+    tour_upkeep(tour)
     tour_volumes(tour, platform.site)
-
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
     wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")
     wait_for(lambda: not call("GET /v2/search/logs")["items"], 60, "the analytics to have lines")
@@ -349,8 +367,8 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     document["components"]["schemas"]["PoolChange"]["properties"]["minimum"] = {"const": 0}
     for line, operation in operations(document).items():
         method, path = line.split()
-        # The engine would contact a random ACME service.
-        if stream_of(operation) or line in ("DELETE /v2/session", "PUT /v2/acme"):
+        # These would contact a random ACME service, web server or bucket.
+        if stream_of(operation) or line in ("DELETE /v2/session", "PUT /v2/acme", "POST /v2/upgrade", "PUT /v2/offsite"):
             del document["paths"][path][method.lower()]
         operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in ("wait", "upload")]
         for parameter in operation["parameters"]:

@@ -199,13 +199,14 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Commands/Start": ({"gateway"}, b""),
         "/megam.Commands/Input": ({"gateway"}, b""),
         "/megam.Images/LookUp": ({"gateway"}, b""),
-        "/megam.Volumes/Control": ({"gateway"}, b""),
+        "/megam.Volumes/Control": ({"engine", "gateway"}, b""),
         "/megam.Volumes/Share": ({"w1", "w2"}, b""),
         "/megam.Images/Build": ({"gateway"}, b""),
         "/megam.Door/Requests": ({"gateway"}, b""),
     }
     served = {path for file in (ROOT / "Sources").rglob("*.swift") for path in re.findall(r'"(/megam\.\w+/\w+)"', file.read_text())}
-    assert served == set(rows), "every method needs a row, here and in AgentAccess.swift"
+    # Only a gulpd from its package serves the errands.
+    assert served - {"/megam.Maintenance/Errand"} == set(rows), "every method needs a row, here and in AgentAccess.swift"
     admitted = {method: scene.admitted_calls(scene.agent_ports["v1"], method, request) for method, (_, request) in rows.items()}
     assert admitted == {method: ROOTS | callers for method, (callers, _) in rows.items()}
 

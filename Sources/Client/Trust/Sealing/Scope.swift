@@ -22,7 +22,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case analytics
         /// The gateway's catalogue, uploads and signing keys, which are stored in its database, and the log by which gateways share that.
         case catalogue
-        /// The credentials for clouds and registries, and the records of the clusters that this one has created.
+        /// The credentials for clouds and registries, the recovery key, and the records of the clusters that this one has created.
         case cloud
         /// The private keys of routes, of their authority and of the ACME account.
         case certificates
@@ -63,7 +63,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "requests", _): self.init(.requests)
         case ("megam", "analytics", _): self.init(.analytics)
         case ("megam", "cloud", "credentials"), ("megam", "cloud", "clusters"): self.init(.cloud)
-        case ("megam", "registries", _): self.init(.cloud)
+        case ("megam", "registries", _), ("megam", "upkeep", "recovery"): self.init(.cloud)
         case ("megam", "hosts", "keys"): self.init(.certificates)
         case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
         case ("camp", "accounts", _): self.init(.catalogue)

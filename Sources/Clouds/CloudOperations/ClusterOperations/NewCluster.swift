@@ -9,7 +9,7 @@ import Trust
 
 /// The store of a new cluster, as its creator reaches it through `megam` on the first machine.
 package struct NewCluster: Sendable {
-    private let client: EtcdClient
+    let client: EtcdClient
 
     package init(client: EtcdClient) { self.client = client }
 
@@ -30,11 +30,14 @@ package struct NewCluster: Sendable {
         var founder = handover.founder
         founder.since = .now
         let cloud = handover.cloud.name
-        let change = Transaction.if(.isAbsent(CloudKeys.owner))
+        if let bucket = handover.bucket { try await use(bucket) }
+        let isRestore = handover.isRestore == true
+        let pools = isRestore ? try await restoredPools(of: handover) : handover.pools
+        let change = Transaction.if(.isAbsent(isRestore ? CloudKeys.cloud(cloud) : CloudKeys.owner))
             .then(.put(CloudKeys.owner, handover.owner.json), .put(CloudKeys.cloud(cloud), handover.cloud.json))
             .then(.put(CloudKeys.credentials(cloud), handover.credentials.json))
             .then(.put(CloudKeys.machine(founder.name), founder.json))
-            .then(handover.pools.map { .put(CloudKeys.pool($0.name), $0.json) })
+            .then(pools.map { .put(CloudKeys.pool($0.name), $0.json) })
             .then(try Self.settings(in: handover))
             .else(.get(.key(CloudKeys.owner)))
         let answer = try await client.commit(change)
@@ -46,7 +49,8 @@ package struct NewCluster: Sendable {
 
     private static func settings(in handover: Handover) throws -> [Transaction.Operation] {
         // The creator is root on every machine anyway. Without `metadata`, no application reaches the cloud's role.
-        var values = [(Keys.rules(of: Ownership.standard), OrganisationRules(permissions: [.containerEngine]).json)]
+        let rules = (Keys.rules(of: Ownership.standard), OrganisationRules(permissions: [.containerEngine]).json)
+        var values = handover.isRestore == true ? [] : [rules]
         if let address = handover.address { values.append((CloudKeys.address, address.json)) }
         if let key = handover.creatorKey { values.append((CloudKeys.creatorKey, AuthorizedKeys(lines: [key]).json)) }
         if let domain = handover.order?.domain { values.append((HostKeys.domain, DomainSettings(domain: domain).json)) }
@@ -94,8 +98,13 @@ package struct NewCluster: Sendable {
     }
 
     /// Keeps the engines from making machines, while the creator deletes them.
-    package func standDown() async throws {
+    ///
+    /// - Returns: the id under which the cluster has made its machines.
+    package func standDown() async throws -> CloudOwner? {
+        // A backup of the half-deleted cluster would be the newest.
+        try await client.delete(.key(OffsiteStatus.key))
         let prefixes = [CloudKeys.pools, CloudKeys.clouds, CloudKeys.credentials]
         _ = try await client.commit(Transaction().then(prefixes.map { .delete(.prefix($0)) }))
+        return try await client.get(.key(CloudKeys.owner)).first.map { try CloudOwner(json: $0.value) }
     }
 }

@@ -1,6 +1,6 @@
 /// A group of calls that a program gets only if its answer to `check` names it.
 enum Ability: String {
-    case address
+    case address, owners
     case doorPorts = "door-ports"
 }
 

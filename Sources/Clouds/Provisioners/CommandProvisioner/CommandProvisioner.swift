@@ -91,6 +91,12 @@ struct CommandProvisioner: Provisioner {
         return machines
     }
 
+    func owners() async throws(CloudError) -> [CloudOwner] {
+        try await require(.owners)
+        let answer: OwnersAnswer = try await send(Request(call: .owners))
+        return answer.owners.map { CloudOwner(id: $0) }
+    }
+
     func machine(id: String) async throws(CloudError) -> CloudMachine? { try own(await get(id), in: .get) }
 
     func delete(id: String) async throws(CloudError) {

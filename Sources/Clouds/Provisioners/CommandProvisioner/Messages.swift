@@ -4,7 +4,7 @@ import LaunchRecords
 /// The JSON object that the program reads from its standard input.
 struct Request: Record {
     enum Call: String, Codable {
-        case check, size, image, create, list, get, delete, console, address
+        case check, size, image, create, list, get, delete, console, address, owners
         case cleanUp = "clean-up"
         case reserveAddress = "reserve-address"
         case moveAddress = "move-address"
@@ -88,6 +88,10 @@ struct ArchitectureAnswer: Record {
 
 struct ListAnswer: Record {
     var machines: [ListedMachine]
+}
+
+struct OwnersAnswer: Record {
+    var owners: [String]
 }
 
 struct ImageAnswer: Record {

@@ -1,3 +1,4 @@
+import AWSWire
 import CloudModel
 
 extension EC2Provisioner {

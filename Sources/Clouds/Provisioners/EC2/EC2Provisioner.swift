@@ -1,3 +1,4 @@
+import AWSWire
 import CloudModel
 import Digests
 import Foundation
@@ -112,6 +113,13 @@ struct EC2Provisioner: Provisioner {
     }
 
     func list() async throws(CloudError) -> [CloudMachine] { try await machines(filters: [:]) }
+
+    func owners() async throws(CloudError) -> [CloudOwner] {
+        let reservations = try await client.describe(
+            "DescribeInstances", "reservationSet", ["MaxResults": "500"], filters: ["tag-key": Self.clusterTag])
+        return reservations.flatMap { $0.items("instancesSet") }.filter { Self.machine(of: $0)?.state != .gone }
+            .compactMap { Self.tag(Self.clusterTag, of: $0) }.map { CloudOwner(id: $0) }
+    }
 
     func machine(id: String) async throws(CloudError) -> CloudMachine? {
         try await instance(id).flatMap { isOurs($0) ? Self.machine(of: $0) : nil }

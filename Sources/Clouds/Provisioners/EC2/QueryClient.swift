@@ -1,3 +1,4 @@
+import AWSWire
 import CloudModel
 
 /// Calls the Query API of EC2 or of IAM.

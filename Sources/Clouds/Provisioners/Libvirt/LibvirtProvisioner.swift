@@ -111,6 +111,12 @@ struct LibvirtProvisioner: Provisioner {
 
     func list() async throws(CloudError) -> [CloudMachine] { try await machines { _ in true } }
 
+    /// Any domain's name may look like ours. The list of each id then checks the marks.
+    func owners() async throws(CloudError) -> [CloudOwner] {
+        try await virsh.names("list", "--all", "--name").map { $0.split(separator: ".") }.filter { $0.count == 2 }
+            .map { CloudOwner(id: String($0[1])) }
+    }
+
     func machine(id: String) async throws(CloudError) -> CloudMachine? { try await machines { $0 == id }.first }
 
     func delete(id: String) async throws(CloudError) {

@@ -91,6 +91,11 @@ struct OpenStackProvisioner: Provisioner {
 
     func list() async throws(CloudError) -> [CloudMachine] { try await machines([:]) }
 
+    func owners() async throws(CloudError) -> [CloudOwner] {
+        try await client.list(.compute, ["servers", "detail"], [:]).compactMap { $0["metadata"]["megam-cluster"].text }
+            .map { CloudOwner(id: $0) }
+    }
+
     func machine(id: String) async throws(CloudError) -> CloudMachine? {
         try await server(id).flatMap { isOurs($0) ? Self.machine(of: $0) : nil }
     }

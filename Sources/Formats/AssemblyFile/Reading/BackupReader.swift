@@ -15,10 +15,15 @@ extension FileReader {
             if let found = fields[name] { return found }
             throw complaint(at: field.mark, "\(field.path).\(name)", "is missing; write for example \(example)")
         }
-        var backup = BackupSpecification(
-            schedule: try text(required("schedule", "\"30 2 * * *\"")),
-            to: try text(required("to", "node:NAME or s3:https://HOST/BUCKET")),
-            password: try secretName(required("password", "{secret: backup-password}")))
+        let schedule = try text(required("schedule", "\"30 2 * * *\""))
+        var backup = BackupSpecification(schedule: schedule, to: BackupSpecification.offsite, password: "")
+        // A password shows that another place is meant.
+        if fields["to"] != nil || fields["password"] != nil {
+            backup.to = try text(required("to", "node:NAME or s3:https://HOST/BUCKET"))
+        }
+        if !backup.isOffsite || fields["password"] != nil {
+            backup.password = try secretName(required("password", "{secret: backup-password}"))
+        }
         backup.timeZone = try optionalText(fields["time-zone"])
         if let zone = fields["time-zone"], let name = backup.timeZone, ZoneRules.installed(name) == nil,
             ZoneRules.installed("Etc/UTC") != nil

@@ -185,7 +185,7 @@ package struct FileWriter {
         let volumes: Entries = (own.volumes ?? []).map { ($0.name, $0.copy.map(YAMLText.text) ?? .null) }
         let place: Entries = [
             ("schedule", .text(own.schedule)), ("time-zone", value(own.timeZone)), ("to", value(own.to)),
-            ("password", secret(own.password)), ("access-key", secret(own.accessKey)),
+            ("password", secret(own.isOffsite ? nil : own.password)), ("access-key", secret(own.accessKey)),
             ("secret-key", secret(own.secretKey)), ("region", value(own.region)),
         ]
         let work: Entries = [

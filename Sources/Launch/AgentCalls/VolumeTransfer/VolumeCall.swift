@@ -17,6 +17,8 @@ package struct VolumeCall: Record {
         case backUp
         /// These four work on the file or folder ``VolumeCall/name`` of the instance's repository.
         case listFiles, readFile, writeFile, deleteFile
+        /// Returns the password of the instance's repository in the cluster's bucket.
+        case password
     }
 
     /// The most bytes of a payload.
@@ -26,6 +28,8 @@ package struct VolumeCall: Record {
     package var instance: InstanceID
     /// The owner of the repository; nil in an open cluster, and from release 0.3.
     package var organisation: String?
+    /// Whether the repository is the one in the cluster's bucket, and not on the node's disk.
+    package var isOffsite: Bool?
     package var volume: String?
     package var name = ""
     package var offset = 0

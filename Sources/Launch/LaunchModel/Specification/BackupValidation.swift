@@ -18,12 +18,17 @@ extension ComponentSpecification {
             JobSchedule.isZoneName(backup.timeZone ?? "UTC"), "backup.time-zone", "is no zone such as Europe/Berlin")
         // The text is not quoted, because people write keys into URLs.
         try require(
-            backup.holder.map { Names.complaint(aboutNode: $0) == nil } ?? BackupSpecification.isBucket(backup.to),
-            "backup.to", "write node:NAME, or s3:https://HOST/BUCKET with an optional /PREFIX and without keys")
+            backup.holder.map { Names.complaint(aboutNode: $0) == nil }
+                ?? (backup.isOffsite || BackupSpecification.isBucket(backup.to)),
+            "backup.to", "write offsite, node:NAME, or s3:https://HOST/BUCKET with an optional /PREFIX and without keys"
+        )
         for (field, value) in [("backup.access-key", backup.accessKey), ("backup.secret-key", backup.secretKey)] {
-            try require(value != nil || backup.holder != nil, field, "is missing; S3 needs `{secret: NAME}` here")
-            try require(value == nil || backup.holder == nil, field, "belongs to `to: s3:…`; remove it")
+            try require(value != nil || !backup.callsOut, field, "is missing; S3 needs `{secret: NAME}` here")
+            try require(value == nil || backup.callsOut, field, "belongs to `to: s3:…`; remove it")
         }
+        try require(
+            !backup.isOffsite || backup.password.isEmpty, "backup.password",
+            "the recovery key opens the cluster's own bucket; remove this")
         try require(
             backup.region?.consists(ofLettersDigitsAnd: "-_") ?? true, "backup.region", "is no name such as eu-west-1")
         try require(

@@ -15,6 +15,8 @@ extension Cause {
         // The failed revision is gone, so a start would not try it again.
         case .updateFailed, .lastUpdateFailed, .goingBack, .wentBack:
             (causes ?? []).flatMap(\.nextSteps).filter { $0.action != .start }
+        // Nothing can be copied from a lost node.
+        case .lostWithVolumes: [NextStep(.moveWithoutData, instance: instance)]
         case .ownNodeUnfit: (causes ?? []).dropFirst().flatMap(\.nextSteps)
         default: (causes ?? []).flatMap(\.nextSteps)
         }
@@ -48,7 +50,7 @@ extension Cause {
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]
-        case .tiedToVolumes: [NextStep(.moveWithoutData, instance: instance)]
+        case .tiedToVolumes: [NextStep(.moveWithData, instance: instance)]
         case .backupFailed: [NextStep(.backUp, instance: instance)]
         case .runsOnlyOnce: [NextStep(.move, instance: instance)]
         case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]

@@ -13,6 +13,7 @@ public struct NextStep: Record {
         case relaunch
         case setWanted = "set-wanted"
         case moveWithoutData = "move-without-data"
+        case moveWithData = "move-with-data"
         case moveAgain = "move-again"
         case backUp = "back-up"
         case restoreBackup = "restore-backup"
@@ -110,6 +111,7 @@ public struct NextStep: Record {
         case .relaunch: "destroy it and launch a valid file"
         case .setWanted: "start, stop or destroy it"
         case .moveWithoutData: "megam move \(subject) --without-data starts it empty elsewhere"
+        case .moveWithData: "megam move \(subject) --with-data takes them along"
         case .moveAgain: "move it again"
         case .backUp: "fix the cause, and try again with megam backups run \(subject)"
         case .restoreBackup: "megam backups restore \(subject) starts it elsewhere from its last backup"

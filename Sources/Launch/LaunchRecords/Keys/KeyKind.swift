@@ -4,6 +4,7 @@
 package enum KeyKind: Int, CaseIterable, Sendable {
     // Nodes
     case cluster, node, alive, assignment, deletion, preflight, refusal, adoption, doorCertificate, doorChallenge
+    case maintenance
     case report, kept, volume, formerAssignment, drain, door
     // Assemblies
     case specification, revision, source, steering, wanted, state, event, ownership, plan, formerSecrets, secret
@@ -15,6 +16,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     // Clouds
     case cloudOwner, address, creatorKey, cloud, credentials, pool, poolStatus, machine, machineOrder, userData
     case createdCluster, sshKeys
+    // Upkeep
+    case rollout, recovery, offsite, offsiteTurn
 
     package struct Row: Sendable {
         /// A part in capitals stands for a name, and `…` for all that follows.
@@ -42,6 +45,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case agent
         /// An agent, with only the transaction that the store allows it for this key.
         case agentByRule
+        /// The agent of any voter.
+        case voter
         case analytics
     }
 
@@ -69,6 +74,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .doorCertificate:
             Row("/megam/agents/NODE/certificates/HOST", "DoorCertificate", by: .engine, workers: .own)
         case .doorChallenge: Row("/megam/agents/NODE/acme", "DoorChallenge", by: .engine, workers: .own)
+        case .maintenance: Row("/megam/agents/NODE/maintenance", "MaintenanceOrder", by: .engine, workers: .own)
         case .report: Row("/megam/reports/NODE/INSTANCE", "Report", by: .agent, workers: .own)
         case .kept: Row("/megam/kept/NODE/INSTANCE@TOKEN", "KeptDirectory", by: .agent, workers: .own)
         case .volume: Row("/megam/volumes/NODE/INSTANCE:VOLUME", "VolumeRecord", by: .agent, workers: .own)
@@ -121,6 +127,10 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .machineOrder: Row("/megam/cloud/orders/MACHINE", "MachineOrder", by: .user)
         case .userData: Row("/megam/cloud/boots/MACHINE", nil, by: .engine)
         case .createdCluster: Row("/megam/cloud/clusters/CLUSTER", "ClusterRecord", by: .user, .engine)
+        case .rollout: Row("/megam/upkeep/rollout", "Rollout", by: .user, .engine)
+        case .recovery: Row("/megam/upkeep/recovery", "RecoveryKit", by: .user)
+        case .offsite: Row("/megam/upkeep/offsite", "OffsiteStatus", by: .user, .voter)
+        case .offsiteTurn: Row("/megam/upkeep/turns/LEASE", nil, by: .voter)
         case .sshKeys: Row("/megam/cloud/ssh-keys/ORGANISATION", "AuthorizedKeys", by: .user)
         }
     }

@@ -150,6 +150,10 @@ public enum Keys {
     public static func doorCertificate(_ node: String, _ host: String) -> String {
         KeyKind.doorCertificate.key(node, host)
     }
+    /// ``Rollout``.
+    package static let rollout = KeyKind.rollout.key()
+    /// ``MaintenanceOrder``.
+    package static func maintenance(_ node: String) -> String { KeyKind.maintenance.key(node) }
     /// ``DoorChallenge``; absent until an admin has set up ACME.
     public static func doorChallenge(_ node: String) -> String { KeyKind.doorChallenge.key(node) }
 }

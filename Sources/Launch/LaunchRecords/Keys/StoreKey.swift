@@ -103,7 +103,7 @@ package enum StoreKey: Hashable, Sendable {
             .userData, .createdCluster, .sshKeys:
             self = .cloud(kind, last)
         case .doorCertificate, .doorChallenge, .source, .plan, .formerSecrets, .secret, .names, .ticket, .analytics,
-            .analyticsAlive:
+            .analyticsAlive, .maintenance, .rollout, .recovery, .offsite, .offsiteTurn:
             self = .other(kind)
         }
     }

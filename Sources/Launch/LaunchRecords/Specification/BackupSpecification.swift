@@ -15,11 +15,14 @@ public struct BackupSpecification: Record {
     /// The units of ``keep``, as restic's `forget` has them.
     public static let periods = ["last", "hourly", "daily", "weekly", "monthly", "yearly"]
 
+    /// The value of ``to`` for the cluster's own bucket, which needs neither a password nor keys.
+    public static let offsite = "offsite"
+
     /// A ``CronExpression``.
     public var schedule: String
     /// A zone of tzdata; nil for UTC.
     public var timeZone: String?
-    /// `node:NAME` or `s3:URL`. Each instance has a repository of its own there.
+    /// `node:NAME`, `s3:URL` or ``offsite``. Each instance has a repository of its own there.
     public var to: String
     /// The names of stored secrets: the repository's password, and the keys for S3.
     public var password: String
@@ -45,6 +48,11 @@ public struct BackupSpecification: Record {
 
     /// The node that holds the repositories; nil for S3.
     public var holder: String? { Self.holder(of: to) }
+
+    /// Whether a voter passes the repository's files on to the cluster's bucket.
+    public var isOffsite: Bool { to == Self.offsite }
+    /// Whether restic itself calls a bucket.
+    public var callsOut: Bool { holder == nil && !isOffsite }
 
     /// Returns the node that a value of ``to`` names; nil for S3.
     package static func holder(of place: String) -> String? {

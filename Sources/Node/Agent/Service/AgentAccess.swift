@@ -42,8 +42,10 @@ enum AgentAccess {
         BundleTransfer.Method.verify.rawValue: [.program(.gateway), .workerForItsBundle],
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
         ImageLookup.method: [.program(.gateway)],
+        StoreErrand.method: [.program(.gateway)],
         RequestLog.method: [.program(.gateway)],
-        VolumeLink.Method.control.rawValue: [.program(.gateway)],
+        // The engine orders the moves of a drain with data.
+        VolumeLink.Method.control.rawValue: [.program(.gateway), .program(.engine)],
         // The service checks that a move or an assignment allows the call.
         VolumeLink.Method.share.rawValue: [.anyWorker],
         BuildOrder.method: [.program(.gateway)],

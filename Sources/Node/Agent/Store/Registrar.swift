@@ -343,8 +343,9 @@ struct Registrar: Sendable {
         case .assignment(configuration.nodeName, let instance): return .assignment(instance)
         case .deletion(configuration.nodeName, let subject): return .deletion(subject)
         case .preflight(_, let instance): return .preflight(instance)
-        // The door follows its keys itself.
-        case .alive, .refusal, .adoption, .other(.doorChallenge), .other(.doorCertificate): return .other
+        // The door and the maintenance follow their keys themselves.
+        case .alive, .refusal, .adoption, .other(.doorChallenge), .other(.doorCertificate), .other(.maintenance):
+            return .other
         default:
             logger.warning("a key that means nothing to this agent", metadata: ["key": "\(kv.keyText)"])
             return .other

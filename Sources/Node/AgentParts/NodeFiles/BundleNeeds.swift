@@ -47,6 +47,9 @@ package struct BundleNeeds {
             if case .assignment = ParsedKey(key: stored.key) {
                 let bundles = (try? Assignment(json: stored.value).component.neededBundles) ?? []
                 assigned.formUnion(bundles.map(\.digest))
+            } else if stored.keyText == Keys.maintenance(node) {
+                let files = (try? MaintenanceOrder(json: stored.value))?.packages?.files ?? []
+                assigned.formUnion(files.compactMap(\.bundle?.digest))
             } else if let id = Preflight.ID(key: String(decoding: stored.key, as: UTF8.self)),
                 let bundles = try? Preflight(json: stored.value).component.neededBundles
             {

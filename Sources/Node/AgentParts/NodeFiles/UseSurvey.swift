@@ -1,5 +1,6 @@
 import EtcdClient
 import LaunchModel
+import NodeKit
 import Trust
 
 /// Finds out which bundles and images the stored revisions of one cluster name.
@@ -17,6 +18,8 @@ struct UseSurvey {
     func used(among held: Set<String>) async throws -> Set<String>? {
         guard let revision = try await ownRevision() else { return nil }
         var unseen = held
+        // An upgrade's packages stay while the cluster states them.
+        unseen.subtract(Self.digests(in: try await client.get(.key(Keys.rollout)).first?.value ?? []))
         let areOpen = try await readSpecifications(at: revision) { value in
             // A search of the text also finds digests in records that this release cannot decode.
             for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
@@ -26,6 +29,32 @@ struct UseSurvey {
         }
         // A record that does not open may name any bundle.
         return areOpen ? held.subtracting(unseen) : held
+    }
+
+    /// Returns the digests of all bundles that a revision names.
+    func named() async throws -> Set<String> {
+        var named: Set<String> = []
+        guard let revision = try await ownRevision(),
+            try await readSpecifications(
+                at: revision,
+                wantsMore: {
+                    named.formUnion(Self.digests(in: $0))
+                    return true
+                })
+        else { throw AgentError("the store is another cluster's, or a record in it does not open") }
+        return named
+    }
+
+    /// Finds each ``FileBundle`` in the JSON of a record, whose keys are sorted.
+    static func digests(in json: [UInt8]) -> [String] {
+        let words = json.split(separator: UInt8(ascii: "\""))
+        return words.indices.dropLast(4).compactMap { index in
+            guard words[index].elementsEqual("bytes".utf8), words[index + 2].elementsEqual("digest".utf8) else {
+                return nil
+            }
+            let digest = String(decoding: words[index + 4], as: UTF8.self)
+            return BundleShelf.isDigest(digest) ? digest : nil
+        }
     }
 
     /// Returns the images that some revision names; nil if the store is not the cluster's, or a record does not open.

@@ -104,7 +104,7 @@ struct BackupWorker: Sendable {
     }
 
     private func attempt(_ step: BackupAgenda.Step, _ statuses: inout Statuses) async -> BackupStatus.Failure? {
-        let (start, last) = (Timestamp.now, statuses.first?.status)
+        let start = Timestamp.now
         if case .backUp(let isRetry) = step {
             await change(&statuses) {
                 $0.attemptedAt = start
@@ -117,15 +117,19 @@ struct BackupWorker: Sendable {
             var limits = ToolLimits()
             // This also checks that each is a directory. All have the run's user.
             for source in sources.reversed() {
-                limits = try await node.limits(forReading: source, callsOut: backup.holder == nil)
+                limits = try await node.limits(forReading: source, callsOut: backup.callsOut)
             }
             try await Repository.open(backup, of: node.owner(instance), under: limits, on: node) { repository in
-                if step == .list || last?.listedAt == nil { await note(try repository.snapshotsOrCreate(), &statuses) }
+                // A repository that has vanished is reported, and not replaced. But an admin may give the cluster another bucket.
+                let isFirst = backup.isOffsite || step == .list || statuses.first?.status.listedAt == nil
+                let listed = try await isFirst ? repository.snapshotsOrCreate() : repository.snapshots()
+                await note(listed, &statuses)
                 guard step != .list else { return }
                 try await repository.unlock()
                 try await runBefore()
                 try await requireContent(in: sources)
-                try await upload(sources, at: start, to: repository, &statuses)
+                try await upload(
+                    sources, at: BackupStatus.time(after: listed.values.joined(), at: start), to: repository, &statuses)
             }
             return nil
         } catch {
@@ -152,7 +156,14 @@ struct BackupWorker: Sendable {
             if failure == nil {
                 try await repository.verify()
                 for index in statuses.indices { statuses[index].status.verifiedAt = .now }
-                try await repository.prune(volumes.map(\.name))
+                // After a backup with a wrong date all later ones fall on its day, of which `keep` would leave one.
+                if time.milliseconds > Timestamp.now.milliseconds + 3_600_000 {
+                    node.context.logger.warning(
+                        "no old backup is deleted while one is dated in the future",
+                        metadata: ["instance": "\(instance)", "date": "\(time)"])
+                } else {
+                    try await repository.prune(volumes.map(\.name))
+                }
             }
         } catch { failure = error }
         do { await note(try repository.snapshots(), &statuses) } catch { throw failure ?? error }

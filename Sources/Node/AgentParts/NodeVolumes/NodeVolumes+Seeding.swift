@@ -25,7 +25,7 @@ extension NodeVolumes {
     )
         async throws
     {
-        var staged: [(key: VolumeKey, folder: String, isImport: Bool)] = []
+        var staged: [(key: VolumeKey, folder: String, source: VolumeSeed.Source)] = []
         do {
             for source in seed.sources {
                 guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
@@ -35,42 +35,52 @@ extension NodeVolumes {
                 if let runner = runner(in: key) { throw AgentError("\(runner) still runs with \(source.volume)") }
                 let backup = source.backup ?? seed.backup
                 let folder = source.upload.map { store.importFolder(key, $0) } ?? store.stage(key, VolumeStore.partial)
-                staged.append((key, folder, source.upload != nil))
-                let callsOut = source.snapshot != nil && backup?.holder == nil
+                staged.append((key, folder, source))
+                let callsOut = source.isBackup && backup?.callsOut == true
                 let limits = try await limits(for: owner, granted: order.permissions ?? [], callsOut: callsOut)
-                try await gather(source, backup, for: key, in: folder, under: limits, progress)
+                if try await !gather(source, backup, for: key, in: folder, under: limits, progress) {
+                    staged.removeLast()
+                    try await blocking { try removeIfPresent(folder) }
+                }
             }
         } catch {
-            for (_, folder, isImport) in staged where !isImport { try? await blocking { try removeIfPresent(folder) } }
+            for (_, folder, source) in staged where source.upload == nil {
+                try? await blocking { try removeIfPresent(folder) }
+            }
             let reason = (error as? BackupStatus.Failure)?.detail ?? "\(error)"
             throw AgentError(
                 "its volumes cannot be filled: \(reason); \"megam volumes cancel \(order.key.instance)\" gives that up")
         }
         try Task.checkCancellation()
         try await blocking { [self, staged] in
-            for (key, folder, _) in staged {
+            for (key, folder, source) in staged {
                 let sharer = VolumeStore.Sharer(of: key, order.key.instance, order.component)
-                try store.replace(key, by: folder, token: order.key.token, as: sharer, report: services.report)
+                let original = source.node.flatMap { node in
+                    source.token.map { VolumeRecord.Original(node: node, token: $0) }
+                }
+                try store.replace(
+                    key, by: folder, token: order.key.token, as: sharer, copyOf: original, report: services.report)
             }
         }
     }
 
+    /// Returns false for a volume that was added after the chosen backup.
     private func gather(
         _ source: VolumeSeed.Source, _ backup: BackupSpecification?, for key: VolumeKey, in folder: String,
         under limits: ToolLimits, _ progress: PreparedRun.Progress
-    ) async throws {
+    ) async throws -> Bool {
         if let id = source.upload {
             guard VolumeCall.isID(id), access(folder, F_OK) == 0 else { throw AgentError("the import is gone") }
-            return
+            return true
         }
         _ = try await blocking { [store] in
             try removeIfPresent(folder)
             return try store.makeStage(key, VolumeStore.partial)
         }
-        if let snapshot = source.snapshot, let backup {
-            progress("restoring volume \(source.volume) from the backup of \(snapshot.time)")
+        if source.isBackup, let backup {
             let saver = source.saver.flatMap { $0.assembly == key.id.instance.assembly ? $0 : nil }
-            try await restore(snapshot, backup, of: saver ?? key.id.instance, into: folder, under: limits)
+            guard try await restore(source, backup, of: saver ?? key.id.instance, into: folder, under: limits, progress)
+            else { return false }
         } else if let node = source.node {
             progress("copying volume \(source.volume) from \(node)")
             try await copy(key.id, from: node, into: folder, under: limits)
@@ -78,17 +88,22 @@ extension NodeVolumes {
             throw AgentError("this gulpd does not know the source of volume \(source.volume); upgrade it")
         }
         try await Tool(words: ["sync", "-f", folder]).run()
+        return true
     }
 
     private func restore(
-        _ snapshot: BackupStatus.Snapshot, _ backup: BackupSpecification, of instance: InstanceID, into folder: String,
-        under limits: ToolLimits
-    ) async throws {
+        _ source: VolumeSeed.Source, _ backup: BackupSpecification, of instance: InstanceID, into folder: String,
+        under limits: ToolLimits, _ progress: PreparedRun.Progress
+    ) async throws -> Bool {
         let target = "\(folder)/restored"
         try limits.makeDirectory(target)
-        try await Repository.open(backup, of: owner(instance), under: limits, on: self) {
-            try await $0.restore(snapshot.id, into: target)
+        let isFound = try await Repository.open(backup, of: owner(instance), under: limits, on: self) { repository in
+            guard let snapshot = try await repository.snapshot(for: source) else { return false }
+            progress("restoring volume \(source.volume) from the backup of \(snapshot.time)")
+            try await repository.restore(snapshot.id, into: target)
+            return true
         }
+        guard isFound else { return false }
         try await blocking {
             guard try ComponentFile(target).moveOut("data", to: "\(folder)/data") else {
                 throw AgentError("the snapshot has no directory /data")
@@ -97,6 +112,7 @@ extension NodeVolumes {
             // Only root restores a device, and that is one which the volume has had.
             try limits.accept("\(folder)/data", allowsDevices: true)
         }
+        return true
     }
 
     private func copy(_ volume: VolumeRecord.ID, from node: String, into folder: String, under limits: ToolLimits)
@@ -115,4 +131,8 @@ extension NodeVolumes {
             throw error
         }
     }
+}
+
+extension VolumeSeed.Source {
+    fileprivate var isBackup: Bool { snapshot != nil || newest != nil }
 }

@@ -38,7 +38,7 @@ struct Repository: Sendable {
         _ body: (Repository) async throws -> Value
     ) async throws -> Value {
         let names = [
-            "RESTIC_PASSWORD": backup.password, "AWS_ACCESS_KEY_ID": backup.accessKey,
+            "RESTIC_PASSWORD": backup.isOffsite ? nil : backup.password, "AWS_ACCESS_KEY_ID": backup.accessKey,
             "AWS_SECRET_ACCESS_KEY": backup.secretKey,
         ]
         var tool = Tool(words: [], limits: limits, timeout: .milliseconds(backup.timeoutMilliseconds))
@@ -57,10 +57,17 @@ struct Repository: Sendable {
             tool.variables["AWS_DEFAULT_REGION"] = backup.region
             tool.variables["RESTIC_REPOSITORY"] = "\(backup.to)/\(owner.name)"
             var repository = Repository(host: owner.name, backup: backup, tool: tool)
-            guard let holder = backup.holder else { return try await body(repository) }
+            var call = VolumeCall(.listFiles, instance, name: "keys")
+            call.organisation = owner.organisation
+            var holder = backup.holder
+            if backup.isOffsite {
+                call.isOffsite = true
+                let (voter, password) = try await node.findOffsiteVoter(for: call)
+                (holder, repository.tool.variables["RESTIC_PASSWORD"]) = (voter, password)
+                hidden.append(password)
+            }
+            guard let holder else { return try await body(repository) }
             return try await VolumeLink.open(.share, on: holder, as: node.context.client) { link in
-                var call = VolumeCall(.listFiles, instance, name: "keys")
-                call.organisation = owner.organisation
                 // restic would repeat a refused request for a minute.
                 try await link.send(call)
                 let note: @Sendable (String) -> Void = { [said = repository.holderSaid] text in
@@ -100,6 +107,16 @@ struct Repository: Sendable {
             throw .init(step: "repository", detail: "restic's list of snapshots cannot be read")
         }
         return snapshots
+    }
+
+    /// Returns the snapshot that a restore takes; nil if the chosen backup lacks the volume.
+    func snapshot(for source: VolumeSeed.Source) async throws -> BackupStatus.Snapshot? {
+        guard let newest = source.newest else { return source.snapshot }
+        let listed = try await snapshots().filter { newest.volumes.contains($0.key) }
+        guard let chosen = BackupStatus.choose(among: listed, upTo: newest.upTo) else {
+            throw AgentError("the repository has no backup" + (newest.upTo.map { " up to \($0)" } ?? ""))
+        }
+        return chosen.sources.first { $0.volume == source.volume }?.snapshot
     }
 
     /// Reads the output of `restic snapshots --json`, and leaves out the snapshots that no agent has made.
@@ -156,6 +173,11 @@ struct Repository: Sendable {
         for volume in volumes { words += ["--tag", volume] }
         for (period, count) in backup.keep where count > 0 { words += ["--keep-\(period)", "\(count)"] }
         try await restic("retention", words)
+    }
+
+    /// Deletes snapshots by their ids. Only pruning frees their space, and it reads the whole index.
+    func forget(_ ids: [String], prunes: Bool) async throws(BackupStatus.Failure) {
+        try await restic("retention", ["forget"] + (prunes ? ["--prune"] : []) + ids.filter(Self.isID))
     }
 
     func verify() async throws(BackupStatus.Failure) {

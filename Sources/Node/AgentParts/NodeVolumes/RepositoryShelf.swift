@@ -8,12 +8,12 @@ import NodeKit
 ///
 /// A repository is `ORGANISATION/INSTANCE`. An open cluster and release 0.3 leave the organisation out.
 struct RepositoryShelf: Sendable {
-    private struct Entry: Encodable {
+    struct Entry: Encodable {
         let name: String
         let size: Int
     }
 
-    private static let kinds = ["data", "index", "keys", "locks", "snapshots"]
+    static let kinds = ["data", "index", "keys", "locks", "snapshots"]
     /// A member of the store may share the disk.
     private static let reserveBytes: UInt64 = 512 << 20
 

@@ -37,7 +37,9 @@ final class VolumeService: RPCLoopService {
                 continue
             }
             let answer = call.eventLoop.makeFutureWithTask { [node] in
-                try await node.answer(isShared ? node.admit(head, from: machine) : head, payload)
+                // A gateway's calls are never about the bucket, and their organisation is not checked.
+                guard isShared || head.isOffsite == nil else { throw RPCError(.permissionDenied, "permission denied") }
+                return try await node.answer(isShared ? node.admit(head, from: machine) : head, payload)
             }
             answer.assumeIsolated().whenComplete { result in
                 slot.hold()
@@ -68,7 +70,10 @@ extension NodeVolumes {
                 throw RPCError(.permissionDenied, "permission denied: no move takes \(key.id) from here to that node")
             }
             if let runner = runner(in: key) { throw AgentError("\(runner) still runs there") }
-        case .listFiles, .readFile, .writeFile, .deleteFile:
+        case .password where call.isOffsite != true:
+            throw RPCError(.invalidArgument, "only the cluster's bucket has passwords")
+        case .listFiles, .readFile, .writeFile, .deleteFile, .password:
+            if call.isOffsite == true { return try await admitOffsite(call, from: worker) }
             guard let worker else {
                 // A voter of release 0.3 names no organisation.
                 if call.organisation == nil, let machine, own?.role == .voter {
@@ -94,7 +99,7 @@ extension NodeVolumes {
         return call
     }
 
-    private func storedAssignment(of instance: InstanceID, on node: String) async throws -> Assignment? {
+    func storedAssignment(of instance: InstanceID, on node: String) async throws -> Assignment? {
         try await context.client.get(.key(Keys.assignment(node, instance))).first.flatMap {
             try? Assignment(json: $0.value)
         }
@@ -138,7 +143,8 @@ extension NodeVolumes {
             let now = Timestamp.now
             try backUp(call.instance)
             return Array("\(now.milliseconds)".utf8)
-        case .listFiles, .readFile, .writeFile, .deleteFile:
+        case .listFiles, .readFile, .writeFile, .deleteFile, .password:
+            if call.isOffsite == true { return try await answerOffsite(call, payload) }
             let shelf = RepositoryShelf(root: "\(context.data.path)/backups")
             return try await blocking { try shelf.answer(call, payload) }
         }

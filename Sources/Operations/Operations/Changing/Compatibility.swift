@@ -1,3 +1,4 @@
+import CloudModel
 import EtcdClient
 import LaunchModel
 
@@ -93,6 +94,13 @@ extension LaunchStore {
         if let complaint = try await capabilityComplaint(about: specification) {
             throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
         }
+        guard let component = specification.components.first(where: { $0.backup?.isOffsite == true }),
+            try await client.get(.key(OffsiteStatus.key)).first == nil
+        else { return }
+        throw OperationError(
+            .refused,
+            "components.\(component.name).backup: the cluster has no bucket; an admin gives it one by megam offsite set, or name a place by `to`"
+        )
     }
 
     /// Refuses a setting that the leading engine would not pass on, or that a door would not heed.
@@ -102,6 +110,11 @@ extension LaunchStore {
         ]) {
             throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
         }
+    }
+
+    package func requireAgents(with capability: Capability, for subject: String) async throws {
+        guard let complaint = try await capabilityComplaint(about: [(subject, capability)]) else { return }
+        throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
     }
 
     package func requireEngine(with capability: Capability, for subject: String) async throws {

@@ -1,3 +1,4 @@
+import CloudModel
 import EtcdClient
 import LaunchModel
 import Planning
@@ -17,7 +18,26 @@ extension LaunchStore {
     ///
     /// - Parameter withoutData: needed for an instance with volumes, unless it returns to volumes that it has left.
     public func move(_ instance: InstanceID, to node: String? = nil, withoutData: Bool = false) async throws -> Moving {
-        try await order(instance) { try Route(of: instance, in: $0, to: node, withoutData: withoutData, $1, $2) }
+        if withoutData, try await awaitsRestoreWithoutData(instance) {
+            return try await reseed(instance, to: node, mayStay: true) { _, target, _ in
+                (
+                    { _ in VolumeSeed([]) },
+                    ["\(instance) gives up its restore, and starts with empty volumes on \(target)"]
+                )
+            }
+        }
+        return try await order(instance) { try Route(of: instance, in: $0, to: node, withoutData: withoutData, $1, $2) }
+    }
+
+    /// Whether a restore has brought an instance to a node that has none of its volumes. It needs no further node to start empty.
+    private func awaitsRestoreWithoutData(_ instance: InstanceID) async throws -> Bool {
+        let (_, inventory) = try await read(instance.assembly, with: [.prefix(Keys.agents), .prefix(Keys.volumes)])
+        return inventory.assignments.contains { slot, stored in
+            slot.instance == instance && stored.value.seed?.sources.contains { $0.newest != nil } == true
+                && !stored.value.component.volumeIDs(of: instance).flatMap(inventory.places).contains {
+                    $0.node == slot.node
+                }
+        }
     }
 
     /// Orders a new run of an instance, whose volumes begin with other content.
@@ -25,17 +45,22 @@ extension LaunchStore {
     /// - Parameters:
     ///   - mayStay: the instance keeps its node, unless that is lost or drained, or `node` names another.
     ///   - avoided: a node to choose only if no other fits.
+    ///   - deferral: the order to give if no node fits, and a pool could make one.
     ///   - seed: gets the inventory that the order rests on, the node that the instance will be on, and all
     ///     instances that go with it. It returns the seed of each.
     package func reseed(
         _ instance: InstanceID, to node: String?, mayStay: Bool, avoiding avoided: String? = nil,
+        deferral: MoveOrder.Deferral? = nil,
         seed: (Inventory, _ node: String, [Member]) async throws -> (seed: (Member) -> VolumeSeed, warnings: [String])
     ) async throws -> Moving {
         try await requireEngine(with: .backupsInEngine, for: "this")
+        let mayWait = deferral != nil && node == nil ? try await canAwaitMachines() : false
+        let deferral = mayWait ? deferral : nil
         return try await order(instance) { assembly, inventory, dryRun in
             var route = try Route(
-                of: instance, in: assembly, to: node, withoutData: true, mayStay: mayStay, avoiding: avoided, inventory,
-                dryRun)
+                of: instance, in: assembly, to: node, withoutData: true, mayStay: mayStay, avoiding: avoided,
+                deferral: deferral, inventory, dryRun)
+            if route.order.deferral != nil { return route }
             guard inventory.nodes[route.to]?.value.has(.backups) == true else {
                 throw OperationError(
                     .refused, "this needs a newer gulpd on \(route.to); upgrade it", cause: .init(.upgradeNeeded))
@@ -48,6 +73,25 @@ extension LaunchStore {
                 route.warnings.append("\(assembly.name) is stopped; this is done at megam start \(assembly.name)")
             }
             return route
+        }
+    }
+
+    private func canAwaitMachines() async throws -> Bool {
+        var counting = GetOptions()
+        counting.countOnly = true
+        guard try await client.get(.prefix(CloudKeys.pools), options: counting).count > 0 else { return false }
+        return try await capabilityComplaint(about: [("", .upkeep)]) == nil
+    }
+
+    /// Takes back an order that waits for a node. Returns nil if the instance has none.
+    func cancelDeferral(of instance: InstanceID) async throws -> Moving? {
+        guard try await assembly(instance.assembly).wanted?.moves?["\(instance)"]?.deferral != nil else { return nil }
+        return try await order(instance) { assembly, _, dryRun in
+            guard let held = dryRun.holdings(of: instance).first else {
+                throw OperationError(
+                    .refused, "\(instance) is on no node", cause: .init(.conflict, .instance, "\(instance)"))
+            }
+            return Route(staying: held, as: try assembly.steered.requireComponent(instance.component))
         }
     }
 
@@ -66,7 +110,8 @@ extension LaunchStore {
                 let held = InstanceID(instance).map(dryRun.holdings) ?? []
                 return held.isEmpty || held.contains { $0.token == order.token }
             }
-            let since = route.members.contains { $0.component.sharesVolumes } ? inventory.revision : nil
+            let isGroup = route.members.contains { $0.component.sharesVolumes } && route.changesRuns
+            let since = isGroup ? inventory.revision : nil
             for member in route.members {
                 var order = route.order
                 (order.token, order.groupSince, order.seed) = (member.token, since, route.seed?(member))
@@ -110,10 +155,18 @@ private struct Route {
     var members: [Member]
     var seed: ((Member) -> VolumeSeed)?
     var warnings: [String] = []
+    /// False for an order that only waits, or that takes such an order back.
+    var changesRuns = true
+
+    init(staying holding: Holding, as component: ComponentSpecification) {
+        (from, to, changesRuns) = (holding.node, holding.node, false)
+        order = MoveOrder(token: holding.token, node: holding.node)
+        members = [Member(instance: holding.instance, component: component, token: holding.token)]
+    }
 
     init(
         of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, mayStay: Bool = false,
-        avoiding avoided: String? = nil, _ inventory: Inventory, _ dryRun: DryRun
+        avoiding avoided: String? = nil, deferral: MoveOrder.Deferral? = nil, _ inventory: Inventory, _ dryRun: DryRun
     )
         throws(OperationError)
     {
@@ -203,6 +256,13 @@ private struct Route {
         }
         switch found {
         case .success(let node): to = node
+        case .failure(let refusal) where deferral != nil && refusal.cause.isForLackOfNode && !held.isEmpty:
+            (to, changesRuns) = ("a new machine", false)
+            order = MoveOrder(token: origin.token)
+            order.deferral = deferral
+            members = Array(members.prefix(1))
+            warnings = ["no node fits, so this waits for a pool; megam volumes cancel \(instance) gives it up"]
+            return
         case .failure(let refusal):
             // The holder of a port may belong to another organisation.
             let cause = refusal.cause.map { if $0.holder?.assembly != instance.assembly { $0.holder = nil } }

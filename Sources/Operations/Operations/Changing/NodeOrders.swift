@@ -20,7 +20,11 @@ public struct Draining: Codable, Sendable {
 
 extension LaunchStore {
     /// Orders a node to be drained. If a drain is under way, it returns that one's request.
-    public func drain(_ node: String) async throws -> Draining {
+    public func drain(_ node: String) async throws -> Draining { try await drain(node, withData: false) }
+
+    /// - Parameter withData: see ``LaunchRecords/Drain/withData``. A later drain without it does not take it back.
+    public func drain(_ node: String, withData: Bool) async throws -> Draining {
+        if withData { try await requireEngine(with: .upkeep, for: "--with-data") }
         while true {
             let inventory = try await inventory(Inventory.clusterRanges + [.prefix(Keys.requests)])
             try inventory.requireNode(node)
@@ -30,7 +34,17 @@ extension LaunchStore {
             }
             var drain = inventory.drains[node] ?? Drain(since: .now, by: caller)
             if !isDrained { drain.verified = verified }
-            let (moving, staying) = try await foresee(drainOf: node, inventory)
+            if withData, drain.withData != true { (drain.withData, request) = (true, nil) }
+            var (moving, staying) = try await foresee(drainOf: node, inventory)
+            if drain.withData == true {
+                try inventory.requireUp(node, with: "the data")
+                let carried = staying.map(\.instance).filter { instance in
+                    let assignment = inventory.assignments[Slot(instance: instance, node: node)]?.value
+                    return assignment?.run == true && assignment?.component.hasVolumes == true
+                }
+                moving = (moving + carried).sorted()
+                staying.removeAll { carried.contains($0.instance) }
+            }
             if request == nil {
                 let order = Transaction.if(.exists(Keys.node(node))).then(.put(Keys.drain(node), drain.json))
                 request = try await submit(newRequest(.drain, node), with: order)

@@ -88,8 +88,8 @@ struct RetirementPlanner {
         if let instance = tied.keys.map(\.instance).min() {
             throw OperationError(
                 .refused,
-                "\(instance) has volumes on \(node); first run megam move \(instance) --with-data, "
-                    + "the same with --without-data, or megam destroy \(instance.assembly)",
+                "\(instance) has volumes on \(node); first run megam move \(instance) --with-data, or megam destroy \(instance.assembly). "
+                    + "If the machine is lost, run megam backups restore \(instance), or without a backup the move with --without-data",
                 cause: .init(.inUse, .instance, "\(instance)"))
         }
         guard !abandonsVolumes, !volumes.isEmpty else { return }

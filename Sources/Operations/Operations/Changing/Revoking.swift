@@ -18,7 +18,7 @@ extension LaunchStore {
     }
 
     /// Does nothing in an open cluster, or if the machine is revoked already.
-    func revoke(_ node: String) async throws {
+    package func revoke(_ node: String) async throws {
         do {
             _ = try await client.ask(RevokeCall.machine(name: node))
         } catch TrustRefusal.notSecure {

@@ -105,14 +105,22 @@ extension LaunchStore {
     ///
     /// - Parameter limit: the newest backup up to this time is taken; nil for the newest of all.
     public func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving {
+        try await restore(instance, from: limit, to: node, mayWait: true)
+    }
+
+    /// - Parameter mayWait: if no node fits, the order waits for a pool to make one.
+    package func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?, mayWait: Bool)
+        async throws -> Moving
+    {
+        let deferral = mayWait ? MoveOrder.Deferral(restores: true, upTo: limit) : nil
         let (component, assembly, _) = try await component(of: instance)
         let backup = try Self.requireBackup(assembly.steered.saver(of: component) ?? component)
-        return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder) {
+        return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder, deferral: deferral) {
             inventory, target, members in
             var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
             var notes: [String] = []
             for member in members where !member.component.backedUpVolumes(of: member.instance).isEmpty {
-                let chosen = try Self.backup(of: member, upTo: limit, in: inventory)
+                let chosen = try Self.backup(of: member, upTo: limit, on: target, in: inventory)
                 notes += chosen.notes
                 for source in chosen.sources {
                     sources[member.component.volumeID(source.volume, of: member.instance)] = source
@@ -144,13 +152,21 @@ extension LaunchStore {
         }
     }
 
-    private static func backup(of member: Member, upTo limit: Timestamp?, in inventory: Inventory) throws -> (
-        sources: [VolumeSeed.Source], notes: [String]
-    ) {
+    private static func backup(of member: Member, upTo limit: Timestamp?, on target: String, in inventory: Inventory)
+        throws -> (
+            sources: [VolumeSeed.Source], notes: [String]
+        )
+    {
         let (instance, component) = (member.instance, member.component)
         let snapshots = inventory.snapshots(of: instance, component)
         let status = inventory.node(of: instance).flatMap { inventory.backupStatus(of: instance, component, on: $0) }
-        guard case (let time, var sources)? = choose(among: snapshots, upTo: limit) else {
+        let known = BackupStatus.choose(among: snapshots, upTo: limit)
+        let volumes = component.backedUpVolumes(of: instance).map(\.name)
+        // A lost node may have made backups that the store has not heard of, or has forgotten in its own restore.
+        let isStale =
+            inventory.node(of: instance).map { inventory.presences[$0] == nil } != false
+            && inventory.nodes[target]?.value.has(.offsite) == true
+        guard known != nil || isStale else {
             let isUnread = snapshots.isEmpty && status?.listedAt == nil
             let reach =
                 isUnread
@@ -161,29 +177,24 @@ extension LaunchStore {
                 cause: .init(.notFound, .volume))
         }
         if let holder = component.backup?.holder { try inventory.requireUp(holder, with: "the backup") }
-        var notes = ["\(instance) goes back to \(time.description.prefix(19))Z"]
+        var sources = known?.sources ?? []
+        let moment = known.map { "\($0.time.description.prefix(19))Z" }
+        var notes = ["\(instance) goes back to \(moment ?? "its newest backup")"]
+        if isStale {
+            if known != nil { notes[0] += ", or to a newer backup if the repository has one" }
+            sources += volumes.filter { name in !sources.contains { $0.volume == name } }.map { .init(volume: $0) }
+        }
         if let status, let failure = status.failure, failure.step == "incomplete",
-            status.attemptedAt.map({ $0.milliseconds / 1_000 }) == time.milliseconds / 1_000
+            status.attemptedAt.map({ $0.milliseconds / 1_000 }) == known.map({ $0.time.milliseconds / 1_000 })
         {
             notes.append("this backup lacks files, and --from chooses an earlier one: \(failure.detail)")
         }
+        for index in sources.indices { sources[index].newest = .init(upTo: limit, volumes: volumes) }
         // Whichever sharer starts first fills the volume.
         for index in sources.indices where component.sharesVolumes {
             (sources[index].saver, sources[index].backup) = (instance, component.backup?.place)
         }
         return (sources, notes)
-    }
-
-    /// Chooses the newest time at which all volumes were saved. A volume does not count before its first backup.
-    static func choose(among snapshots: [String: [BackupStatus.Snapshot]], upTo limit: Timestamp?)
-        -> (time: Timestamp, sources: [VolumeSeed.Source])?
-    {
-        for time in Set(snapshots.values.joined().map(\.time)).sorted(by: >) where time <= limit ?? time {
-            let sources = snapshots.filter { $0.value.contains { $0.time <= time } }.sorted { $0.key < $1.key }
-                .map { VolumeSeed.Source(volume: $0.key, snapshot: $0.value.first { $0.time == time }) }
-            if sources.allSatisfy({ $0.snapshot != nil }) { return (time, sources) }
-        }
-        return nil
     }
 
     private static func requireBackup(_ component: ComponentSpecification) throws -> BackupSpecification {
@@ -194,7 +205,7 @@ extension LaunchStore {
 
 extension AssemblySpecification {
     /// Returns the component if it has a `backup`, or else one with a `backup` that shares volumes with it.
-    func saver(of component: ComponentSpecification) -> ComponentSpecification? {
+    package func saver(of component: ComponentSpecification) -> ComponentSpecification? {
         ([component] + volumeGroup(of: component)).first { $0.backup != nil }
     }
 }

@@ -65,6 +65,11 @@ extension LaunchStore {
 
     /// Moves an instance, and copies its volumes while no run is alive. The originals stay on their node.
     public func moveWithData(_ instance: InstanceID, to node: String?) async throws -> Moving {
+        try await moveWithData(instance, to: node, mayWait: true)
+    }
+
+    /// - Parameter mayWait: if no node fits, the order waits for a pool to make one.
+    package func moveWithData(_ instance: InstanceID, to node: String?, mayWait: Bool) async throws -> Moving {
         if try await assembly(instance.assembly).specification.component(instance.component)?.hasVolumes != true {
             return try await move(instance, to: node)
         }
@@ -72,15 +77,18 @@ extension LaunchStore {
         guard assembly.wanted?.state != .stopped else {
             throw OperationError(.refused, "\(assembly.name) is stopped, so nothing would be copied; start it first")
         }
-        return try await reseed(instance, to: node, mayStay: false) { inventory, target, members in
+        return try await reseed(instance, to: node, mayStay: false, deferral: mayWait ? .init(restores: false) : nil) {
+            inventory, target, members in
             var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
             for id in Set(members.flatMap(\.volumeIDs)).sorted() {
-                guard let origin = inventory.places(of: id).first(where: { $0.state != .deleting })?.node,
-                    origin != target
+                guard let place = inventory.places(of: id).first(where: { $0.state != .deleting }),
+                    case let origin = place.node, origin != target
                 else { continue }
                 try inventory.requireUp(origin, with: "\(id)")
                 try await withAgent(of: origin) { _ = try await $0.send(VolumeCall(.lend, id, name: target)) }
                 sources[id] = .init(volume: id.name, node: origin)
+                // Only the original of a drain with data may be deleted later.
+                if inventory.drains[origin]?.withData == true { sources[id]?.token = place.record.token }
             }
             let note = sources.values.compactMap(\.node).min().map {
                 "\(instance) is down while its volumes are copied; they also stay on \($0) until megam volumes rm"
@@ -91,6 +99,7 @@ extension LaunchStore {
 
     /// Gives up a restore, an import or a move that has not filled the volumes yet.
     public func cancelSeed(of instance: InstanceID) async throws -> Moving {
+        if let cancelled = try await cancelDeferral(of: instance) { return cancelled }
         let (component, assembly, inventory) = try await component(of: instance)
         let places = component.volumeIDs(of: instance).flatMap(inventory.places)
         let newest = places.filter { $0.state != .deleting }.max { $0.record.token < $1.record.token }
@@ -100,6 +109,12 @@ extension LaunchStore {
         else {
             throw OperationError(
                 .refused, "no restore, import or move of \(instance) is under way",
+                cause: .init(.conflict, .instance, "\(instance)"))
+        }
+        if let node = newest?.node, inventory.nodes[node] == nil {
+            throw OperationError(
+                .refused,
+                "the data of \(instance) was on \(node), which is gone; megam move \(instance) --without-data starts it empty",
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
         return try await reseed(instance, to: newest?.node, mayStay: true) { _, _, _ in ({ _ in VolumeSeed([]) }, []) }

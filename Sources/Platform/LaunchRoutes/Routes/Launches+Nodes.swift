@@ -15,6 +15,9 @@ extension Launches {
 
     private static let node = Parameter.path("node", "The node.", example: "m1")
 
+    private static let withData = Parameter.flag(
+        "with-data", "Move volumes too, and delete each original when its instance runs on the copy.")
+
     var nodeRoutes: [Route] {
         let one = "/v2/nodes/{node}"
         return [
@@ -22,7 +25,9 @@ extension Launches {
                 .get, "/v2/nodes", "Lists the nodes with their capacity.", parameters: Paging.parameters, handler: nodes
             ),
             .json(.get, one, "Shows a node, and your instances on it.", parameters: [Self.node], handler: showNode),
-            .json(.post, "\(one)/drain", "Drains a node.", access: .admin, parameters: [Self.node], handler: drain),
+            .json(
+                .post, "\(one)/drain", "Drains a node.", access: .admin, parameters: [Self.node, Self.withData],
+                handler: drain),
             order(.delete, "\(one)/drain", "Ends the drain of a node.") { try await $0.endDrain(of: $1) },
             order(.delete, one, "Forgets a node that is permanently down. A secure cluster revokes it.") {
                 try await $0.forget(node: $1)
@@ -70,9 +75,11 @@ extension Launches {
     }
 
     private func drain(_ call: Call) async throws -> Draining {
-        call.audit(subject: call[Self.node])
+        call.audit(subject: call[Self.node], detail: call[Self.withData] ? "with data" : nil)
         let snapshot = try await snapshot()
-        var drain = try await explaining { try await store(as: call.caller).drain(call[Self.node]) }
+        var drain = try await explaining {
+            try await store(as: call.caller).drain(call[Self.node], withData: call[Self.withData])
+        }
         drain.staying = try drain.staying.map { try snapshot.redaction(of: $0.instance.assembly).hide(in: $0) }
         return drain
     }

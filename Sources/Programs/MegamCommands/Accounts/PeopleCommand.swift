@@ -1,5 +1,6 @@
 import AccountModel
 import ArgumentParser
+import CloudOperations
 import Foundation
 import GatewayClient
 import REST
@@ -35,7 +36,7 @@ struct PeopleCommand: ParsableCommand {
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
             let new = NewPerson(email: email, name: name, admin: admin, organisation: organisation, role: role)
             let invitation: Invitation = try await gateway.send(.post, ["people"], body: new)
-            session.report(invitation, invitation.link)
+            await session.hand(invitation, of: gateway)
         }
     }
 
@@ -47,7 +48,7 @@ struct PeopleCommand: ParsableCommand {
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
             let invitation: Invitation = try await gateway.send(.post, ["people", email, "link"])
-            session.report(invitation, invitation.link)
+            await session.hand(invitation, of: gateway)
         }
     }
 
@@ -109,5 +110,20 @@ extension Person {
         if disabled { return "disabled" }
         let memberships = organisations.map { "\($0.role.rawValue) of \($0.name)" }
         return ((admin ? ["admin"] : []) + memberships).joined(separator: ", ")
+    }
+}
+
+extension Session {
+    /// Prints a link. If the gateway is trusted by the cluster's own authority, the person also needs its fingerprint.
+    fileprivate func hand(_ invitation: Invitation, of gateway: GatewayClient) async {
+        report(invitation, invitation.link)
+        guard let file = environment.setting("MEGAM_CACERT") ?? (try? LoginFile(environment)?.read())?.cacert,
+            let trusted = try? String(contentsOfFile: file, encoding: .utf8),
+            let start = invitation.link.firstIndex(of: "#"),
+            let news: AuthorityNews = try? await gateway.get(["authority"]),
+            news.certificate(with: news.fingerprint).map({ trusted.contains($0) }) == true
+        else { return }
+        let command = "megam login '\(gateway.address)/\(invitation.link[start...])' --authority \(news.fingerprint)"
+        console.writeError("Send them this command, which needs nothing else:\n    \(printable(command))\n")
     }
 }

@@ -62,6 +62,10 @@ struct PoolsCommand: ParsableCommand {
         @Option(help: "Delete a machine without instances after this time (default: 10m).") var idleTimeout: String?
         @Option(help: "Replace a machine that has not joined after this time (default: 15m).") var joinTimeout: String?
         @Option(help: "Replace a machine whose node is lost for this time (default: 5m).") var lostTimeout: String?
+        @Flag(
+            inversion: .prefixedNo,
+            help: "Move volumes to the new machines too, and delete each original when its instance runs on the copy.")
+        var withData: Bool?
         @Flag(help: "Check it and show its effect, but store nothing.") var dryRun = false
         @OptionGroup var global: GlobalOptions
 
@@ -72,7 +76,10 @@ struct PoolsCommand: ParsableCommand {
             var line =
                 "\(verb) \(name): \(pool.minimum) to \(pool.maximum) machines of \(pool.sizeText) in \(pool.cloud)"
             if !set.replaces.isEmpty {
-                line += "; the engine \(will) replace \(some(set.replaces)), except a machine with a volume"
+                let volumes =
+                    pool.movesData == true
+                    ? "and move their volumes" : "except a machine with a volume (--with-data moves those)"
+                line += "; the engine \(will) replace \(some(set.replaces)), \(volumes)"
             }
             session.report(set, line)
             session.warn(set.warnings)
@@ -94,6 +101,7 @@ struct PoolsCommand: ParsableCommand {
             change.idleTimeout = idleTimeout
             change.joinTimeout = joinTimeout
             change.lostTimeout = lostTimeout
+            change.withData = withData
             return change
         }
 

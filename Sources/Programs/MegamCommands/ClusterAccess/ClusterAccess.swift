@@ -82,6 +82,7 @@ public protocol Cluster: SecretAccess, RegistryAccess, OrganisationAccess, Workf
 
     func nodes() async throws -> NodeList
     func drain(_ node: String) async throws -> Draining
+    func drain(_ node: String, withData: Bool) async throws -> Draining
     func endDrain(of node: String) async throws
     func forget(node: String) async throws
     func adopt(node: String) async throws

@@ -88,7 +88,11 @@ struct RemoteCluster: Cluster {
         return list
     }
 
-    func drain(_ node: String) async throws -> Draining { try await gateway.send(.post, ["nodes", node, "drain"]) }
+    func drain(_ node: String) async throws -> Draining { try await drain(node, withData: false) }
+
+    func drain(_ node: String, withData: Bool) async throws -> Draining {
+        try await gateway.send(.post, ["nodes", node, "drain"], query: ["with-data": withData ? "true" : nil])
+    }
     func endDrain(of node: String) async throws { try await gateway.perform(.delete, ["nodes", node, "drain"]) }
     func forget(node: String) async throws { try await gateway.perform(.delete, ["nodes", node]) }
     func adopt(node: String) async throws { try await gateway.perform(.post, ["nodes", node, "adopt"]) }

@@ -73,7 +73,9 @@ struct ClusterDesk: Printing {
     /// Saves the authority and perhaps the login, and says how to get in.
     ///
     /// - Parameter visit: nil if a platform has tried the login.
-    func welcome(to entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, replacingLogin: Bool) async throws {
+    func welcome(
+        to entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, replacingLogin: Bool, recoveryKey: String? = nil
+    ) async throws {
         let authority = try files.path(entry.name, "crt")
         try files.write(Array((visit?.authority ?? entry.authority ?? "").utf8), to: authority)
         var isLoggedIn = false
@@ -85,7 +87,8 @@ struct ClusterDesk: Printing {
             }
             isLoggedIn = true
         }
-        let welcome = Welcome(entry, visit, authorityFile: authority, isLoggedIn: isLoggedIn)
+        var welcome = Welcome(entry, visit, authorityFile: authority, isLoggedIn: isLoggedIn)
+        welcome.recoveryKey = recoveryKey
         let login = "megam clusters login \(entry.name)" + (isForPlatform ? " --platform" : "")
         try print(welcome) { welcome.lines(loginCommand: login).map { printable($0) + "\n" }.joined() }
         for name in ["MEGAM_ENDPOINTS", "MEGAM_GATEWAY"] where isLoggedIn && environment.setting(name) != nil {

@@ -9,6 +9,16 @@ extension ClustersCommand {
             "create", "Create a secure cluster, and print a link that logs in. Repeat it after an interruption.")
 
         @Argument(help: "The cluster.") var name: String
+        @OptionGroup var wishes: Wishes
+        @OptionGroup var options: Options
+
+        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            try await creator.create(wishes.order(named: name, desk), mayCopyCredentials: wishes.yes)
+        }
+    }
+
+    /// The flags that say what a new or a restored cluster is.
+    struct Wishes: ParsableArguments {
         @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String
         @Option(help: "The machines that hold the store and run engines (default: 3).") var machines: Int?
         @Option(help: "The cloud's type of machine (default: the driver's).") var size: String?
@@ -27,9 +37,8 @@ extension ClustersCommand {
         @Option(help: "An email address for the ACME service.") var contact: String?
         @Flag(help: "Open no port for routes, and take no address for the cluster.") var noDoors = false
         @Flag(help: "Do not ask before the cluster gets a copy of your cloud credentials.") var yes = false
-        @OptionGroup var options: Options
 
-        private func makeOrder() throws -> ClusterOrder {
+        private func unchecked(named name: String) throws -> ClusterOrder {
             var order = ClusterOrder(name: name, cloud: cloud)
             order.machines = machines
             order.size = size
@@ -51,8 +60,8 @@ extension ClustersCommand {
             return order
         }
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
-            var order = try makeOrder()
+        func order(named name: String, _ desk: ClusterDesk) throws -> ClusterOrder {
+            var order = try unchecked(named: name)
             if let (field, fix) = order.mistake {
                 let flag =
                     ["name": "the name", "joinSeconds": "--join-timeout", "diskBytes": "--disk"][field] ?? "--\(field)"
@@ -66,7 +75,7 @@ extension ClustersCommand {
                 }
             }
             _ = try order.acmeSettings()
-            try await creator.create(order, mayCopyCredentials: yes)
+            return order
         }
     }
 }

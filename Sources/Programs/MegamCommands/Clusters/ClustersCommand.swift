@@ -21,8 +21,11 @@ extension ClustersSubcommand {
 
 struct ClustersCommand: ParsableCommand {
     static let configuration = command(
-        "clusters", "Create and destroy whole clusters in a cloud.",
-        [List.self, Create.self, Login.self, SSH.self, Destroy.self, Inside.self])
+        "clusters", "Create, restore and destroy whole clusters in a cloud.",
+        [
+            List.self, Create.self, Login.self, SSH.self, Destroy.self, Find.self, Recover.self, Restore.self,
+            Inside.self,
+        ])
 
     struct Options: ParsableArguments {
         @Flag(help: "The clusters of the platform that you are logged in to, and not those of this computer.")
@@ -64,6 +67,11 @@ struct ClustersCommand: ParsableCommand {
         func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
             let finder = try await desk.finder(for: name, of: creator)
             try await desk.welcome(to: finder.entry, desk.visit(by: finder), replacingLogin: true)
+            // A cluster that 0.3 has created gets its record here, so that another computer can recover it.
+            guard !options.platform, let record = try desk.files.read(name), record.step == .ready,
+                let voter = try? await finder.target(nil), !voter.hostKeys.isEmpty
+            else { return }
+            _ = try? await RemoteShell(voter, desk.shell(of: name)).enrol(record)
         }
     }
 
@@ -101,9 +109,24 @@ struct ClustersCommand: ParsableCommand {
         @Argument(help: "The cluster.") var name: String
         @Flag(help: "Do not ask.") var yes = false
         @Flag(help: "Delete only its record and keys, and leave the machines alone.") var forget = false
+        @Option(help: "Look for it in this cloud, by its name or id, if this computer has no record of it.") var cloud:
+            String?
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ given: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            var creator = given
+            let own = cloud == nil ? nil : try desk.files.read(name)
+            if let cloud, let own, own.cloud.name != cloud {
+                throw CommandFailure(
+                    .usage,
+                    "--cloud: this computer's \(name) is in \(own.cloud.name); for one in \(cloud), give the id that megam clusters find --cloud \(cloud) shows"
+                )
+            }
+            if let cloud, own == nil {
+                var laptop = try given.onThisComputer
+                laptop.found = try await laptop.record(of: name, foundIn: cloud)
+                creator = laptop
+            }
             let lines =
                 forget ? ["megam will no longer reach or delete the machines of \(name)."] : try await losses(creator)
             for line in lines { desk.tell(line) }
@@ -128,13 +151,15 @@ struct ClustersCommand: ParsableCommand {
     struct Inside: StoreCommand {
         enum Errand: String, ExpressibleByArgument {
             case takeOver = "take-over"
-            case report
+            case report, enrol, revive, refill
+
             case standDown = "stand-down"
         }
 
         static let configuration = CommandConfiguration(commandName: "inside", shouldDisplay: false)
 
         @Argument var errand: Errand
+        @Option var machine: String?
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
@@ -145,7 +170,14 @@ struct ClustersCommand: ParsableCommand {
                 let handover = try Handover(json: Array(FileHandle.standardInput.readToEnd() ?? Data()))
                 try await session.console.write(cluster.takeOver(handover, environment: session.environment).json)
             case .report: try await session.console.write(cluster.report().json)
-            case .standDown: try await cluster.standDown()
+            case .standDown: try await session.console.write(cluster.standDown()?.json ?? [])
+            case .enrol:
+                let record = try ClusterRecord(json: Array(FileHandle.standardInput.readToEnd() ?? Data()))
+                try await session.console.write(cluster.enrol(record))
+            case .revive:
+                guard let machine else { throw CommandFailure(.usage, "this needs --machine") }
+                try await cluster.revive(on: machine)
+            case .refill: try await session.console.write(cluster.refill().json)
             }
         }
     }

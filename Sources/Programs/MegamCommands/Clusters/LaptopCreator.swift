@@ -1,4 +1,5 @@
 import CloudModel
+import CloudOperations
 import ClusterBuilding
 import ClusterPlanning
 import Foundation
@@ -11,13 +12,19 @@ struct LaptopCreator: ClusterCreator {
 
     let desk: ClusterDesk
     var mayCopyCredentials = false
+    /// The record of a cluster that was found in its cloud. It is saved only when its destruction is ordered.
+    var found: ClusterRecord?
 
     func list() throws -> [ClusterSummary] {
         try desk.files.list().map { record in
             var summary = ClusterSummary(record)
             if !record.step.isFinal, try !isLocked(record.name) {
                 let command =
-                    record.isDestroyOrdered ? "destroy \(record.name)" : "create \(record.name) \(record.order.flags)"
+                    record.isDestroyOrdered
+                    ? "destroy \(record.name)"
+                    : record.restoration.map {
+                        "restore \(record.name) --from \($0.bucket) --cloud \(record.cloud.name)"
+                    } ?? "create \(record.name) \(record.order.flags)"
                 summary.doing = "interrupted; go on by megam clusters \(command)"
             }
             return summary
@@ -39,10 +46,7 @@ struct LaptopCreator: ClusterCreator {
             former = nil
         }
         var order = given
-        order.packages = given.packages.map(Self.absolute) ?? former?.order.packages
-        if order.packages == nil, former == nil, access(Self.builtPackages, F_OK) == 0 {
-            order.packages = Self.absolute(Self.builtPackages)
-        }
+        order.packages = Self.packages(given.packages, after: former)
         if let refusal = former?.refusal(of: order) { throw CommandFailure(.failed, refusal) }
         var start =
             try former
@@ -51,11 +55,22 @@ struct LaptopCreator: ClusterCreator {
                 random: (.random(in: 0 ... .max), .random(in: 0 ... .max)))
         start.resume(with: order, jump: desk.jump)
         if former != nil { try save(start) }
-        let (record, visit) = try await carryOut(start)
+        let (record, builder) = try await carryOut(start)
         if let failure = record.failure { throw CommandFailure(failure: failure) }
-        let entry = try entry(of: order.name)
-        let login = if let visit { visit } else { try await desk.visit(by: desk.finder(for: order.name, of: self)) }
-        try await desk.welcome(to: entry, login, replacingLogin: false)
+        try await welcome(to: order.name, after: builder, recoveryKey: builder.recoveryKey)
+    }
+
+    /// Returns the place of the packages: the given one, that of an interrupted command, or those of `make deb`.
+    static func packages(_ given: String?, after former: ClusterRecord?) -> String? {
+        if let given { return absolute(given) }
+        if let former { return former.order.packages }
+        return access(builtPackages, F_OK) == 0 ? absolute(builtPackages) : nil
+    }
+
+    func welcome(to name: String, after builder: ClusterBuilder, recoveryKey: String?) async throws {
+        let login =
+            if let visit = builder.visit { visit } else { try await desk.visit(by: desk.finder(for: name, of: self)) }
+        try await desk.welcome(to: entry(of: name), login, replacingLogin: false, recoveryKey: recoveryKey)
     }
 
     func entry(of name: String) throws -> ClusterEntry {
@@ -79,7 +94,15 @@ struct LaptopCreator: ClusterCreator {
             record.jump = desk.jump ?? record.jump
             record.orderDestruction()
             try save(record)
-            _ = try await carryOut(record)
+            guard let other = try await carryOut(record).record.otherOwner else { return }
+            // They may be a living cluster's, whose snapshot was only tried here. So a person must name them.
+            record.owner = other
+            let left = try await builder(for: record).machines(of: record).map(\.name).sorted()
+            guard !left.isEmpty else { return }
+            throw CommandFailure(
+                .failed,
+                "the machines of \(name) are deleted, but its store was restored from the cluster \(other.id), which still has \(some(left)); "
+                    + "megam clusters destroy \(other.id) --cloud \(record.cloud.name) deletes those")
         }
     }
 
@@ -88,17 +111,19 @@ struct LaptopCreator: ClusterCreator {
     }
 
     private func read(_ name: String) throws -> ClusterRecord {
-        if let record = try desk.files.read(name) { return record }
+        if let record = try desk.files.read(name) ?? found { return record }
         throw CommandFailure(
-            .failed, "this computer has no cluster \(name); see megam clusters list, also with --platform")
+            .failed,
+            "this computer has no cluster \(name); see megam clusters list, also with --platform, or megam clusters find --cloud CLOUD"
+        )
     }
 
-    private func save(_ record: ClusterRecord) throws {
+    func save(_ record: ClusterRecord) throws {
         try desk.files.write(record.json, to: desk.files.path(record.name))
     }
 
     /// Returns a kept cloud, or else that of a kind, as the cloud's own tools would find it.
-    private func findCloud(_ name: String, settings: [String: String] = [:]) throws
+    func findCloud(_ name: String, settings: [String: String] = [:]) throws
         -> (cloud: Cloud, credentials: CloudCredentials)
     {
         if let kept = try KeptClouds(desk.environment).read(name) { return kept }
@@ -116,14 +141,13 @@ struct LaptopCreator: ClusterCreator {
         }
     }
 
-    private func builder(for record: ClusterRecord) throws -> ClusterBuilder {
+    func builder(for record: ClusterRecord) throws -> ClusterBuilder {
         let credentials = try findCloud(record.cloud.name, settings: record.cloud.settings).credentials
         return try ClusterBuilder(record, credentials: credentials, shell: desk.shell(of: record.name))
     }
 
     /// Works until the cluster is ready or gone, and then deletes the files of one that is gone.
-    private func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, visit: GatewayVisitor.Visit?)
-    {
+    func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, builder: ClusterBuilder) {
         let began = ContinuousClock.now
         var told: Set<String> = []
         func tell(_ line: String) {
@@ -149,7 +173,10 @@ struct LaptopCreator: ClusterCreator {
             if let error = problem.error, error.kind != .busy { tell("trying again: \(error)") }
         }
         if let blocker = record.blocker {
-            let outcome = "The cluster stays; repeat the command, or run megam clusters destroy \(record.name)."
+            let outcome =
+                record.restoration == nil
+                ? "The cluster stays; repeat the command, or run megam clusters destroy \(record.name)."
+                : "Repeat the command, perhaps with another --backup or --size."
             var failure = CommandFailure(blocker, outcome: outcome)
             if let cause = record.failure.map({ CommandFailure($0) }) {
                 failure.details += cause.details + [cause.text]
@@ -157,11 +184,11 @@ struct LaptopCreator: ClusterCreator {
             throw failure
         }
         if record.step.isEnding { try desk.removeFiles(of: record.name) }
-        return (record, builder.visit)
+        return (record, builder)
     }
 
     /// Keeps a second megam from working on the same cluster. The lock ends with the process.
-    private func locking(_ name: String, _ work: () async throws -> Void) async throws {
+    func locking(_ name: String, _ work: () async throws -> Void) async throws {
         let path = try desk.files.path(name, "lock")
         desk.files.makeFolder()
         let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)

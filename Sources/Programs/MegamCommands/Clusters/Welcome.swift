@@ -3,7 +3,9 @@ import ClusterPlanning
 
 /// The last words of `clusters create` and `clusters login`: what to put into DNS, and how to get in.
 struct Welcome: Encodable {
-    private enum CodingKeys: CodingKey { case name, url, link, authorityFile, isLoggedIn, addresses, dns, page }
+    private enum CodingKeys: CodingKey {
+        case name, url, link, authorityFile, isLoggedIn, addresses, dns, page, recoveryKey
+    }
 
     private let name: String
     private let url: String
@@ -13,6 +15,7 @@ struct Welcome: Encodable {
     private let addresses: [String]?
     private let dns: [String]?
     private let page: String?
+    var recoveryKey: String?
     private let hasAcme: Bool
     private let isOutOfReach: Bool
 
@@ -30,12 +33,25 @@ struct Welcome: Encodable {
         isOutOfReach = visit != nil && visit?.session == nil
     }
 
+    static func lines(aboutKey key: String) -> [String] {
+        [
+            "Keep this recovery key away from this computer. It gets you in from another one, and opens the backups off site:",
+            "    " + key,
+        ]
+    }
+
     /// The link is the last line, where scripts look for it.
     func lines(loginCommand: String) -> [String] {
         var login =
             isLoggedIn ? "megam is logged in to it." : "megam keeps its login; `\(loginCommand)` switches to it."
         if isOutOfReach { login = "megam cannot reach \(url); use a VPN or https_proxy, and run `\(loginCommand)`." }
         var lines = ["\(name) is ready. \(login)"]
+        if let recoveryKey {
+            lines +=
+                Self.lines(aboutKey: recoveryKey) + [
+                    "For backups that outlast the machines, run: megam offsite set s3:https://HOST/BUCKET/\(name)"
+                ]
+        }
         if let dns {
             lines += ["Put this into DNS, unless it is there:"] + dns.map { "    \($0)" }
         } else if let addresses {

@@ -1,5 +1,6 @@
 import AccountModel
 import ArgumentParser
+import CloudOperations
 import Foundation
 import GatewayClient
 
@@ -35,7 +36,10 @@ struct LoginCommand: LoginChange {
 
     @Option(help: ArgumentHelp("Trust the certificates of this PEM file for https.", valueName: "file"))
     var cacert: String?
-
+    @Option(
+        help: ArgumentHelp(
+            "Fetch the cluster's own authority, and trust it if it has this fingerprint.", valueName: "fingerprint"))
+    var authority: String?
     @OptionGroup var global: GlobalOptions
 
     private var linkToken: String? {
@@ -43,6 +47,7 @@ struct LoginCommand: LoginChange {
     }
 
     func validate() throws {
+        guard cacert == nil || authority == nil else { throw ValidationError("give --cacert or --authority, not both") }
         guard [linkToken != nil, email != nil, key].count(where: \.self) <= 1 else {
             throw ValidationError("give only one of a login link, --email and --key")
         }
@@ -57,9 +62,17 @@ struct LoginCommand: LoginChange {
         if address.isExposed {
             console.complain("warning: \(address) is not encrypted; others on the network can read your credentials")
         }
-        let cacert = (cacert ?? environment.setting("MEGAM_CACERT")).map { URL(fileURLWithPath: $0).path }
+        var cacert = (cacert ?? environment.setting("MEGAM_CACERT")).map { URL(fileURLWithPath: $0).path }
+        if let authority { cacert = try await file.keep(authority: fetchAuthority(authority, at: address)) }
+        // After a rotation only the authority is new, and the person need not prove again who they are.
+        let kept = authority == nil || linkToken != nil || email != nil || key ? nil : try? file.read()
         var gateway = GatewayClient(address, token: nil, authorities: cacert, timeout: global.timeout)
         try await file.replace {
+            if var kept, kept.gateway == address.description {
+                (gateway.token, kept.cacert) = (kept.token, cacert)
+                if (try? await Identity(at: gateway)) != nil { return kept }
+                gateway.token = nil
+            }
             let token = try await token(of: gateway, console)
             gateway.token = token
             return SavedLogin(gateway: address.description, token: token, isKey: key, cacert: cacert)
@@ -73,6 +86,17 @@ struct LoginCommand: LoginChange {
             else { continue }
             console.complain("warning: \(name) is set, and wins over this login; unset it")
         }
+    }
+
+    private func fetchAuthority(_ fingerprint: String, at address: GatewayAddress) async throws -> String {
+        let news: AuthorityNews = try await GatewayClient(unverified: address, timeout: global.timeout).get([
+            "authority"
+        ])
+        if let certificate = news.certificate(with: fingerprint.lowercased()) { return certificate }
+        throw CommandFailure(
+            .failed,
+            "--authority: \(address) has no authority of that fingerprint; ask an admin for the line of megam store authority"
+        )
     }
 
     private func token(of gateway: GatewayClient, _ console: any Console) async throws -> String {

@@ -1,5 +1,7 @@
 import AtomicFiles
+import Digests
 import Foundation
+import GatewayClient
 import LaunchModel
 
 /// The credentials that `megam login` has saved.
@@ -45,6 +47,31 @@ struct LoginFile {
         do { try AtomicFile.replace(path, with: bytes, isDurable: true, draftSuffix: suffix) } catch {
             throw failure(error.reason)
         }
+    }
+
+    /// Saves the certificates that a gateway is trusted by, and returns the file's path.
+    func keep(authority: String) throws -> String {
+        let path = "\(folder)/authority-\(Digest.sha256(Array(authority.utf8)).prefix(8).hexadecimal).crt"
+        try? FileManager.default.createDirectory(
+            atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        do { try AtomicFile.replace(path, with: Array(authority.utf8), isDurable: true) } catch {
+            throw failure(error.reason)
+        }
+        return path
+    }
+
+    /// Lets the saved login follow a rotation, if it is that gateway's and trusts the cluster's own authority.
+    func trust(_ authority: String, at gateway: GatewayAddress) async throws {
+        guard var login = try read(), login.gateway == gateway.description, let former = login.cacert else { return }
+        // The file of a created cluster keeps its name, by which `clusters login` and `destroy` know it.
+        if former.hasPrefix("\(folder)/"), former.dropFirst(folder.count + 1).contains("/") {
+            do { return try AtomicFile.replace(former, with: Array(authority.utf8), isDurable: true) } catch {
+                throw failure(error.reason)
+            }
+        }
+        guard former.hasPrefix("\(folder)/") else { return }
+        login.cacert = try keep(authority: authority)
+        try await replace { login }
     }
 
     func remove() throws { try check(unlink(path) == 0) }

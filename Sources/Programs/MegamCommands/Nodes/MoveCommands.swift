@@ -6,7 +6,7 @@ struct DrainCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain", abstract: "Move instances off a node, and place no new ones there.",
         discussion: """
-            Instances are replaced as in an update. An instance with a volume stays, and is listed. The node stays \
+            Instances are replaced as in an update. An instance with a volume moves only by --with-data. The node stays \
             drained until --cancel, also through restarts.
 
             \(CommandStatus.help)
@@ -17,16 +17,19 @@ struct DrainCommand: StoreCommand {
 
     @Flag(help: "Let the node take instances again. Nothing moves back.")
     var cancel = false
+    @Flag(help: "Move volumes too, and delete each original when its instance runs on the copy.")
+    var withData = false
 
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
         if cancel {
+            guard !withData else { throw CommandFailure(.usage, "give --cancel or --with-data, not both") }
             try await session.cluster.endDrain(of: node)
             return session.tell { try session.print(["node": node]) { "\(node) takes instances again\n" } }
         }
-        var drain = try await session.cluster.drain(node)
+        var drain = try await session.cluster.drain(node, withData: withData)
         await session.announce(
             "draining \(node): \(Words.count(drain.moving.count, "instance")) to move (request \(drain.request.id))\n"
                 + drain.staying.map { "    \($0.instance) stays: \(printable($0.reason))\n" }.joined())

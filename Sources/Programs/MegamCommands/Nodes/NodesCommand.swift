@@ -5,9 +5,12 @@ import Voters
 
 struct NodesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "nodes", abstract: "List the nodes; retire, forget or adopt one.",
+        commandName: "nodes", abstract: "List the nodes; reboot, retire, forget or adopt one.",
         discussion: CommandStatus.help,
-        subcommands: [NodesListCommand.self, NodesRetireCommand.self, NodesForgetCommand.self, NodesAdoptCommand.self],
+        subcommands: [
+            NodesListCommand.self, NodesRebootCommand.self, NodesRetireCommand.self, NodesForgetCommand.self,
+            NodesAdoptCommand.self,
+        ],
         defaultSubcommand: NodesListCommand.self)
 }
 
@@ -20,17 +23,24 @@ struct NodesListCommand: StoreCommand {
     func run(in session: Session) async throws {
         let list = try await session.cluster.nodes()
         try session.print(list) {
-            var table = Table("NAME", "STATE", "ZONE", "ADDRESS", "CORES", "MEMORY", "INSTANCES", "STORE", "ADMITTED")
+            var table = Table(
+                "NAME", "STATE", "ZONE", "ADDRESS", "CORES", "MEMORY", "INSTANCES", "STORE", "ADMITTED", "BUILD")
             for node in list.nodes {
                 let (used, capacity) = (node.used, node.record.capacity)
                 var state = (node.up ? "up" : "down") + (node.drain == nil ? "" : ",drained")
                 if node.up, node.record.fullDisk != nil { state += ",disk-full" }
+                let system = node.record.system
+                let builds = Set((system.map { [$0.build] + $0.services.values }) ?? []).sorted()
                 table.add(
                     node.record.name, state, node.record.zone ?? "-", node.record.address,
                     "\(Words.cores(used.millicores))/\(Words.cores(capacity.millicores))",
                     "\(Words.bytes(used.memoryBytes))/\(Words.bytes(capacity.memoryBytes))", "\(node.instances)",
-                    node.storeRole?.rawValue ?? "-", list.security?.admitted[node.record.name]?.rawValue ?? "-")
+                    node.storeRole?.rawValue ?? "-", list.security?.admitted[node.record.name]?.rawValue ?? "-",
+                    Words.list(builds),
+                    notes: node.up && system?.needsReboot == true
+                        ? ["waits for a reboot: megam nodes reboot --waiting"] : [])
             }
+            if list.nodes.allSatisfy({ $0.record.system == nil }) { table.remove(column: "BUILD") }
             if list.nodes.allSatisfy({ $0.storeRole == nil }) { table.remove(column: "STORE") }
             if list.security?.admitted.isEmpty != false { table.remove(column: "ADMITTED") }
             return table.text(within: session.console.width)

@@ -5,6 +5,7 @@ import ClusterPlanning
 import EtcdClient
 import GatewayClient
 import LaunchModel
+import Offsite
 import Operations
 
 /// How a command went, for scripts.
@@ -54,7 +55,7 @@ struct CommandFailure: Error {
         case let error as EtcdError: self.init(error)
         case let problem as BuildProblem: self.init(problem)
         case is AssemblyFileError: self.init(.usage, "\(error)")
-        case is BundleError, is RecordError: self.init(.failed, "\(error)")
+        case is BundleError, is RecordError, is OffsiteError: self.init(.failed, "\(error)")
         default: return nil
         }
     }

@@ -16,7 +16,8 @@ extension AssemblyPlanning {
         func reason(leaving node: String) -> Cause {
             switch self {
             case .ordered(let order):
-                order.seed?.reason ?? (order.withoutData ? Cause.moveOrderedWithoutData : Cause.moveOrdered)
+                order.seed?.reason ?? order.deferral?.reason
+                    ?? (order.withoutData ? Cause.moveOrderedWithoutData : Cause.moveOrdered)
             case .remedy: Cause.replacedByPolicy
             case .drain: Cause.nodeDrained(node: node)
             case .misplaced: Cause.ruledOut(node: node)
@@ -61,6 +62,13 @@ extension AssemblyPlanning {
         }
         let component = goal.wanted.state == .stopped ? old.component : turn.component
         let only = departure.order?.node ?? pin(of: old, component).flatMap { $0 == old.node ? nil : $0 }
+        if departure.order?.deferral != nil {
+            // The instance stays until it has a real order. Its refusal lets a pool make a machine.
+            if case .failure(let refusal) = findNode(for: instance, component) {
+                progress.blockers[instance] = Cause.cannotMove(because: [reason, refusal.cause])
+            }
+            return false
+        }
         if let tie = tie(of: old, component, against: departure) {
             progress.blockers[instance] = Cause.cannotMove(because: [reason, tie])
             return false
@@ -111,7 +119,8 @@ extension AssemblyPlanning {
 
     /// Moves an instance whose nodes are all lost to another node.
     mutating func rescue(_ held: [Holding], _ turn: Turn) {
-        guard let old = held.last, held.allSatisfy({ nodes.lost.contains($0.node) && !$0.hasEnded }), !nodes.isBraked
+        guard let old = held.last, held.allSatisfy({ nodes.lost.contains($0.node) && !$0.hasEnded }), !nodes.isBraked,
+            goal.wanted.moveOrder(for: old)?.deferral == nil
         else { return }
         let instance = old.instance
         let component = turn.awaited == nil ? turn.component : old.component

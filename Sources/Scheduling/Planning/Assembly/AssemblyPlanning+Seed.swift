@@ -31,7 +31,11 @@ extension AssemblyPlanning {
 extension VolumeSeed {
     var reason: Cause {
         guard let source = sources.first else { return Cause.seedCancelled }
-        if let snapshot = source.snapshot { return Cause.restoreOrdered(time: snapshot.time) }
+        if source.snapshot != nil || source.newest != nil { return Cause.restoreOrdered(time: source.snapshot?.time) }
         return source.upload != nil ? Cause.importOrdered : Cause.moveOrderedWithData
     }
+}
+
+extension MoveOrder.Deferral {
+    var reason: Cause { restores ? Cause.restoreOrdered(time: nil) : Cause.moveOrderedWithData }
 }

@@ -5,6 +5,23 @@ struct DrainJudge {
     let node: String
     let view: ClusterView
 
+    /// Whether a drain with data has moved an instance away that still needs the node for its volumes.
+    private var isBeingCopied: Bool {
+        view.drainsWithData.contains(node) && view.assemblies.values.contains(where: copiesFromNode)
+    }
+
+    /// It goes by the orders, because an instance has no assignment for a moment between its two nodes.
+    private func copiesFromNode(_ assembly: AssemblyView) -> Bool {
+        guard let wanted = assembly.wanted?.value, wanted.state == .running else { return false }
+        return (wanted.moves ?? [:]).contains { name, order in
+            guard order.seed?.sources.contains(where: { $0.node == node }) == true, let instance = InstanceID(name),
+                let component = assembly.specification?.value?.component(instance.component),
+                instance.index < component.count
+            else { return false }
+            return assembly.newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token
+        }
+    }
+
     /// - Parameters:
     ///   - tenants: the assemblies that occupy the node.
     ///   - blockers: the findings of their last rounds.
@@ -22,14 +39,23 @@ struct DrainJudge {
                     isMoving = true
                     continue
                 }
-                if let tie = holding.component.hasVolumes ? volumesStay(of: instance, on: node) : holding.runsOnlyOnce {
+                if holding.component.hasVolumes, holding.assignment.run, view.drainsWithData.contains(node) {
+                    // The engine's carrier is about to order the move, unless no node fits.
+                    if blocker.isForLackOfNode {
+                        blocked.append(Cause.blocked(instance: instance, because: blocker))
+                    } else {
+                        isMoving = true
+                    }
+                } else if let tie = holding.component.hasVolumes
+                    ? volumesStay(of: instance, on: node) : holding.runsOnlyOnce
+                {
                     tied.append(tie)
                 } else {
                     blocked.append(Cause.blocked(instance: instance, because: blocker))
                 }
             }
         }
-        if isMoving { return .working(Cause.draining(node: node)) }
+        if isMoving || isBeingCopied { return .working(Cause.draining(node: node)) }
         let staying = blocked + tied
         guard !staying.isEmpty else { return .ended(.done, Cause.drained(node: node)) }
         let cause = Cause.staying(count: staying.count, because: Array(staying.prefix(10)))

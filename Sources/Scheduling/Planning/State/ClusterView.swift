@@ -15,6 +15,9 @@ public struct ClusterView: Sendable {
     /// The view contains all changes up to this revision.
     public private(set) var revision: Int64
     package private(set) var drains: Set<String> = []
+    /// The drained nodes whose instances take their volumes along.
+    package private(set) var drainsWithData: Set<String> = []
+    package private(set) var rollout: Stored<Rollout>?
     /// The doors' own reports, by node. ``doorNodes`` says which of them count.
     package private(set) var doors: [String: Stored<DoorStatus>] = [:]
     /// A dry run has none, and waits for no door.
@@ -140,7 +143,10 @@ public struct ClusterView: Sendable {
         case .alive(let node):
             changeNode(node) { $0.alive[node] = stored() }
         case .drain(let node):
+            let drain: Stored<Drain>? = stored()
+            if drain?.value?.withData == true { drainsWithData.insert(node) } else { drainsWithData.remove(node) }
             changeNode(node) { if exists { $0.drains.insert(node) } else { $0.drains.remove(node) } }
+        case .other(.rollout): rollout = stored()
         case .assignment(let node, let instance):
             changeAssembly(instance.assembly) { $0.assignments.set(instance, node, to: stored()) }
         case .kept(let node, let directory):

@@ -21,6 +21,13 @@ extension Round {
         hold(on: machine) ?? (isNeededVoter(machine) ? PoolReason(.neededVoter, machine: machine.name) : nil)
     }
 
+    /// Whether only volumes hold a machine, and an admin lets them follow their instances.
+    private func canHandOver(_ machine: PoolMachine, in pool: Pool) -> Bool {
+        guard pool.movesData == true, cluster[machine.name].isAlive, !machine.holdsAccounts else { return false }
+        let kind = hold(on: machine)?.kind
+        return kind == .volumeInUse || (kind == .volumes && machine.isHandingOver == true)
+    }
+
     /// Drains each outdated machine whose successor has joined.
     ///
     /// - Returns: the outdated machines whose successors are under way. Each pair counts as one machine.
@@ -30,9 +37,18 @@ extension Round {
             guard let old = machine.purpose.subject, !machine.isOutdated(in: pool) else { continue }
             hasJoined[old] = machine.state == .ready && cluster[machine.name].isAlive
         }
+        for (index, machine) in draft.machines.enumerated() where !machine.isLeaving {
+            guard pool.movesData != true || !machine.isOutdated(in: pool) else { continue }
+            draft.machines[index].isHandingOver = nil
+        }
         var replaced: Set<String> = []
         for (index, machine) in draft.machines.enumerated() where machine.counts && machine.isOutdated(in: pool) {
-            if let reason = hold(on: machine) {
+            if let hasJoined = hasJoined[machine.name], canHandOver(machine, in: pool) {
+                // The flag stays if the successor is away for a moment, because a copy may be under way.
+                if hasJoined { draft.machines[index].isHandingOver = true }
+                draft.machines[index].reason = hold(on: machine).flatMap { $0.kind == .volumes ? $0 : nil }
+                replaced.insert(machine.name)
+            } else if let reason = hold(on: machine) {
                 draft.machines[index].reason = reason
             } else if hasJoined[machine.name] == true {
                 leave(&draft.machines[index], .outdated)
@@ -111,6 +127,7 @@ extension Round {
             var isIdle = cluster[machine.name].instance == nil && !awaited.contains(machine.name)
             // After its brake the engine waits a while before it moves the instances of a dead node.
             if machine.purpose.kind == .replacement, stranded.contains(machine.purpose.subject ?? "") { isIdle = false }
+            if machine.purpose.kind == .replacement, replaced.contains(machine.purpose.subject ?? "") { isIdle = false }
             var wait = milliseconds(pool.idleSeconds)
             if let reservation = machine.reservation {
                 // Nothing else can use it, and a later launch of the same name may be another organisation's.
@@ -193,7 +210,10 @@ extension Round {
     private func nextToRoll(_ pool: Pool, _ machines: [PoolMachine]) -> PoolMachine? {
         let isWaiting = machines.contains { $0.state == .draining && $0.leaving == .outdated && hold(on: $0) == nil }
         guard !isWaiting else { return nil }
-        return machines.first { $0.state == .ready && $0.counts && $0.isOutdated(in: pool) && hold(on: $0) == nil }
+        return machines.first {
+            $0.state == .ready && $0.counts && $0.isOutdated(in: pool)
+                && (hold(on: $0) == nil || canHandOver($0, in: pool))
+        }
     }
 
     private mutating func newName(in pool: Pool) -> String {

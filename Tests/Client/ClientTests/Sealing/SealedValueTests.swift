@@ -70,7 +70,10 @@ import Trust
             Scope(.lifecycle, "shop"): [LifecycleLayout.records("shop") + "shop.web.0"],
             Scope(.analytics): ["/megam/analytics/record", "/megam/analytics/alive"],
             Scope(.requests): [Keys.request("1f")],
-            Scope(.cloud): ["/megam/cloud/credentials/aws", "/megam/cloud/clusters/test", Keys.registries(of: "red")],
+            Scope(.cloud): [
+                "/megam/upkeep/recovery", "/megam/cloud/credentials/aws", "/megam/cloud/clusters/test",
+                Keys.registries(of: "red"),
+            ],
             Scope(.certificates): ["/megam/hosts/keys/account", "/megam/hosts/keys/own/default/shop"],
             nil: [
                 "/megam/cloud/clouds/aws", "/megam/cloud/machines/m1",

@@ -56,7 +56,7 @@ extension Cause {
     package static let moveOrdered = Cause(.moveOrdered)
     package static let moveOrderedWithoutData = Cause(.moveOrderedWithoutData)
     package static let moveOrderedWithData = Cause(.moveOrderedWithData)
-    package static func restoreOrdered(time: Timestamp) -> Cause { Cause(.restoreOrdered, time: time) }
+    package static func restoreOrdered(time: Timestamp?) -> Cause { Cause(.restoreOrdered, time: time) }
     package static let importOrdered = Cause(.importOrdered)
     package static let seedCancelled = Cause(.seedCancelled)
     package static func backupFailed(of run: some PlacedInstance, name: String, detail: String?) -> Cause {

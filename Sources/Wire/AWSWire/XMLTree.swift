@@ -1,22 +1,28 @@
-/// An element of the XML that EC2 answers. Attributes are skipped, and a document type is refused, so no entity expands.
+/// An element of the XML that EC2 and S3 answer. Attributes are skipped, and a document type is refused, so no entity expands.
 /// docs/decisions/071-cloud-drivers.md says why this is not libxml2.
-struct XMLTree: Equatable, Sendable {
-    var name: String
-    var text = ""
-    var children: [XMLTree] = []
+package struct XMLTree: Equatable, Sendable {
+    package var name: String
+    package var text = ""
+    package var children: [XMLTree] = []
+
+    package init(name: String, text: String = "", children: [XMLTree] = []) {
+        self.name = name
+        self.text = text
+        self.children = children
+    }
 
     /// Returns the text of the element at this path, unless it is missing or empty.
-    subscript(path: String...) -> String? { element(at: path).flatMap { $0.text.isEmpty ? nil : $0.text } }
+    package subscript(path: String...) -> String? { element(at: path).flatMap { $0.text.isEmpty ? nil : $0.text } }
 
     /// Returns the members of the list at this path.
-    func items(_ path: String...) -> [XMLTree] { element(at: path)?.children ?? [] }
+    package func items(_ path: String...) -> [XMLTree] { element(at: path)?.children ?? [] }
 
-    func element(at path: [String]) -> XMLTree? {
+    package func element(at path: [String]) -> XMLTree? {
         path.reduce(self as XMLTree?) { element, name in element?.children.first { $0.name == name } }
     }
 
     /// Returns the root, or nil for a document that is broken or incomplete. It takes linear time.
-    static func parse(_ bytes: [UInt8]) -> XMLTree? {
+    package static func parse(_ bytes: [UInt8]) -> XMLTree? {
         var reader = Reader(rest: bytes[...])
         return reader.document()
     }

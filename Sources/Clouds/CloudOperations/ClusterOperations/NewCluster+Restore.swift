@@ -1,0 +1,112 @@
+import CloudModel
+import ClusterPlanning
+import EtcdClient
+import HostModel
+import LaunchModel
+import Offsite
+import Operations
+import Trust
+
+/// The steps by which a restored store becomes a cluster again. Each may be repeated.
+extension NewCluster {
+    /// Revokes and forgets every machine but this one. It runs before any engine does, and leaves the pools without
+    /// their cloud until the handover. The records of volumes stay, so that no instance starts with an empty one.
+    package func revive(on machine: String) async throws {
+        guard try await client.get(.key(CloudKeys.machine(machine))).first == nil else { return }
+        let store = LaunchStore(client: client, caller: "the restore")
+        let admitted = try await client.get(.prefix(TrustKeys.machines)).kvs.map {
+            $0.keyText.dropFirst(TrustKeys.machines.count)
+        }
+        let nodes = try await client.get(.prefix(Keys.nodes)).kvs.map { $0.keyText.dropFirst(Keys.nodes.count) }
+        for name in Set(admitted + nodes).map(String.init) where name != machine {
+            try await store.revoke(name)
+            _ = try await client.commit(
+                Transaction().then(
+                    [Keys.alive(name), Keys.node(name), Keys.maintenance(name)].map { .delete(.key($0)) }))
+        }
+        let voters = try await stored(Pool.self, at: CloudKeys.pool(Handover.voters))
+        let kinds: [KeyKind] = [
+            .machine, .poolStatus, .machineOrder, .userData, .drain, .door, .gateway, .engineCandidate, .offsiteTurn,
+        ]
+        let keys =
+            [CloudKeys.address, HostKeys.entrance, Keys.rollout, KeyKind.analytics.key(), KeyKind.analyticsAlive.key()]
+            + (voters.map { [CloudKeys.cloud($0.cloud), CloudKeys.credentials($0.cloud)] } ?? [])
+        _ = try await client.commit(
+            Transaction().then(kinds.map { .delete(.prefix($0.key())) } + keys.map { .delete(.key($0)) }))
+    }
+
+    func use(_ bucket: BucketAccess) async throws {
+        try await CloudStore(LaunchStore(client: client), environment: [:]).changeKit { $0.bucket = bucket }
+        try await client.changeOffsiteStatus { $0.to = bucket.to }
+    }
+
+    /// Returns the handover's pools with the settings that an admin had given them, as far as those suit the new cloud.
+    func restoredPools(of handover: Handover) async throws -> [Pool] {
+        var pools: [Pool] = []
+        for new in handover.pools {
+            guard var pool = try await stored(Pool.self, at: CloudKeys.pool(new.name)) else {
+                pools.append(new)
+                continue
+            }
+            if new.name == Handover.voters {
+                let labels = pool.template.labels.merging(new.template.labels) { $1 }
+                pool = new
+                pool.template.labels = labels
+            } else if pool.cloud == new.cloud, handover.keepsSizes != true {
+                (pool.zones, pool.capacity, pool.architecture) = (new.zones, new.capacity, new.architecture)
+                (pool.template.size, pool.template.image) = (new.template.size, new.template.image)
+            }
+            pools.append(pool)
+        }
+        return pools
+    }
+
+    /// Orders the restore of each instance whose volumes were on a machine of the lost cluster.
+    package func refill() async throws -> RefillReport {
+        let store = LaunchStore(client: client, caller: "the restore")
+        let cluster = try await store.inventory([Keys.agents, Keys.nodes, Keys.reports].map { .prefix($0) })
+        var report = RefillReport()
+        for (slot, stored) in cluster.assignments.sorted(by: { $0.key.instance < $1.key.instance })
+        where stored.value.component.hasVolumes {
+            let instance = slot.instance
+            guard cluster.nodes[slot.node] == nil else {
+                guard stored.value.seed != nil, stored.value.run else { continue }
+                if let state = cluster.reports[slot], state.token == stored.createRevision, state.failures ?? 0 >= 3 {
+                    report.refusals["\(instance)"] = state.reason ?? "its restore fails"
+                } else {
+                    report.pending.append(instance)
+                }
+                continue
+            }
+            let assembly = try await store.assembly(instance.assembly)
+            guard assembly.wanted?.state != .destroyed else { continue }
+            let saver = assembly.specification.saver(of: stored.value.component)
+            guard let backup = saver?.backup, backup.holder == nil else {
+                report.lost.append(instance)
+                continue
+            }
+            do {
+                if assembly.wanted?.moves?["\(instance)"]?.token != stored.createRevision {
+                    _ = try await store.restore(instance, from: nil, to: nil)
+                }
+                if stored.value.run { report.pending.append(instance) }
+            } catch let error as OperationError where error.kind != .unreachable {
+                report.refusals["\(instance)"] = error.description
+            }
+        }
+        return report
+    }
+
+    /// Keeps the creator's record for a later computer, and returns the recovery key.
+    package func enrol(_ given: ClusterRecord) async throws -> String {
+        var record = given
+        (record.step, record.restoration, record.link, record.jump) = (.ready, nil, nil, nil)
+        record.awaitsVolumes = nil
+        let clouds = CloudStore(LaunchStore(client: client), environment: [:])
+        return try await clouds.changeKit { $0.creation = String(decoding: record.json, as: UTF8.self) }.recoveryKey
+    }
+
+    private func stored<Value: Record>(_ type: Value.Type, at key: String) async throws -> Value? {
+        try await client.get(.key(key)).first.flatMap { try? Value(json: $0.value) }
+    }
+}

@@ -1,0 +1,116 @@
+import Certificates
+import CloudModel
+import EtcdClient
+import LaunchModel
+import Offsite
+import Operations
+
+extension CloudStore {
+    package func offsite() async throws -> OffsiteNews {
+        var news = OffsiteNews(status: try await client.get(.key(OffsiteStatus.key)).first.map { try decode($0) })
+        var (used, saved) = (Set<VolumeRecord.ID>(), Set<VolumeRecord.ID>())
+        var waiting: Set<VolumeRecord.ID> = []
+        let inventory = try await store.inventory([.prefix(Keys.agents), .prefix(Keys.volumes)])
+        for (slot, stored) in inventory.assignments {
+            let component = stored.value.component
+            used.formUnion(component.volumeIDs(of: slot.instance))
+            guard component.backup?.holder == nil else { continue }
+            let ids = component.backedUpVolumes(of: slot.instance).map {
+                component.volumeID($0.name, of: slot.instance)
+            }
+            waiting.formUnion(ids.filter { inventory.volumes[slot.node]?[$0]?.backups?.snapshots.isEmpty != false })
+            let names = component.backedUpVolumes(of: slot.instance).flatMap { [$0.name, $0.copy ?? $0.name] }
+            saved.formUnion(names.map { component.volumeID($0, of: slot.instance) })
+        }
+        news.waitingVolumes = waiting.sorted().map(\.description)
+        news.lacksAccounts = try await client.get(.key(OffsiteStatus.accountsKey)).first == nil
+        news.unsavedVolumes = used.subtracting(saved).sorted().map(\.description)
+        return news
+    }
+
+    package func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteNews {
+        let given = BucketAccess(
+            to: order.to, region: order.region, accessKey: order.accessKey, secretKey: order.secretKey)
+        if let (field, fix) = given.mistake { throw OperationError.field(field, fix) }
+        guard (60...7 * 86_400).contains(order.everySeconds ?? 60) else {
+            throw OperationError.field("everySeconds", "give from a minute to a week")
+        }
+        try await store.requireAgents(with: .offsite, for: "a bucket")
+        let former = try await client.recoveryKit()
+        let draft = former ?? RecoveryKit(recoveryKey: SecretKey.random().text)
+        try await requireSealing()
+        let access = try await Self.tried(given, key: draft.secret())
+        let status = try await offsite().status
+        var next = status.flatMap { $0.to == order.to ? $0 : nil } ?? OffsiteStatus(to: order.to, everySeconds: 0)
+        next.everySeconds = order.everySeconds ?? status?.everySeconds ?? 3_600
+        // The count goes on, because a caller may wait for an earlier number.
+        next.asked = (status?.asked ?? 0) + 1
+        let kit = try await changeKit(draft: draft, with: [.put(OffsiteStatus.key, next.json)]) { $0.bucket = access }
+        var news = try await offsite()
+        if former == nil { news.recoveryKey = kit.recoveryKey }
+        return news
+    }
+
+    /// Returns the access with its region, if the keys can write there and no other cluster does.
+    private static func tried(_ given: BucketAccess, key: SecretKey) async throws -> BucketAccess {
+        do {
+            let access = try await Bucket(given).located()
+            let bucket = try Bucket(access)
+            if let newest = try await bucket.backups().last { _ = try await bucket.label(newest, key: key) }
+            try await bucket.write([0], as: "probe")
+            try await bucket.delete("probe")
+            return access
+        } catch let error as OffsiteError { throw OperationError(.refused, "\(given.to) cannot be used: \(error)") }
+    }
+
+    package func backUpOffsite() async throws -> OffsiteNews {
+        guard let status = try await client.changeOffsiteStatus({ $0.asked += 1 }) else {
+            throw OperationError(.refused, "the cluster has no bucket; megam offsite set gives it one")
+        }
+        return OffsiteNews(status: status)
+    }
+
+    package func endOffsite() async throws -> OffsiteNews {
+        let users = try await store.inventory([.prefix(Keys.agents)]).assignments.filter {
+            $0.value.value.component.backup?.isOffsite == true
+        }
+        if let instance = users.keys.map(\.instance).min() {
+            throw OperationError(
+                .refused, "\(instance) backs its volumes up there; give its backup another `to` first",
+                cause: .init(.inUse, .instance, "\(instance)"))
+        }
+        if try await client.recoveryKit() != nil {
+            try await changeKit(with: [.delete(.key(OffsiteStatus.key))]) { $0.bucket = nil }
+        }
+        return try await offsite()
+    }
+
+    package func recoveryKey() async throws -> String { try await changeKit { _ in }.recoveryKey }
+
+    private func requireSealing() async throws {
+        guard try await storesCredentials() else {
+            throw OperationError(
+                .refused, "an open cluster cannot keep a recovery key secret; convert it by gulpctl secure")
+        }
+    }
+
+    /// Changes the kit, and makes it first if the cluster has none.
+    @discardableResult
+    func changeKit(
+        draft: RecoveryKit? = nil, with others: [Transaction.Operation] = [], _ change: (inout RecoveryKit) -> Void
+    )
+        async throws -> RecoveryKit
+    {
+        try await requireSealing()
+        while true {
+            let stored = try await client.get(.key(RecoveryKit.key)).first
+            let former: RecoveryKit? = try stored.map { try decode($0) }
+            var kit = former ?? draft ?? RecoveryKit(recoveryKey: SecretKey.random().text)
+            change(&kit)
+            if kit == former, others.isEmpty { return kit }
+            let write = Transaction.if(.modRevision(.key(RecoveryKit.key), .equal, stored?.modRevision ?? 0))
+                .then([.put(RecoveryKit.key, kit.json(keepingUnknownFieldsOf: stored?.value))] + others)
+            if try await client.change(write, mayRepeat: true).succeeded { return kit }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+import CloudModel
+import EtcdClient
+import GRPC
+import LaunchModel
+import MachineBoot
+import NIOCore
+import Operations
+import Trust
+
+extension CloudStore: UpkeepAccess {
+    package func rollout() async throws -> RolloutNews {
+        RolloutNews(try await client.get(.key(Keys.rollout)).first.map { try decode($0) })
+    }
+
+    package func upgrade(_ order: UpgradeOrder) async throws -> RolloutNews {
+        let packages = try await packages(of: order)
+        let nodes = try await store.nodes().nodes
+        try Self.requirePackaged(nodes.filter(\.up))
+        for record in nodes.map(\.record) {
+            let names = [PackageSet.agent] + (record.system?.services.keys.sorted() ?? [])
+            guard let architecture = record.architecture,
+                let missing = names.map({ packages.fileName(of: $0, for: architecture) })
+                    .first(where: { name in !packages.files.contains { $0.name == name } })
+            else { continue }
+            throw OperationError.field("packages", "\(record.name) needs \(missing), which they lack")
+        }
+        var news = try await begin { rollout in
+            rollout.packages = packages
+            rollout.mayRaiseFormats = order.raiseFormats == true
+        }
+        news.warnings += nodes.filter { !$0.up }.map {
+            "\($0.record.name) is down; an older build there is upgraded when it returns"
+        }
+        return news
+    }
+
+    private func packages(of order: UpgradeOrder) async throws -> PackageSet {
+        guard (order.url == nil) != (order.files == nil) else {
+            throw OperationError.field("url", "give either this or files")
+        }
+        var files = order.files ?? []
+        if let url = order.url {
+            do {
+                let listed = PackageFile.listed(in: try await PackageSite.digests(at: url, environment: environment))
+                files = PackageFile.newestBuild(among: listed).map { .init(name: $0.name, sha256: $0.sha256) }
+            } catch { throw OperationError.field("url", error.detail) }
+        }
+        let versions = Set(files.map { PackageFile(name: $0.name)?.version })
+        guard versions.count == 1, case let version?? = versions.first,
+            case let packages = PackageSet(
+                version: version, files: files, url: order.url.map { $0.hasSuffix("/") ? $0 : $0 + "/" }),
+            packages.isSound
+        else {
+            throw OperationError.field("packages", "give the files of one make deb, such as gulpd_VERSION_amd64.deb")
+        }
+        return packages
+    }
+
+    package func reboot(_ order: RebootOrder) async throws -> RolloutNews {
+        guard [order.nodes?.isEmpty == false, order.all == true, order.waiting == true].count(where: \.self) == 1 else {
+            throw OperationError.field("nodes", "name some, or give one of all and waiting")
+        }
+        let nodes = try await store.nodes().nodes
+        for name in order.nodes ?? [] where !nodes.contains(where: { $0.record.name == name && $0.up }) {
+            throw OperationError.missing(
+                "there is no live node", name, as: .node, among: nodes.filter(\.up).map(\.record.name),
+                otherwise: "megam nodes lists them")
+        }
+        let chosen = nodes.filter { node in
+            node.up
+                && (order.all == true || order.nodes?.contains(node.record.name) == true
+                    || (order.waiting == true && node.record.system?.needsReboot == true))
+        }
+        try Self.requirePackaged(chosen)
+        return try await begin { $0.reboots = chosen.map(\.record.name) }
+    }
+
+    package func cancelRollout() async throws -> RolloutNews {
+        while let stored = try await client.get(.key(Keys.rollout)).first {
+            var rollout: Rollout = try decode(stored)
+            guard rollout.state == .running else { return RolloutNews(rollout) }
+            rollout.isCancelled = true
+            if try await replaceRollout(stored, by: rollout) { return RolloutNews(rollout) }
+        }
+        return RolloutNews(nil)
+    }
+
+    private static func requirePackaged(_ nodes: [NodeList.Node]) throws {
+        let others = nodes.filter { $0.record.system == nil }.map(\.record.name)
+        guard !others.isEmpty else { return }
+        throw OperationError(
+            .refused,
+            "gulpd on \(some(others)) does not run as root from a package of 0.4 or later; install one there by apt",
+            cause: .init(.upgradeNeeded))
+    }
+
+    /// Writes a new rollout. An order for the one that is under way returns that.
+    private func begin(_ describe: (inout Rollout) -> Void) async throws -> RolloutNews {
+        try await store.requireEngine(with: .upkeep, for: "this")
+        var rollout = Rollout(
+            id: String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16), since: .now, by: store.caller)
+        describe(&rollout)
+        while true {
+            let stored = try await client.get(.key(Keys.rollout)).first
+            let former = stored.flatMap { try? Rollout(json: $0.value) }
+            if let former, former.state == .running {
+                if former.id == rollout.id
+                    || (former.packages?.version == rollout.packages?.version
+                        && Set(former.reboots).isSubset(of: rollout.reboots) && !former.isCatchingUp)
+                {
+                    return RolloutNews(former)
+                }
+                throw OperationError(
+                    .refused, "the cluster is busy (\(former.sentence)); wait, or run megam upgrade --cancel",
+                    cause: .init(.conflict))
+            }
+            // After an upgrade that has stopped midway, the nodes differ, and the cluster states no build.
+            rollout.stated =
+                rollout.packages == nil && (former?.packages == nil || former?.state == .done) ? former?.stated : nil
+            guard try await replaceRollout(stored, by: rollout) else { continue }
+            var news = RolloutNews(rollout)
+            news.warnings = await store.engineWarning().map { [$0] } ?? []
+            return news
+        }
+    }
+
+    private func replaceRollout(_ stored: KeyValue?, by rollout: Rollout) async throws -> Bool {
+        let write = Transaction.if(.modRevision(.key(Keys.rollout), .equal, stored?.modRevision ?? 0))
+        return try await client.change(write.then(.put(Keys.rollout, rollout.json)), mayRepeat: true).succeeded
+    }
+
+    package func run(_ errand: StoreErrand) async throws -> StoreErrand.Answer {
+        let list = try await store.nodes()
+        guard let node = list.nodes.first(where: { $0.up && $0.storeRole == .voter && $0.record.system != nil })?.record
+        else {
+            throw OperationError(.refused, "no voter runs an agent from a package of 0.4 or later; use gulpctl on one")
+        }
+        do {
+            let agent = try await client.connect(
+                toAgentOf: node.name, at: EtcdEndpoint(node.agentAddress), mustBeVoter: true, timeout: .seconds(5))
+            defer { Task { await agent.close() } }
+            return try await StoreErrand.Answer(
+                json: agent.unary(path: StoreErrand.method, message: errand.json, timeout: .minutes(10)))
+        } catch let error as RPCError {
+            throw OperationError(.refused, "\(node.name): \(error.message)")
+        }
+    }
+}

@@ -1,0 +1,82 @@
+import CloudModel
+import LaunchModel
+
+/// An admin's calls that keep a cluster going: upgrades, reboots, backups off site, and errands in the store.
+package protocol UpkeepAccess: Sendable {
+    func rollout() async throws -> RolloutNews
+    func upgrade(_ order: UpgradeOrder) async throws -> RolloutNews
+    func reboot(_ order: RebootOrder) async throws -> RolloutNews
+    /// The rollout ends after the node that is at work.
+    func cancelRollout() async throws -> RolloutNews
+
+    func offsite() async throws -> OffsiteNews
+    func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteNews
+    /// Asks for a backup outside the schedule. It has ended when `answered` reaches this answer's `asked`.
+    func backUpOffsite() async throws -> OffsiteNews
+    /// Forgets the bucket and its keys. Nothing in it is deleted.
+    func endOffsite() async throws -> OffsiteNews
+    func recoveryKey() async throws -> String
+
+    func run(_ errand: StoreErrand) async throws -> StoreErrand.Answer
+}
+
+/// The last upgrade or round of reboots.
+package struct RolloutNews: Codable, Sendable {
+    /// Nil if the cluster has never had one.
+    package var rollout: Rollout?
+    /// How it stands, for people.
+    package var message: String
+    package var warnings: [String] = []
+
+    init(_ rollout: Rollout?) {
+        self.rollout = rollout
+        message = rollout?.sentence ?? "the cluster has had no upgrade and no round of reboots"
+    }
+}
+
+/// The packages to install: those at a URL, or else files that were sent as bundles.
+package struct UpgradeOrder: Codable, Sendable {
+    /// A folder with the packages and `SHA256SUMS`.
+    package var url: String?
+    package var files: [PackageSet.File]?
+    /// The admin accepts that no way leads back but a restore.
+    package var raiseFormats: Bool?
+
+    package init() {}
+}
+
+package struct RebootOrder: Codable, Sendable {
+    /// Either these, or with `all` every node that is up, or with `waiting` those that need it.
+    package var nodes: [String]?
+    package var all: Bool?
+    package var waiting: Bool?
+
+    package init() {}
+}
+
+package struct OffsiteOrder: Codable, Sendable {
+    package var to: String
+    package var region: String?
+    package var accessKey: String
+    package var secretKey: String
+    /// The time between two backups. Nil: as before, or an hour.
+    package var everySeconds: Int?
+
+    package init(_ access: BucketAccess, everySeconds: Int?) {
+        (to, region, accessKey, secretKey) = (access.to, access.region, access.accessKey, access.secretKey)
+        self.everySeconds = everySeconds
+    }
+}
+
+package struct OffsiteNews: Codable, Sendable {
+    /// Nil while the cluster has no bucket.
+    package var status: OffsiteStatus?
+    /// Set if this call has made the key.
+    package var recoveryKey: String?
+    /// The volumes in use that a restore of the cluster would not bring back.
+    package var unsavedVolumes: [String] = []
+    /// The volumes that are to be saved, and have no backup yet.
+    package var waitingVolumes: [String] = []
+    /// Whether people and keys are only in a gateway's own database.
+    package var lacksAccounts = false
+}

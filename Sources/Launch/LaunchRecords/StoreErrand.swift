@@ -1,0 +1,20 @@
+/// A command of `gulpctl` that an admin may have a voter run, without a shell there.
+package enum StoreErrand: String, Record, CaseIterable {
+    case workerURL = "worker-url"
+    case voterURL = "voter-url"
+    case rotateAuthority = "rotate-authority"
+    case rotateSealingKey = "rotate-sealing-key"
+    /// Drops the history, gives the space back to the disk, and ends the alarm of a full store.
+    case reclaim
+
+    package struct Answer: Record {
+        package var output: String
+        /// The certificates of the cluster's authority afterwards, as PEM; nil in an open cluster.
+        package var authority: String?
+
+        package init(output: String) { self.output = output }
+    }
+
+    /// The agent's method. It takes an errand and gives an ``Answer``, both in JSON.
+    package static let method = "/megam.Maintenance/Errand"
+}

@@ -1,0 +1,152 @@
+import AWSWire
+import CloudModel
+import Digests
+import Foundation
+import NIOCore
+import NIOHTTP1
+import Retry
+import WebClient
+
+/// A folder in an S3-compatible store. Names are relative to it. Like restic, it puts the bucket into the path.
+package struct Bucket: Sendable {
+    private struct Answer {
+        var status = 0
+        var headers = HTTPHeaders()
+        var body: [UInt8] = []
+    }
+
+    private static let mostAnswerBytes = 16 << 20
+
+    private let access: BucketAccess
+    private let scheme: Substring
+    private let host: String
+    private let name: String
+    private let prefix: String
+    private let web = WebClient(connectTimeout: .seconds(10))
+
+    package init(_ access: BucketAccess) throws(OffsiteError) {
+        let parts = access.to.dropFirst("s3:".count).split(separator: "/")
+        guard access.mistake == nil, parts.count >= 3 else {
+            throw OffsiteError(access.mistake.map { "\($0.field): \($0.fix)" } ?? "the bucket's name is missing")
+        }
+        self.access = access
+        (scheme, host, name) = (parts[0], String(parts[1]), String(parts[2]))
+        prefix = parts[3...].map { $0 + "/" }.joined()
+    }
+
+    /// Returns the access with the region in which the store has the bucket, if it names one.
+    package func located() async throws -> BucketAccess {
+        var located = access
+        let named = try await send(.HEAD, nil, accepting: [301, 400, 403, 404]).headers.first(
+            name: "x-amz-bucket-region")
+        located.region = access.region ?? named
+        return located
+    }
+
+    /// Returns nil if there is no such file. A range past its end gives no bytes.
+    package func read(_ file: String, range: ClosedRange<Int>? = nil) async throws -> [UInt8]? {
+        let headers = range.map { ["range": "bytes=\($0.lowerBound)-\($0.upperBound)"] } ?? [:]
+        let answer = try await send(.GET, file, headers: headers, accepting: [404, 416])
+        // A missing bucket must not look like an empty repository.
+        if answer.status == 404, XMLTree.parse(answer.body)?["Code"] == "NoSuchBucket" { throw refusal(answer) }
+        return answer.status == 404 ? nil : answer.status == 416 ? [] : answer.body
+    }
+
+    package func write(_ bytes: [UInt8], as file: String) async throws {
+        // A bucket with object locks demands this header.
+        let headers = ["content-md5": Data(Digest.md5(bytes)).base64EncodedString()]
+        _ = try await send(.PUT, file, headers: headers, body: bytes)
+    }
+
+    package func delete(_ file: String) async throws { _ = try await send(.DELETE, file, accepting: [404]) }
+
+    /// Lists the files below a folder, each by the last part of its name.
+    package func list(_ folder: String) async throws -> [(name: String, size: Int)] {
+        var files: [(name: String, size: Int)] = []
+        var query = ["list-type": "2", "prefix": "\(prefix)\(folder)/"]
+        while true {
+            guard let page = XMLTree.parse(try await send(.GET, nil, query: query).body),
+                page.name == "ListBucketResult"
+            else { throw OffsiteError("\(host) does not answer as an S3 store; check the URL") }
+            for entry in page.children where entry.name == "Contents" {
+                guard let key = entry["Key"], !key.hasSuffix("/"), let last = key.split(separator: "/").last else {
+                    continue
+                }
+                files.append((String(last), entry["Size"].flatMap { Int($0) } ?? 0))
+            }
+            guard page["IsTruncated"] == "true" else { return files }
+            guard let next = page["NextContinuationToken"], next != query["continuation-token"] else {
+                throw OffsiteError("\(host) gives only a part of its list; it must support ListObjectsV2")
+            }
+            query["continuation-token"] = next
+        }
+    }
+
+    /// Every call may be repeated, and is after a passing failure.
+    private func send(
+        _ method: HTTPMethod, _ file: String?, query: [String: String] = [:], headers: [String: String] = [:],
+        body: [UInt8] = [], accepting others: [Int] = []
+    ) async throws -> Answer {
+        let segments = [name] + (file.map { (prefix + $0).split(separator: "/").map(String.init) } ?? [])
+        let path = segments.map { "/" + SignatureV4.escape($0) }.joined()
+        let items = query.sorted { $0.key < $1.key }.map { "\($0)=\(SignatureV4.escape($1))" }.joined(separator: "&")
+        guard let url = WebURL("\(scheme)//\(host)\(path)\(items.isEmpty ? "" : "?")\(items)") else {
+            throw OffsiteError("\(host) is no host name")
+        }
+        let digest = Digest.sha256(body).hexadecimal
+        let plain = headers.merging(["host": host, "x-amz-content-sha256": digest]) { $1 }
+        let signer = SignatureV4(
+            keyID: access.accessKey, secret: access.secretKey, region: access.region ?? "us-east-1", service: "s3")
+        return try await BackOff(first: .milliseconds(200), longest: .seconds(2)).retry(until: .now + .seconds(8)) {
+            var signed = signer.signing(
+                plain, method: method.rawValue, path: path, query: items, bodyDigest: digest, at: time(nil))
+            signed["host"] = nil
+            let answer = try await exchange(method, url, HTTPHeaders(signed.map { ($0, $1) }), body)
+            guard answer.status / 100 == 2 || others.contains(answer.status) else { throw refusal(answer) }
+            return answer
+        } while: { error, _ in
+            (error as? OffsiteError)?.isPassing == true
+        }
+    }
+
+    private func exchange(_ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, _ body: [UInt8]) async throws
+        -> Answer
+    {
+        var answer = Answer()
+        do {
+            try await web.stream(
+                method, url, headers: headers, body: body, patience: .seconds(Int64(60 + body.count >> 16)),
+                onConnection: {},
+                receive: { piece in
+                    switch piece {
+                    case .head(let status, let headers): (answer.status, answer.headers) = (status, headers)
+                    case .body(let bytes): answer.body += Array(buffer: bytes)
+                    }
+                    if answer.body.count > Self.mostAnswerBytes { throw OffsiteError("\(host) answers with too much") }
+                })
+        } catch let error where !(error is OffsiteError || error is CancellationError) {
+            var failure = OffsiteError("\(host) cannot be reached: \(error)")
+            failure.isPassing = error is WebClient.Failure
+            throw failure
+        }
+        return answer
+    }
+
+    /// Only the code is quoted, because some stores repeat the request's key in their message.
+    private func refusal(_ answer: Answer) -> OffsiteError {
+        let code = XMLTree.parse(answer.body)?["Code"]?.printable(limit: 60) ?? "HTTP \(answer.status)"
+        let advice =
+            switch code {
+            case "NoSuchBucket": "create the bucket \(name) first"
+            case "InvalidAccessKeyId", "SignatureDoesNotMatch": "check the two keys"
+            case "AccessDenied": "let the keys list the bucket, and read, write and delete in it"
+            case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
+                "use the host of the bucket's region, and name that by --region"
+            case "RequestTimeTooSkewed": "set this machine's clock"
+            default: "check the URL, and try again"
+            }
+        var failure = OffsiteError("\(host) refuses with \(code); \(advice)")
+        failure.isPassing = answer.status >= 500 || answer.status == 429
+        return failure
+    }
+}

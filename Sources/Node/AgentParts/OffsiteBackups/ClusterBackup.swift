@@ -1,0 +1,117 @@
+import Bundles
+import Certificates
+import CloudModel
+import EtcdClient
+import Foundation
+import HostModel
+import Isolation
+import LaunchModel
+import NodeKit
+import Offsite
+import Release
+import Trust
+
+/// Makes one backup of the cluster: the store, the keys that open it, and the bundles of all kept revisions.
+///
+/// restic saves the folder `data` with `store.db`, `sealing-key.json` and `files/CLUSTER/DIGEST`. A restore reads them by these names.
+struct ClusterBackup: Sendable {
+    struct Made {
+        var number: Int
+        var missingFiles: Int
+    }
+
+    let volumes: NodeVolumes
+    let files: NodeFiles
+
+    private var context: NodeContext { volumes.context }
+    private var client: EtcdClient { context.client }
+    private var stage: String { "\(context.data.path)/offsite-stage" }
+
+    /// - Parameter done: is called when the backup is complete. Deleting the old ones may still fail.
+    func make(at now: Timestamp, done: (Made) -> Void) async throws {
+        guard let kit = try await client.recoveryKit(), let access = kit.bucket else {
+            throw OffsiteError("the cluster has no bucket; megam offsite set gives it one")
+        }
+        let (bucket, key) = (try Bucket(access), try kit.secret())
+        let earlier = try await bucket.backups()
+        defer { try? removeIfPresent(stage) }
+        let (missing, sealing) = try await gather()
+        let label = try await describe(at: now)
+
+        var place = BackupSpecification(schedule: "", to: access.to, password: "password")
+        (place.accessKey, place.secretKey, place.region, place.verify) = ("access-key", "secret-key", access.region, 0)
+        let secrets = ["password": kit.recoveryKey, "access-key": access.accessKey, "secret-key": access.secretKey]
+        let tag = BackupLabel.repository
+        let owner = Repository.Owner(
+            instance: InstanceID(assembly: Names.ofStoreBackups, component: tag, index: 0), name: tag
+        ) {
+            secrets[$0] ?? ""
+        }
+        try await Repository.open(place, of: owner, under: ToolLimits(), on: volumes) { repository in
+            let time = BackupStatus.time(after: try await repository.snapshotsOrCreate()[tag] ?? [], at: now)
+            try await repository.unlock()
+            try await repository.save("data", in: stage, as: tag, at: time)
+            try await repository.verify()
+            let saved = try await repository.snapshots()[tag] ?? []
+            guard let newest = saved.first, newest.time.milliseconds / 1_000 == time.milliseconds / 1_000 else {
+                throw OffsiteError(
+                    "the repository does not list the new backup first; does another cluster write to it?")
+            }
+            let name = BackupLabel.Name(number: (earlier.last?.number ?? 0) + 1, snapshot: newest.id)
+            try await bucket.write(label, as: name, key: key)
+            done(Made(number: name.number, missingFiles: missing))
+            try await client.put(KeyExport.key, TrustJSON.bytes(of: sealing))
+
+            let outdated = earlier.filter { !$0.isKept(beside: name.number) }
+            for old in outdated { try await bucket.delete(label: old) }
+            // This also takes the snapshots of attempts that have ended before their label.
+            let kept = Set((earlier + [name]).filter { $0.isKept(beside: name.number) }.map(\.snapshot))
+            let unnamed = saved.map(\.id).filter { !kept.contains($0) }
+            guard !unnamed.isEmpty else { return }
+            try await repository.forget(unnamed, prunes: name.number % BackupLabel.Name.period == 1)
+        }
+    }
+
+    /// Fills the stage. The store comes first, so that the keys and the bundles cover all that it names.
+    private func gather() async throws -> (missingFiles: Int, KeyExport) {
+        guard
+            let cluster = try context.data.readCluster()?.id.addingPercentEncoding(
+                withAllowedCharacters: .alphanumerics)
+        else { throw AgentError("the node has no cluster yet") }
+        let (data, shelf) = ("\(stage)/data", "files/\(cluster)")
+        try await blocking { [stage] in
+            try removeIfPresent(stage)
+            for folder in [stage, data, "\(data)/files", "\(data)/\(shelf)"] { try makeDirectory(folder, mode: 0o700) }
+        }
+        try await client.saveSnapshot(as: "\(data)/store.db")
+        let keys = try await client.ask(ExportKeysCall())
+        guard let current = keys.last else { throw TrustRefusal.notReady }
+        let revocations = try await client.trustRecords(Revocation.self, in: .prefix(TrustKeys.revoked))
+        try SealingKeyFile(sealingKeys: keys, exported: Date(), revocations: revocations).write(
+            to: "\(data)/sealing-key.json")
+        var missing = 0
+        for digest in try await UseSurvey(client: client, cluster: context.data.readCluster()?.id ?? "").named() {
+            let own = "\(context.data.path)/\(shelf)/\(digest)"
+            // A lost bundle of an old revision must not cost the cluster its backups.
+            let isHere = (try? await files.obtain(FileBundle(digest: digest, bytes: 0))) != nil
+            try Task.checkCancellation()
+            if !isHere || link(own, "\(data)/\(shelf)/\(digest)") != 0 { missing += 1 }
+        }
+        return (missing, KeyExport(keyID: current.id, time: Date()))
+    }
+
+    private func describe(at now: Timestamp) async throws -> BackupLabel {
+        func stored<Value: Record>(_ key: String) async throws -> Value? {
+            try await client.get(.key(key)).first.flatMap { try? Value(json: $0.value) }
+        }
+        var label = BackupLabel(
+            time: now, release: Release.version, authority: try await client.trustState()?.trusted.pem ?? "")
+        label.owner = try await stored(CloudKeys.owner)
+        label.voters = try await stored(CloudKeys.pool(Pool.ofVoters))
+        if let name = label.voters?.cloud { label.cloud = try await stored(CloudKeys.cloud(name)) }
+        let entrance: Entrance? = try await stored(HostKeys.entrance)
+        label.hasAccounts = try await client.get(.key(OffsiteStatus.accountsKey)).first != nil
+        label.addresses = entrance?.addresses ?? []
+        return label
+    }
+}

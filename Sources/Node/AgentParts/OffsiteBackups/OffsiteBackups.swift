@@ -1,0 +1,91 @@
+import CloudModel
+import EtcdClient
+import LaunchModel
+import NodeKit
+import Offsite
+
+/// # OffsiteBackups: a voter's part in the backups of the whole cluster
+///
+/// Every voter follows the `OffsiteStatus`. When a backup is due they take turns by an election, and the first makes it
+/// (``ClusterBackup``). So no engine is needed, and a voter that dies is followed by another within its lease.
+package struct OffsiteBackups: AgentPart {
+    /// The wall clock may be set meanwhile.
+    private static let longestSleepMilliseconds: Int64 = 600_000
+
+    private let backup: ClusterBackup
+    private var context: NodeContext { backup.volumes.context }
+
+    /// Returns nil on any machine but a secure cluster's voter.
+    package init?(volumes: NodeVolumes, files: NodeFiles) {
+        guard volumes.context.configuration.trust?.machine.role == .voter else { return nil }
+        backup = ClusterBackup(volumes: volumes, files: files)
+    }
+
+    package func run() async {
+        while !Task.isCancelled {
+            do {
+                let read = try await context.client.get(.key(OffsiteStatus.key))
+                let pause = try read.first.map { try OffsiteStatus(json: $0.value).millisecondsUntilDue(at: .now) }
+                if pause == 0, try await awaitsHandover() {
+                    try await Task.sleep(for: .seconds(5))
+                } else if pause == 0 {
+                    try await takeTurn()
+                } else {
+                    try await context.client.waitForChange(
+                        in: [.key(OffsiteStatus.key)], after: read.header.revision,
+                        atMost: pause.map { .milliseconds(min($0, Self.longestSleepMilliseconds)) })
+                }
+            } catch {
+                context.logger.debug("cannot look after the backups off site", metadata: ["error": "\(error)"])
+                try? await Task.sleep(for: .seconds(5))
+            }
+        }
+    }
+
+    /// The first machine of a restored cluster gets its record last. A backup from before that would be the newest, and lack the cloud.
+    private func awaitsHandover() async throws -> Bool {
+        guard try await context.client.get(.key(CloudKeys.pool(Pool.ofVoters))).first != nil,
+            try await context.client.get(.key(CloudKeys.creatorKey)).first != nil
+        else { return false }
+        return try await context.client.get(.key(CloudKeys.machine(context.configuration.nodeName))).first == nil
+    }
+
+    private func takeTurn() async throws {
+        let keeper = try await context.client.keepLease(timeToLive: .seconds(30))
+        defer { Task { try? await keeper.revoke(timeout: .seconds(2)) } }
+        _ = try await context.client.campaign(
+            OffsiteStatus.election, value: context.configuration.nodeName, under: keeper)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { try await backUpIfDue() }
+            group.addTask { _ = try await keeper.waitUntilLost() }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+    }
+
+    private func backUpIfDue() async throws {
+        let start = Timestamp.now
+        guard let stored = try await context.client.get(.key(OffsiteStatus.key)).first,
+            case let due = try OffsiteStatus(json: stored.value), due.millisecondsUntilDue(at: start) == 0
+        else { return }
+        var made: ClusterBackup.Made?
+        var failure: String?
+        do {
+            try await backup.make(at: start) { made = $0 }
+            context.logger.info("backed the cluster up", metadata: ["number": "\(made?.number ?? 0)"])
+        } catch {
+            try Task.checkCancellation()
+            failure = (error as? BackupStatus.Failure).map { "\($0.step): \($0.detail)" } ?? "\(error)"
+            context.logger.error("the cluster's backup failed", metadata: ["error": "\(failure ?? "")"])
+        }
+        try await context.client.changeOffsiteStatus { status in
+            // An admin may have named another bucket meanwhile.
+            guard status.to == due.to else { return }
+            (status.answered, status.attemptedAt, status.failure) = (due.asked, start, failure)
+            status.node = context.configuration.nodeName
+            guard let made else { return }
+            (status.number, status.time) = (made.number, start)
+            status.missingFiles = made.missingFiles == 0 ? nil : made.missingFiles
+        }
+    }
+}

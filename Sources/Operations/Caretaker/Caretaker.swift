@@ -1,0 +1,48 @@
+import Engine
+import EtcdClient
+import LaunchModel
+import Logging
+import Planning
+
+/// # Caretaker: the leading engine's work that takes an operator's place
+///
+/// ```
+///   the engine's view ──▶ VolumeCarrier ───▶ Operations: moves with data, restores, deletions of originals
+///                     └─▶ RolloutPlanner ──▶ RolloutKeeper: the record, and one node's order
+/// ```
+///
+/// Both derive their next step from the store, so a new leader goes on anywhere. While nothing is to do, they read only
+/// the engine's view.
+package enum Caretaker {
+    /// Works for one leadership, until its task is cancelled.
+    package static func run(_ leading: Leading, engine: String, logger: Logger) async {
+        var carrier = VolumeCarrier(client: leading.client, logger: logger)
+        var keeper = RolloutKeeper(leading: leading, engine: engine, logger: logger)
+        var idleAt: Int64?
+        while (try? await Task.sleep(for: .seconds(idleAt == nil ? 1 : 2))) != nil {
+            guard let view = await leading.snapshot(), view.revision != idleAt else { continue }
+            let isCarrying = await carrier.work(on: view)
+            let isRolling = await keeper.work(on: view)
+            idleAt = isCarrying || isRolling ? nil : view.revision
+        }
+    }
+
+    /// Whether an engine is still to be upgraded while an upgraded one stands by. An old engine drops the fields that it
+    /// does not know, so the two must not take turns.
+    package static func mustStandBack(_ engine: String, in client: EtcdClient) async throws -> Bool {
+        guard let stored = try await client.get(.key(Keys.rollout)).first,
+            let rollout = try? Rollout(json: stored.value),
+            rollout.state == .running, rollout.isPrepared, let version = rollout.packages?.version
+        else { return false }
+        func build(of node: String) async throws -> String? {
+            try await client.get(.key(Keys.node(node))).first.flatMap { try? NodeRecord(json: $0.value) }?
+                .system?.services["megam"]
+        }
+        guard let own = try await build(of: engine), own != version else { return false }
+        for candidate in try await client.get(.prefix(Keys.engineElection + "/")).kvs
+        where try await build(of: candidate.valueText) == version {
+            return true
+        }
+        return false
+    }
+}
