@@ -219,6 +219,9 @@ static const page_file files[] = {
     {"views/registries.js", (const unsigned char[]){
 #embed "../Page/Files/views/registries.js"
     , 0}},
+    {"views/rollout.js", (const unsigned char[]){
+#embed "../Page/Files/views/rollout.js"
+    , 0}},
     {"views/search.js", (const unsigned char[]){
 #embed "../Page/Files/views/search.js"
     , 0}},

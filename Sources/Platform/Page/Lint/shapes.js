@@ -60,7 +60,7 @@
  *   nodes?: Values, lastLines?: string[], more?: number, steps?: {action: string}[]}} ClusterProblem
  * @typedef {{millicores: number, memoryBytes: number}} Room
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string,
- *   fullDisk?: {path: string, lacksInodes: boolean}}, up: boolean,
+ *   fullDisk?: {path: string, lacksInodes: boolean}, system?: {build: string, needsReboot?: boolean}}, up: boolean,
  *   drain?: {since: string, by?: string}, used: Room, instances: number}} Machine
  * @typedef {{problems: ClusterProblem[], assemblies: Row[], nodes: Machine[], recent: TimelineEntry[]}} Overview
  * @typedef {Partial<Overview> & {touched: string[], removed?: string[], removedNodes?: string[]}} News

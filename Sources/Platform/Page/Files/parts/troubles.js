@@ -29,8 +29,8 @@ function nextStep({ topic, instance, node, steps = [] }, assembly) {
   if (assembly && (offers("restore-backup") || offers("back-up"))) {
     return h("a.button", { href: assemblyLink(assembly, "data") }, "Show backups");
   }
-  if (instance && offers("move-without-data") && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
-    return button("Move without data…", () => askMove({ instance, node }, true));
+  if (instance && (offers("move-with-data") || offers("move-without-data")) && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
+    return button(offers("move-with-data") ? "Move with data…" : "Move without data…", () => askMove({ instance, node }, true));
   }
   if (instance && offers("read-logs")) return h("a.button", { href: instanceLink(instance, "log") }, "Show log");
   if (assembly && topic === "policy") return h("a.button", { href: assemblyLink(assembly, "policies") }, "Show policies");

@@ -8,9 +8,10 @@ import { isAdmin } from "../base/session.js";
 import { assemblyOf, bytes, count, figure, plain, shortName, when } from "../base/words.js";
 import { instanceState } from "../assembly/instances.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
-import { bind, field, rowButton } from "../parts/forms.js";
+import { bind, checkbox, field, rowButton } from "../parts/forms.js";
 import { aside, head, link, loaded, nodeLink, section, state, table, warning } from "../parts/layout.js";
 import { withOverview } from "../parts/outages.js";
+import { rolloutParts } from "./rollout.js";
 
 const noNodes = "No node has joined yet. Start gulpd with --agent on a machine.";
 
@@ -47,11 +48,14 @@ export function nodesInBrief(most) {
 function askDrain(name) {
   ask({
     title: `Drain ${name}?`,
-    body: () => h("p", {}, "Its instances move to other nodes, and no new ones come. Instances with volumes and running jobs stay."),
+    body: () => [
+      h("p", {}, "Its instances move to other nodes, and no new ones come. Running jobs stay, and by default instances with volumes."),
+      checkbox("Move volumes too, and delete each original when its instance runs on the copy", "withData"),
+    ],
     verb: "Drain",
-    async submit() {
+    async submit({ withData }) {
       /** @type {{staying: {instance: string, reason: string}[]}} */
-      const { staying } = await change("POST", path`nodes/${name}/drain`);
+      const { staying } = await change("POST", path`nodes/${name}/drain` + (withData ? "?with-data=true" : ""));
       tell(`${name} is being drained.`, { warnings: staying.map(each => `${each.instance} stays: ${each.reason}`) });
     },
   });
@@ -77,11 +81,13 @@ function drawRefusal([name, { reason }]) {
 /** @param {Visit} visit @returns {Draw} */
 export function nodesView({ signal }) {
   const filter = { text: "" };
+  const rollout = rolloutParts(signal);
   /** @type {Loaded<{brake?: {reason: string}, refusals: Record<string, {reason: string}>}>} */
   const cluster = watched(signal, "*", () => get("nodes", { limit: 1 }));
   const matches = (/** @type {Machine} */ node) => `${node.record.name} ${traits(node)}`.toLowerCase().includes(filter.text.toLowerCase());
   return () => [
-    head("Nodes", nodes().length > 0 && `${nodes().filter(node => node.up).length} of ${nodes().length} up`),
+    head("Nodes", nodes().length > 0 && `${nodes().filter(node => node.up).length} of ${nodes().length} up`, rollout.buttons()),
+    rollout.news(),
     cluster.value?.brake && warning(`Nothing is moved: ${cluster.value.brake.reason}`),
     Object.entries(cluster.value?.refusals ?? {}).map(drawRefusal),
     withOverview("the nodes", () => h("section", {},
@@ -92,6 +98,8 @@ export function nodesView({ signal }) {
         "Cores reserved": cores,
         "Memory reserved.wide": memory,
         "Instances.number.wide": node => node.instances,
+        "Build.wide": nodes().some(node => node.record.system)
+          && (({ record: { system } }) => [system?.build, system?.needsReboot && aside("waits for a reboot")]),
         ".actions": isAdmin() && nodeButtons,
       }, filter.text ? "No node matches." : noNodes))),
   ];
