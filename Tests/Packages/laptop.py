@@ -17,7 +17,7 @@ class Laptop:
     """A user who has only `megam`, the packages and a kept cloud."""
 
     def __init__(self, folder: Path, cloud: LocalCloud, program: Path, packages: Path) -> None:
-        self.folder, self.cloud, self.program = folder, cloud, program
+        self.folder, self.cloud, self.program, self.packages = folder, cloud, program, packages
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(folder)}
         self.set_cloud({})
         self.create = ["clusters", "create", "shop", "--cloud", "here", "--packages", str(packages)]

@@ -73,6 +73,7 @@ BUILD = Part("build", "cluster/quick-swift build --target TestedPrograms")
 BUILD_UNIT = Part("build-unit", "cluster/quick-swift build --product gulpPackageTests")
 BUILD_OPTIMISED = Part("build-optimised", "make deb; cluster/build/swiftpm optimised build --product index-memory")
 BUILD_RELEASED = Part("build-released", "Tests/build-released.sh .build-released")
+BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.3 0.3")
 # The other wings have their assertions in the quick build, which does not optimise them.
 BUILD_DEBUG = Part("build-debug", f"""
     GULP_TESTED_WINGS=Shared,Core,Wire,Member,API,Proof,Fuzz \\
@@ -124,6 +125,9 @@ SHARDS = {
     "machines": Shard(READY_FOR_LONG, [packages("machines")], minutes=14),
     "clusters": Shard(READY_FOR_LONG, [packages("clusters")], minutes=17),
     "address": Shard(READY_FOR_LONG, [packages("address")], minutes=15),
+    "rollouts": Shard(READY_FOR_LONG, [packages("rollouts")], minutes=16),
+    "losses": Shard(READY_FOR_LONG, [packages("losses")], minutes=16),
+    "previous": Shard([*READY, BUILD_PREVIOUS], [packages("previous")], minutes=25),
     "upgrade": Shard([*READY, BUILD_RELEASED], [end_to_end("upgrade", workers=2)], minutes=10),
     "unit": Shard([*READY, BUILD_UNIT], [LONG_WAITING], [LONG_OTHERS], minutes=22),
     "planner": Shard([*READY, BUILD_UNIT], [LONG_PLANNER], minutes=20),

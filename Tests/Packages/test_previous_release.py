@@ -1,0 +1,70 @@
+"""From release 0.3, with its own programs, to today's packages, by the steps of docs/upgrading/upgrade.md."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from conftest import ROOT, SERVICES, Packages, build, released_tree
+from hosts import wait_until
+from laptop import PATIENCE, Laptop
+from local_cloud import LocalCloud, LocalMachine
+from site_assembly import SITE, send, wait_for_site
+from visitors import Visitor
+
+pytestmark = pytest.mark.long("previous")
+
+PREVIOUS = ROOT / ".build-released/0.3/bin"
+
+
+@pytest.fixture(scope="session")
+def previous_packages(folder: Path) -> Packages:
+    assert PREVIOUS.exists(), "make test-long SHARD=previous builds the programs of 0.3"
+    return build(released_tree("0.3", folder / "tree-0.3"), folder / "0.3", PROGRAMS=str(PREVIOUS), PACKAGE_VERSION="0.3.0")
+
+
+def install(machine: LocalMachine, *files: Path) -> None:
+    for file in files:
+        shutil.copy(file, machine.path("/var/tmp"))
+    machine.run("apt-get", "--yes", "--no-install-recommends", "install", *(f"/var/tmp/{file.name}" for file in files))
+
+
+def test_a_cluster_of_0_3_is_upgraded_under_load(previous_packages: Packages, packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> None:
+    # The megam of 0.3 looks for the provisioner `local` where its package has it.
+    (tmp_path / "usr/bin").mkdir(parents=True)
+    shutil.copytree(ROOT / "cluster/megam-local", tmp_path / "usr/share/megam/local")
+    laptop = Laptop(tmp_path, local_cloud, Path(shutil.copy(PREVIOUS / "megam", tmp_path / "usr/bin")), previous_packages["gulpd"].parent)
+    laptop.megam(*laptop.create, "--machines", "3")
+    machines = [local_cloud.machines()[name] for name in laptop.wait_for_machines(3, 0)]
+    first = machines[0]
+    first.run("gulp-join", "--door")
+    send(laptop, "launch", f"[{{host: {SITE}, tls: authority}}]", 3)
+    visitor = Visitor(first.address, laptop.megam("certificates", "authority").stdout, source=first.address.rpartition(".")[0] + ".1")
+    wait_for_site(visitor)
+    key = laptop.megam("keys", "add", "ci").stdout.strip()
+    instances = [machine.processes("python3") for machine in machines]
+
+    with visitor.load(SITE) as answers:
+        for machine in machines:
+            install(machine, packages["gulpd"])
+            wait_until(lambda: first.succeeds("gulpctl", "endpoint", "health", "--cluster"), "a member is unwell", PATIENCE)
+        for machine in machines:
+            machine.run("systemctl", "stop", "megamd")
+        for machine in machines:
+            install(machine, packages["megam"])
+        for machine in machines:
+            machine.run("systemctl", "start", "megamd")
+        for service in reversed(SERVICES):
+            install(first, packages[service])
+        wait_until(lambda: "site" in laptop.megam("list", code=None).stdout, "the megam of 0.3 does not get in", PATIENCE)
+    assert {answer[:3] for answer in answers} == {"200"}, [answer for answer in answers if answer[:3] != "200"]
+    assert [machine.processes("python3") for machine in machines] == instances
+
+    laptop.program = ROOT / ".build/release/megam"
+    laptop.environment["MEGAM_KEY"] = key
+    assert "running" in laptop.megam("list").stdout
+    del laptop.environment["MEGAM_KEY"]
+    version = packages["gulpd"].name.split("_")[1]
+    wait_until(lambda: "0.3.0" not in (listed := laptop.megam("nodes").stdout) and listed.count(version) == 3, "a build is old", PATIENCE)
+    assert "is done" in laptop.megam("upgrade", "--packages", str(packages["gulpd"].parent)).stdout
+    laptop.megam("clusters", "destroy", "shop", "--yes")
+    assert local_cloud.machines() == {}
