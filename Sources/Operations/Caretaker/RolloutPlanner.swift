@@ -117,7 +117,8 @@ struct RolloutPlanner {
     ) {
         // The node was retired meanwhile, so another one must prepare.
         guard let node = facts.nodes[step.node] else {
-            return step.job == .prepare ? rollout.step = nil : finish(step, of: &rollout)
+            if step.job == .prepare { rollout.step = nil } else { finish(step, of: &rollout) }
+            return
         }
         switch step.phase {
         case .draining:

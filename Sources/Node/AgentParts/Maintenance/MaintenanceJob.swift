@@ -156,16 +156,17 @@ struct MaintenanceJob: Sendable {
             let file = try OpenFile(path, flags: O_WRONLY | O_APPEND)
             var (status, size, location) = (0, 0, String?.none)
             do {
-                try await web.stream(.GET, url, headers: [:], body: [], patience: .seconds(60), onConnection: {}) {
-                    piece in
-                    switch piece {
-                    case .head(let code, let headers): (status, location) = (code, headers.first(name: "location"))
-                    case .body(let bytes):
-                        size += bytes.readableBytes
-                        guard size <= Self.mostPackageBytes else { throw AgentError("it is over 512 MiB") }
-                        try await blocking { try file.append(Array(buffer: bytes)) }
-                    }
-                }
+                try await web.stream(
+                    .GET, url, headers: [:], body: [], patience: .seconds(60), onConnection: {},
+                    receive: { piece in
+                        switch piece {
+                        case .head(let code, let headers): (status, location) = (code, headers.first(name: "location"))
+                        case .body(let bytes):
+                            size += bytes.readableBytes
+                            guard size <= Self.mostPackageBytes else { throw AgentError("it is over 512 MiB") }
+                            try await blocking { try file.append(Array(buffer: bytes)) }
+                        }
+                    })
             } catch { throw AgentError("cannot fetch \(address): \(error)") }
             if status == 200 { return }
             guard status / 100 == 3, let target = location.flatMap({ URL(string: $0, relativeTo: URL(string: next)) })
