@@ -124,9 +124,11 @@ import Testing
     @Test func garbageEndsOnlyItsConnection() async throws {
         try await withServer { server in
             let client = try await server.client()
+            // Random bytes can begin a frame that is not whole yet, and the server rightly waits for its rest.
+            let noise = (0..<1000).map { UInt8(truncatingIfNeeded: $0 * 151 + 200) }
             let garbage: [[UInt8]] = [
-                (0..<1000).map { _ in UInt8.random(in: 0...255) },
-                Frame.preface + (0..<1000).map { _ in UInt8.random(in: 0...255) },
+                noise,
+                Frame.preface + noise,
                 Array("PRI * HTTP/2.0\r\n\r\nXX".utf8) + [0, 0, 0, 0],
                 Frame.preface + Frame(type: Frame.headers, flags: 4, streamID: 1, payload: [255, 255, 255, 255]).bytes,
                 Frame.preface + Frame(type: Frame.data, streamID: 5, payload: [1]).bytes,
