@@ -111,7 +111,7 @@ extension LaunchStore {
                 .refused, "no restore, import or move of \(instance) is under way",
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
-        if let node = newest?.node, inventory.nodes[node] == nil {
+        if let node = newest?.node, try await client.get(.key(Keys.node(node))).first == nil {
             throw OperationError(
                 .refused,
                 "the data of \(instance) was on \(node), which is gone; megam move \(instance) --without-data starts it empty",
