@@ -405,13 +405,12 @@ addWing(
             imports: """
                 AssemblyFile Certificates CloudModel ClusterPlanning EtcdClient GRPC HostModel LaunchModel
                 MachineBoot NIOCore Offsite Operations PoolPlanning Provisioners Refusals RouteOperations Trust
-                Voters
                 """),
         .library(
             "ClusterBuilding",
             imports: """
                 AtomicFiles ChildProcess CloudModel ClusterPlanning Digests EtcdClient GatewayClient LaunchModel
-                Logging MachineBoot NIOCore Offsite Provisioners WebClient
+                Logging MachineBoot Offsite Provisioners
                 """),
         .library("ClusterPlanning", imports: "CloudModel HostModel LaunchRecords"),
         .library(
@@ -429,8 +428,8 @@ addWing(
         .library(
             "Provisioners",
             imports: """
-                AWSWire CArchive COpenSSL ChildProcess CloudModel Digests HostPort LaunchRecords NIOCore NIOHTTP1
-                Retry TLS TextForms WebClient Yams
+                AWSWire CArchive ChildProcess CloudModel Digests HostPort LaunchRecords NIOCore NIOHTTP1 Retry TLS
+                TextForms WebClient Yams
                 """),
         .tests("CloudsLogicTests", imports: "AWSWire CloudModel ClusterPlanning LaunchModel Provisioners SeededRandom"),
         .tests(
