@@ -340,11 +340,16 @@ addWing(
                 AdmissionReader AgentCalls EtcdClient LaunchModel Logging Planning Policy Prometheus Retry
                 SecretHiding Timetable Trust Waiting
                 """),
+        .library("Incidents", imports: "CloudModel HostModel LaunchModel Planning PoolPlanning Timetable"),
         .library("Planning", imports: "CloudModel LaunchModel Retry SecretHiding Timetable"),
         .library("Policy", imports: "Feedback LaunchModel"),
         .library("PoolPlanning", imports: "CloudModel LaunchModel Planning Release SeededRandom"),
         .tests("EngineTests", imports: "Engine EtcdClient LaunchModel Logging TestSupport"),
-        .tests("PlanningTests", imports: "CloudModel LaunchModel Planning SeededRandom Timetable"),
+        .tests(
+            "PlanningTests",
+            imports: """
+                CloudModel HostModel Incidents LaunchModel Planning PoolPlanning SeededRandom Timetable
+                """),
         .tests(
             "SchedulingLogicTests",
             imports: """
@@ -361,7 +366,18 @@ addWing(
                 AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations SecretHiding TOSCA
                 TOSCAMapping TOSCAModel TextForms YAMLInput
                 """),
-        .library("Caretaker", imports: "Engine EtcdClient LaunchModel Logging Operations Planning"),
+        .library("Caretaker", imports: "Engine EtcdClient LaunchModel Logging Operations Planning Voters"),
+        .library(
+            "IncidentOperations",
+            imports:
+                "CloudModel EtcdClient HostPort Incidents LaunchModel Operations PoolPlanning Refusals Voters WebClient"
+        ),
+        .library(
+            "Notifier",
+            imports: """
+                ChildProcess CloudModel Digests Engine EtcdClient HostModel HostPort Incidents LaunchModel Logging NIOCore
+                NIOHTTP1 Planning Retry Shares Timetable Voters Waiting WebClient
+                """),
         .library(
             "Operations",
             imports: """
@@ -372,8 +388,8 @@ addWing(
         .tests(
             "OperationsTests",
             imports: """
-                AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel LaunchModel
-                Operations Planning SeededRandom
+                AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel IncidentOperations
+                Incidents LaunchModel Notifier Operations Planning SeededRandom
                 """),
     ])
 
@@ -473,7 +489,8 @@ addWing(
         .library(
             "Isolation",
             imports: """
-                AgentCore Certificates ComponentFiles EtcdClient Guard LaunchModel Logging NodeKit Retry Trust
+                AgentCore Certificates ComponentFiles EtcdClient Guard HostPort LaunchModel Logging NodeKit Retry
+                Trust Waiting
                 """),
         .library(
             "LifecycleRunner",
@@ -485,7 +502,7 @@ addWing(
             "NodeKit",
             imports: """
                 AgentCore AtomicFiles CGuard Certificates ComponentFiles EtcdClient GRPC Guard HostPort LaunchModel
-                Logging NIOCore NIOPosix RunModel TLS Trust
+                Logging NIOCore NIOPosix RunModel TLS Trust Waiting
                 """),
         .library("RunModel"),
         .tests(
@@ -543,8 +560,9 @@ addWing(
             "LaunchRoutes",
             imports: """
                 AdmissionReader AgentCalls AnalyticsClient AssemblyFile AssemblySources Bundles CloudModel
-                CloudOperations ClusterPlanning EtcdClient EventStream Feedback HostModel LaunchModel LaunchRequests
-                Logging MessageQueues Operations Planning REST RouteOperations SecretHiding Shares TextForms Voters
+                CloudOperations ClusterPlanning EtcdClient EventStream Feedback HostModel IncidentOperations
+                Incidents LaunchModel LaunchRequests Logging MessageQueues Operations Planning Prometheus REST
+                RouteOperations SecretHiding Shares TextForms Voters Waiting
                 """),
         .library("Page", imports: "CPage REST", exclude: ["Files", "Lint"]),
         .library("REST", imports: "Digests HostPort LaunchRecords Refusals Shares TextForms"),
@@ -589,9 +607,10 @@ addWing(
             imports: """
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
                 AtomicFiles Bundles Certificates CloudModel CloudOperations ClusterBuilding ClusterPlanning Digests
-                EtcdClient EventStream Feedback GatewayClient HostModel LaunchModel LaunchRequests Lifecycle
-                LocalCredentials MachineBoot MessageQueues Offsite Operations Policy Provisioners REST Refusals
-                Release RouteOperations SecretHiding StoreFlags TextForms Trust Voters Waiting Yams
+                EtcdClient EventStream Feedback GatewayClient HostModel IncidentOperations Incidents LaunchModel
+                LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues Offsite Operations Policy
+                Provisioners REST Refusals Release RouteOperations SecretHiding StoreFlags TextForms Trust Voters
+                Waiting Yams
                 """),
         .library(
             "MegamdFlags",
@@ -637,7 +656,7 @@ addWing(
             "megamd",
             imports: """
                 ArgumentParser Caretaker CertificateManager ClusterBuilding Engine EtcdClient LocalCredentials
-                Logging MachineBoot MegamdFlags PoolManager StandardLog StatusPages Trust
+                Logging MachineBoot MegamdFlags Notifier PoolManager StandardLog StatusPages Trust
                 """, links: ["COpenSSLStart"], linking: staticSwift),
         .program("raft-bench", imports: "Raft"),
         .program("raft-scenario", imports: "RaftScenario"),

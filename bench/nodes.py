@@ -114,6 +114,15 @@ class Fleet:
         with self._row("all idle"):
             self._pass(seconds)
 
+    def ask_for_status(self) -> None:
+        def outlook() -> dict:
+            return self.admin.ok("GET", "/v2/status").get("outlook", {})
+
+        self._wait(outlook, "the first outlook", pause=2)
+        with self._row("ten calls of `status`"):
+            for _ in range(10):
+                outlook()
+
     def kill_leader(self) -> None:
         leader = self._leader()
         with self._row("the leader dies", aftermath=True):
@@ -279,6 +288,7 @@ def main() -> None:
             fleet.join()
             fleet.launch()
             fleet.rest(arguments.idle)
+            fleet.ask_for_status()
             fleet.kill_leader()
             fleet.reconnect()
             fleet.lose_a_tenth()

@@ -1,5 +1,6 @@
-# Prometheus alert rules for the members of a gulpd store. Name this file under `rule_files:` in prometheus.yml, and scrape
-# each cluster as a job of its own. The pages that the descriptions name are in docs/, or in /usr/share/doc/gulpd/.
+# Prometheus alert rules for the members of a gulpd store, and for the platform. Name this file under `rule_files:` in
+# prometheus.yml, and scrape each cluster as a job of its own.
+# The pages that the descriptions name are in docs/, or in /usr/share/doc/gulpd/.
 groups:
   - name: gulpd-availability
     rules:
@@ -129,3 +130,41 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors."
           description: Find the client that opens so many connections, or raise the limit of open files.
+
+  # These read a gateway's /v2/metrics: see operate/monitoring.md.
+  - name: megam-platform
+    rules:
+      - alert: MegamUnreachable
+        expr: up{job="megam"} == 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} gives no metrics, so its doors, its gateways or its store are down."
+          description: Run megam status, and see operate/troubleshooting.md if that gets no answer.
+      - alert: MegamNoEngine
+        expr: megam_engines == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No megamd leads, so nothing is healed and no incident is opened."
+          description: Start megamd on a voter.
+      - alert: MegamIncident
+        expr: megam_incident_open{silenced="false"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "Incident {{ $labels.incident }} is open: {{ $labels.kind }} {{ $labels.name }}."
+          description: "megam incidents show {{ $labels.incident }} has the cause and the next step."
+      - alert: MegamBrake
+        expr: megam_brake == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "More than half of the nodes seem dead, so nothing is moved."
+          description: Bring them back, or forget the lost ones. See operate/recovery.md.
+      - alert: MegamChannelFails
+        expr: megam_channel_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The channel {{ $labels.channel }} does not accept messages."
+          description: megam notify has the reason.

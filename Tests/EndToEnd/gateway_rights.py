@@ -81,7 +81,12 @@ REFUSED = {
         GET="/v2/rollout /v2/offsite", POST="/v2/upgrade /v2/reboot /v2/offsite/backup /v2/recovery/key /v2/errands/{errand}",
         PUT="/v2/offsite", DELETE="/v2/rollout /v2/offsite",
     ),
-    **_rows(STRANGERS, GET="/v2/registries"),
+    **_rows(STRANGERS, GET="/v2/registries /v2/status /v2/what-if /v2/incidents /v2/channels"),
+    **_rows(STRANGERS | {OUTSIDER}, GET="/v2/incidents/{incident}"),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        GET="/v2/metrics", POST="/v2/incidents/{incident}/silence /v2/channels /v2/channels/{channel}/test", DELETE="/v2/channels/{channel}",
+    ),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST="/v2/registries", DELETE="/v2/registries/{registry}"),
     **_rows(
         STRANGERS | {VIEWER, OUTSIDER},
@@ -92,7 +97,7 @@ REFUSED = {
 
 #: Without an organisation in the body, these would act in the caller's own.
 NAMING_THEIR_ORGANISATION = {"POST /v2/assemblies", "POST /v2/catalogue", "POST /v2/plan", "PUT /v2/secrets/{name}/{secret}"}
-NAMING_THEIR_ORGANISATION |= {"POST /v2/certificates", "POST /v2/registries"}
+NAMING_THEIR_ORGANISATION |= {"POST /v2/certificates", "POST /v2/registries", "POST /v2/channels"}
 
 
 class Probes:

@@ -595,9 +595,9 @@ class Site:
         wait_for(self.left_behind, deadline, f"nothing to be left of the destroyed assemblies (megam said {complaints[:300]!r})")
 
     def left_behind(self):
-        """Lists the keys and runs that remain, apart from the records of nodes, agents, engines and requests."""
+        """Lists the keys and runs that remain, apart from the records of nodes, agents, engines, requests and incidents."""
         kept = r"/megam/(cluster|nodes/[^/]+|agents/[^/]+/alive|engine/status|engine/leader/[^/]+|requests/[^/]+)"
-        kept += "|/megam/analytics/(alive|record)"
+        kept += "|/megam/analytics/(alive|record)|/megam/incidents/.*"
         kept += f"|{DEFAULT_ORGANISATION}" if self.is_secure else ""
         keys = [key for key in self.keys() if not re.fullmatch(kept, key)]
         runs = [run for runs in live_runs(self.tag).values() for run in runs]

@@ -93,6 +93,7 @@ def tour(page: Browser) -> Iterator[str]:
         ("revisions", "assemblies/shop/revisions", "Scaled by"),
         ("update", "assemblies/shop/update", "A valid"),
         ("launch", "launch", "What will happen", "Try an example", "Show plan"),
+        ("incidents", "incidents", "No channels"),
         ("nodes", "nodes", "3 of 3 up"),
         ("node", "nodes/n1", "Why here"),
         ("search", "logs?text=connection*", "the newest first"),

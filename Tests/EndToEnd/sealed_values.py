@@ -21,6 +21,8 @@ SCOPES = [
     (r"/app/([^/]*)/secrets/(.*)", "secret"),
     (r"/app/([^/]*)/lifecycle/.*", "lifecycle"),
     (r"/megam/requests/.*", "requests"),
+    (r"/megam/incidents/(?:records|outbox)/.*", "requests"),
+    (r"/megam/incidents/channels/.*", "cloud"),
     (r"/megam/analytics/.*", "analytics"),
     (r"/megam/cloud/(?:credentials|clusters)/.*", "cloud"),
     (r"/megam/registries/.*", "cloud"),

@@ -16,9 +16,10 @@ from conftest import PROGRAMS, ROOT, Packages
 from container_harness import LOGIN
 from debian_mirror import installed, prepare_mirror
 from hosts import wait_until
-from internet import Internet
+from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud
+from receivers import MailServer, WebReceiver
 from visitors import Visitor
 
 SITE, PAGE = "guestbook.example.test", "megam.example.test"
@@ -73,13 +74,26 @@ def internet(mirror: Path, local_cloud: LocalCloud, tmp_path: Path) -> Iterator[
 
 
 @pytest.fixture
-def reader(internet: Internet, laptop: Laptop, packages: Packages) -> Reader:
+def mail(internet: Internet) -> Iterator[MailServer]:
+    with MailServer(ADDRESS) as server:
+        yield server
+
+
+@pytest.fixture
+def hooks(internet: Internet) -> Iterator[WebReceiver]:
+    with WebReceiver(ADDRESS) as receiver:
+        yield receiver
+
+
+@pytest.fixture
+def reader(internet: Internet, laptop: Laptop, packages: Packages, mail: MailServer) -> Reader:
     laptop.set_cloud({"default-image": "debian-12-bare", "files": str(internet.machine_files)})
     checkout = laptop.folder / "checkout"
     shutil.copytree(ROOT / "cluster/samples", checkout / "cluster/samples")
     substitutes = {
         "--cloud ec2": shlex.join(["--cloud", "here", "--packages", str(packages["gulpd"].parent)]),
         "--agree": shlex.join(["--agree", "--acme", internet.acme.url, "--acme-trust", str(internet.acme.own.ca)]),
+        "smtp://mail.example.com --login": f"{mail.url} --no-tls --from",
         "example.com": "example.test",
     }
     return Reader(laptop, checkout, substitutes)
@@ -96,7 +110,7 @@ def database_node(laptop: Laptop) -> str:
     return next(each["node"] for each in laptop.json("show", "guestbook")["instances"] if each["instance"] == DATABASE)
 
 
-def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None:
+def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: MailServer, hooks: WebReceiver) -> None:
     cloud = laptop.cloud
     said = reader.type("clusters create")
     address = re.search(r"\*\.example\.test\b.*?(\d+\.\d+\.\d+\.\d+)", said)[1]
@@ -109,6 +123,13 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None
     for machine in machines.values():
         assert machine.name in listed and cloud.public_address(machine) not in (None, machine.address)
         assert not {"podman", "restic", "haproxy", "nftables", "librocksdb7.8"} & installed(machine.layers[0])
+
+    reader.type("megam notify add")
+    secret = laptop.json("notify", "add", "webhook", f"{hooks.url}/hook")["secret"]
+
+    def await_story(*story: str) -> None:
+        wait_until(lambda: min(len(hooks.story("/hook", secret)), len(mail.mails) - 1) >= len(story), f"nobody is told {story}", PATIENCE)
+        assert hooks.story("/hook", secret) == list(story) and len(mail.mails) == len(story) + 1
 
     reader.type("cd ")
     reader.type(".env")
@@ -138,11 +159,21 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None
     assert set(answers) == {before, after}
 
     reader.type("backups run")
+    # Only the release that failed is told, and its end comes a minute after the good one.
+    releases = ("opened rolled-back", "closed rolled-back")
+    await_story(*releases)
     lost = database_node(laptop)
     assert lost != founder, "the database is on the machine with its backups"
     assert [each["instance"] for each in laptop.json("show", "guestbook")["instances"] if each["node"] == lost] == [DATABASE]
     assert {each["machine"]["name"]: each["backups"] for each in laptop.json("machines") if "backups" in each} == {founder: ["guestbook"]}
+    assert f"guestbook.db on {lost}: last backup" in reader.type("megam status")
+    forecast = laptop.json("what-if", "lose", lost)
+    assert forecast["keepsQuorum"] and [each["instance"] for each in forecast["stranded"]] == [DATABASE]
     machines[lost].kill()
+    killed = time.monotonic()
+    await_story(*releases, "opened node-lost")
+    print(f"the lost machine is told after {time.monotonic() - killed:.0f} s")
+    assert f"https://{PAGE}/#/incidents/" in mail.mails[-1].get_content()
     wait_until(lambda: re.search(rf"(?m)^{lost} +down\b", laptop.megam("nodes", code=None).stdout), f"{lost} is not lost", PATIENCE)
     reader.type("backups restore")
     assert database_node(laptop) != lost
@@ -150,6 +181,8 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet) -> None
     assert visitor.ask(SITE, body="Ada is back") == "200 Thank you.\n"
     expect(visitor, SITE, after + "Ada is back\n")
     expect(visitor, PAGE, "200 ")
+    laptop.megam("machines", "rm", lost, "--volumes", "--yes")
+    await_story(*releases, "opened node-lost", "closed node-lost")
 
     reader.type("clusters destroy")
     laptop.assert_nothing_left()

@@ -2,7 +2,7 @@
 """Plants the mistakes of `engine/` and `pools/` in a copy of the planners, and checks that their simulations catch each.
 
 The simulations live among the unit tests, so the copy wraps them in a program that answers as `simulate` does.
-`.build/planted-engine/.build/release/simulate --seed N` replays a seed afterwards; `--rules`, `--schedules` or `--pools` chooses another simulation.
+`.build/planted-engine/.build/release/simulate --seed N` replays a seed afterwards; `--rules`, `--schedules`, `--incidents`, `--losses` or `--pools` chooses another simulation.
 """
 
 import argparse
@@ -16,19 +16,24 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 # Each target may import the ones before it.
 FOLDERS = {
     **{name: f"Sources/Shared/{name}" for name in ["HostPort", "Release", "Retry", "SeededRandom"]},
-    **{name: f"Sources/Launch/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "SecretHiding", "Timetable"]},
-    **{name: f"Sources/Scheduling/{name}" for name in ["Planning", "PoolPlanning"]},
+    **{name: f"Sources/Launch/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "HostModel", "SecretHiding", "Timetable"]},
+    **{name: f"Sources/Scheduling/{name}" for name in ["Planning", "PoolPlanning", "Incidents"]},
     "PoolSimulation": "Tests/Scheduling/SchedulingLogicTests/PoolPlanning/Simulation",
     "simulate": "Tests/Scheduling/PlanningTests/Simulation",
 }
 # The planner does not use these files, which need the logging package or a module in C.
-LEFT_OUT = {"Sources/Launch/SecretHiding/LogSecrets.swift", "Sources/Shared/HostPort/ServiceRecords/ServiceRecords.swift"}
+LEFT_OUT = {
+    "Sources/Launch/SecretHiding/LogSecrets.swift", "Sources/Shared/HostPort/ServiceRecords/ServiceRecords.swift",
+    "Sources/Launch/HostModel/CertificateFacts+Reading.swift",
+}
 MAIN = r"""import Foundation
 @testable import PoolSimulation
 
 let seed = UInt64(CommandLine.arguments[2]) ?? 0
 let broken = switch CommandLine.arguments.last {
 case "--pools": PoolRun.failure(seed: seed)
+case "--incidents": IncidentRun.failure(seed: seed)
+case "--losses": LossRun.failure(seed: seed)
 case "--schedules": ScheduledRun.failure(seed: seed)
 case let last: SeededRun.failure(seed: seed, hasRules: last == "--rules")
 }

@@ -24,6 +24,8 @@ public struct MemberStatus: Sendable, Hashable {
     public var raftAppliedIndex: UInt64
     public var isLearner: Bool
     public var errors: [String]
+    /// The limit of ``databaseBytes``; 0 if the member has none, or is an etcd before 3.6.
+    public var quotaBytes: Int64 = 0
 }
 
 /// A hash over the history, equal on members that hold the same.
@@ -97,7 +99,7 @@ extension EtcdClient {
             header: ResponseHeader(response.header), version: response.version, databaseBytes: response.dbSize,
             databaseBytesInUse: response.dbSizeInUse, leader: response.leader, raftIndex: response.raftIndex,
             raftTerm: response.raftTerm, raftAppliedIndex: response.raftAppliedIndex, isLearner: response.isLearner,
-            errors: response.errors)
+            errors: response.errors, quotaBytes: response.dbSizeQuota)
     }
 
     /// The hash of what the member at `endpoint` holds up to `revision`; 0: up to the newest.

@@ -125,6 +125,16 @@ extension VoterStatus {
     }
 }
 
+extension EtcdClient {
+    /// Asks a member at each of its addresses; nil if it does not answer.
+    package func status(of member: ClusterMember) async -> MemberStatus? {
+        for endpoint in member.clientURLs.compactMap({ try? EtcdEndpoint($0) }) {
+            if let status = try? await status(of: endpoint, timeout: .seconds(2)) { return status }
+        }
+        return nil
+    }
+}
+
 extension ClusterMember {
     /// Its name, or its id until it has started.
     package var label: String { name.isEmpty ? HexID(id).description : name }

@@ -5,10 +5,6 @@ import Operations
 import Refusals
 
 extension OperationError {
-    static func field(_ name: String, _ complaint: String) -> Self {
-        Self(.invalid, "\(name): \(complaint)", cause: .init(.invalid, .field, name))
-    }
-
     /// Explains a cloud's error.
     package init(_ error: CloudError, of cloud: String) {
         let mistakes: [CloudError.Kind] = [.setting, .unknownImage, .unknownSize, .unknownZone]

@@ -15,7 +15,7 @@ package enum PackageSite {
         let web = WebClient(proxies: ProxyRules(environment: environment), connectTimeout: .seconds(10))
         let reason: String
         do {
-            let answer = try await web.request(url, timeout: .seconds(20))
+            let answer = try await web.request(url, timeout: .seconds(30))
             if answer.status == 200 { return String(decoding: answer.body, as: UTF8.self) }
             reason = "HTTP \(answer.status)"
         } catch { reason = "\(error)" }

@@ -1,5 +1,4 @@
 import Dispatch
-import Glibc
 import HostPort
 import IngressPlanning
 
@@ -34,7 +33,8 @@ actor DNSWatch {
         for (_, host) in due.sorted(by: <).prefix(Self.mostAtOnce - running.count) {
             running.insert(host)
             DispatchQueue(label: "dns").async {
-                let addresses = Self.resolve(host)
+                // A resolver refuses the star, so any other label stands in for it.
+                let addresses = HostAddresses.resolve(host.replacing("*", with: "any-name"))
                 Task { await self.record(addresses, of: host) }
             }
         }
@@ -44,25 +44,5 @@ actor DNSWatch {
     private func record(_ addresses: [String]?, of host: String) {
         running.remove(host)
         answers[host] = (addresses, .now)
-    }
-
-    /// Returns no addresses for a name that has none, and nil if no name server has answered.
-    private static func resolve(_ host: String) -> [String]? {
-        // glibc defines EAI_NODATA only for GNU sources.
-        let nameHasNoAddress: CInt = -5
-        var hints = addrinfo()
-        hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
-        var list: UnsafeMutablePointer<addrinfo>?
-        // A resolver refuses the star, so any other label stands in for it.
-        let status = getaddrinfo(host.replacing("*", with: "any-name"), nil, &hints, &list)
-        guard status == 0, let list else { return status == EAI_NONAME || status == nameHasNoAddress ? [] : nil }
-        defer { freeaddrinfo(list) }
-        return sequence(first: list.pointee) { $0.ai_next?.pointee }.compactMap { entry in
-            var text = [CChar](repeating: 0, count: 128)
-            guard getnameinfo(entry.ai_addr, entry.ai_addrlen, &text, 128, nil, 0, NI_NUMERICHOST) == 0 else {
-                return nil
-            }
-            return String(decoding: text.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
-        }
     }
 }

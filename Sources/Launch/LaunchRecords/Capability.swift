@@ -83,8 +83,11 @@ public struct Capability: Hashable, Sendable {
     /// The engine carries out rollouts, drains with data, and orders that wait for a node.
     public static let upkeep = Capability(name: "upkeep", program: .engine)
 
+    /// The engine opens incidents, and sends their messages.
+    public static let incidents = Capability(name: "incidents", program: .engine)
+
     private static let all = [
-        offsite, upkeep,
+        offsite, upkeep, incidents,
         composeFields, composeFieldsInEngine,
         limits, limitsInEngine,
         registries, registriesInEngine,

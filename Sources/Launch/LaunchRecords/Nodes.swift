@@ -23,6 +23,8 @@ public struct NodeRecord: Record {
     public var architecture: String?
     /// While it is set, the node gets no new instances.
     public var fullDisk: FullDisk?
+    /// A disk that has little space left. It is only a warning.
+    public var fillingDisk: FullDisk?
     /// The TCP ports that the node's door holds, and no instance can have.
     public var doorPorts: [Int]?
     /// nil unless its gulpd runs as root from the Debian package, of release 0.4 or later.

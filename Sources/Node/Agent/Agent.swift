@@ -185,6 +185,7 @@ public final class Agent: Sendable {
             describe: { await self.record(port: service.port, runtimes) },
             refresh: { record in
                 record.fullDisk = await disks.fullDisk()
+                record.fillingDisk = await disks.filling
                 record.doorPorts = context.doorPorts
                 record.system = context.system
                 record.isolationGaps = isolation?.gaps

@@ -8,9 +8,13 @@ package struct DiskSpace: Sendable {
     private let bytes: Amount
     private let inodes: Amount
 
-    /// A disk is full when less than a twentieth is free. That would be too much of a large one, so these cap it.
-    private static let largestReserveBytes: Int64 = 1 << 30
-    private static let largestReserveInodes: Int64 = 20_000
+    /// The share of a disk that must stay free. That would be too much of a large one, so the other two cap it.
+    package struct Reserve: Sendable {
+        package static let full = Reserve(divisor: 20, bytes: 1 << 30, inodes: 20_000)
+        package static let filling = Reserve(divisor: 7, bytes: 10 << 30, inodes: 100_000)
+
+        fileprivate let divisor, bytes, inodes: Int64
+    }
 
     /// A capacity of 0 means that the file system has no such limit, as btrfs has none for inodes.
     package init(path: String, bytes: Amount, inodes: Amount) {
@@ -21,14 +25,18 @@ package struct DiskSpace: Sendable {
 
     /// Returns what the node reports now. A full disk needs half as much again as its reserve, so the state does not flap.
     /// The result has no changing figure, so a disk that stays full costs the store no write.
-    package static func fullDisk(among disks: [DiskSpace], after last: FullDisk?) -> FullDisk? {
-        let full = disks.flatMap { disk in [false, true].compactMap { disk.shortage(ofInodes: $0, after: last) } }
+    package static func fullDisk(among disks: [DiskSpace], after last: FullDisk?, below reserve: Reserve = .full)
+        -> FullDisk?
+    {
+        let full = disks.flatMap { disk in
+            [false, true].compactMap { disk.shortage(ofInodes: $0, after: last, below: reserve) }
+        }
         return full.first { $0 == last } ?? full.first
     }
 
-    private func shortage(ofInodes: Bool, after last: FullDisk?) -> FullDisk? {
+    private func shortage(ofInodes: Bool, after last: FullDisk?, below rule: Reserve) -> FullDisk? {
         let amount = ofInodes ? inodes : bytes
-        let reserve = min(amount.capacity / 20, ofInodes ? Self.largestReserveInodes : Self.largestReserveBytes)
+        let reserve = min(amount.capacity / rule.divisor, ofInodes ? rule.inodes : rule.bytes)
         if let last, last.path == path, last.lacksInodes == ofInodes, amount.free < last.needed { return last }
         guard amount.free < reserve else { return nil }
         return FullDisk(path: path, lacksInodes: ofInodes, capacity: amount.capacity, needed: reserve + reserve / 2)

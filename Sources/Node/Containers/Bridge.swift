@@ -3,6 +3,7 @@ import Foundation
 import NIOCore
 import NodeKit
 import Synchronization
+import Waiting
 import WebClient
 
 /// Connects containers that have a network of their own, in which loopback is not the node.

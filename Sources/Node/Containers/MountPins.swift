@@ -1,6 +1,7 @@
 import ComponentFiles
 import Dispatch
 import Glibc
+import Waiting
 
 /// Keeps the engine from following a link that a component has put among its `files`, or into a volume.
 ///

@@ -3,6 +3,7 @@ import Foundation
 import Isolation
 import NIOConcurrencyHelpers
 import NodeKit
+import Waiting
 
 /// Provides a second service of the node's podman, which cannot reach the cloud's metadata addresses.
 ///

@@ -6,6 +6,7 @@ import LaunchModel
 import Logging
 import NodeKit
 import Trust
+import Waiting
 
 /// # Isolation: a component's place on a node of a secure cluster
 ///

@@ -3,6 +3,7 @@ import LaunchModel
 import Logging
 import NodeKit
 import Synchronization
+import Waiting
 
 /// Keeps the `MetadataRules` of one agent in the kernel, by the program `nft`. The table outlives the agent, as runs do.
 package final class MetadataFilter: Sendable {

@@ -1,22 +1,10 @@
 import Certificates
+import HostPort
 import NodeKit
 
 /// The table of nftables that keeps components from a cloud's metadata service, which hands out the machine's cloud
 /// credentials and its user data with the join URL.
 struct MetadataRules: Hashable {
-    static let wellKnownAddresses = [
-        "169.254.169.254",  // most clouds
-        "fd00:ec2::254", "169.254.170.2", "169.254.170.23", "fd00:ec2::23",  // Amazon, with ECS and EKS
-        "fd20:ce::254",  // Google
-        "168.63.129.16",  // Azure's WireServer
-        "fd00:c1::a9fe:a9fe", "192.0.0.192",  // Oracle
-        "fe80::a9fe:a9fe",  // OpenStack
-        "fd00:a9fe:a9fe::1",  // Akamai
-        "169.254.42.42", "fd00:42::42",  // Scaleway
-        "100.100.100.200",  // Alibaba
-        "169.254.0.23",  // Tencent
-    ]
-
     let table: String
     let addresses: [String]
     /// The users whose own connections are refused.
@@ -26,7 +14,7 @@ struct MetadataRules: Hashable {
 
     /// The addresses for a setting. A node on loopback is somebody's own machine, whose firewall is not ours to change.
     static func addresses(named: [String]?, onNodeAt host: String) -> [String] {
-        let texts = named ?? (CertifiedHost(host)?.isLoopback == true ? [] : wellKnownAddresses)
+        let texts = named ?? (CertifiedHost(host)?.isLoopback == true ? [] : HostAddresses.ofCloudMetadata)
         return CertifiedHost.list(texts).filter(\.isAddress).map(\.text)
     }
 

@@ -8,6 +8,7 @@ import NodeKit
 import Retry
 import Synchronization
 import Trust
+import Waiting
 
 /// Gives runs their credentials for the store, and renews them in place.
 ///

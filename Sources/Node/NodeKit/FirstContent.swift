@@ -1,6 +1,7 @@
 import ComponentFiles
 import Dispatch
 import Glibc
+import Waiting
 
 /// Gives an empty volume its first content.
 ///

@@ -5,6 +5,7 @@ import Guard
 import LaunchModel
 import NIOCore
 import NIOPosix
+import Waiting
 
 extension ProcessRuntime {
     package func processes(of key: RunKey) async -> RunProcesses? {

@@ -1,6 +1,7 @@
 import Dispatch
 import Guard
 import LaunchModel
+import Waiting
 
 extension ProcessRuntime: Preflighting {
     /// Checks the user, the working directory and the program. A path among the component's own files cannot be checked,

@@ -3,6 +3,7 @@ import EtcdClient
 import LaunchModel
 import Logging
 import Planning
+import Voters
 
 /// Gathers the facts for the ``RolloutPlanner``, and writes its record together with the orders that follow from it.
 struct RolloutKeeper {
@@ -54,11 +55,7 @@ struct RolloutKeeper {
     private func addVoters(to facts: inout RolloutPlanner.Facts) async throws {
         for member in try await leading.client.members() where !member.isLearner {
             facts.voters.insert(member.name)
-            var answers = false
-            for endpoint in member.clientURLs.compactMap({ try? EtcdEndpoint($0) }) where !answers {
-                answers = (try? await leading.client.status(of: endpoint, timeout: .seconds(2))) != nil
-            }
-            if !answers { facts.missingVoters.append(member.name) }
+            if await leading.client.status(of: member) == nil { facts.missingVoters.append(member.name) }
         }
         facts.missingVoters.sort()
     }

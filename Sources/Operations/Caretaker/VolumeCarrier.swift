@@ -20,6 +20,7 @@ enum Carriage: Hashable {
         for assembly in view.assemblies.values where assembly.wanted?.value?.state != .destroyed {
             let orders = assembly.wanted?.value?.moves ?? [:]
             guard !orders.isEmpty || !view.drainsWithData.isEmpty else { continue }
+            copying.formUnion(assembly.nodesBeingCopied)
             let holdings = assembly.assignments.keys.flatMap(assembly.holdings)
             for holding in holdings where holding.component.hasVolumes && !holding.hasEnded {
                 copying.formUnion(holding.assignment.seed?.sources.compactMap(\.node) ?? [])

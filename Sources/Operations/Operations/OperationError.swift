@@ -72,6 +72,11 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
         if isChange, error.mayHaveBeenExecuted, kind != .tooLarge { cause.mayHaveBeenDone = true }
     }
 
+    /// Returns the error for a wrong value of a field.
+    package static func field(_ name: String, _ complaint: String) -> Self {
+        Self(.invalid, "\(name): \(complaint)", cause: .init(.invalid, .field, name))
+    }
+
     /// Returns the error for an unknown name, with the nearest known one or else the hint.
     package static func missing(
         _ opening: String, _ name: String, as subject: RefusalCause.Subject? = nil, among known: [String],

@@ -105,6 +105,15 @@ static const page_file files[] = {
     {"icon.svg", (const unsigned char[]){
 #embed "../Page/Files/icon.svg"
     , 0}},
+    {"incidents/channels.js", (const unsigned char[]){
+#embed "../Page/Files/incidents/channels.js"
+    , 0}},
+    {"incidents/incidents.js", (const unsigned char[]){
+#embed "../Page/Files/incidents/incidents.js"
+    , 0}},
+    {"incidents/status.js", (const unsigned char[]){
+#embed "../Page/Files/incidents/status.js"
+    , 0}},
     {"index.html", (const unsigned char[]){
 #embed "../Page/Files/index.html"
     , 0}},

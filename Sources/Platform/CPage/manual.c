@@ -114,6 +114,9 @@ static const page_file files[] = {
     {"docs/images.md", (const unsigned char[]){
 #embed "../../../docs/reference/images.md"
     , 0}},
+    {"docs/incidents.md", (const unsigned char[]){
+#embed "../../../docs/operate/incidents.md"
+    , 0}},
     {"docs/inputs.md", (const unsigned char[]){
 #embed "../../../docs/reference/inputs.md"
     , 0}},

@@ -27,6 +27,7 @@ enum KeyVerbs {
         ([.destroy], ["DELETE \(one)", "GET \(one)/destroy-preview"]),
         ([.exec], ["POST \(one)/commands", "POST \(one)/commands/input"]),
         ([.secrets], ["PUT /v2/secrets/{name}/{secret}", "DELETE /v2/secrets/{name}/{secret}"]),
+        ([.metrics], ["GET /v2/metrics"]),
         ([.backup], ["POST /v2/instances/{id}/backup"]),
     ]
 

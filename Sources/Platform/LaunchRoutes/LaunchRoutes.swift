@@ -3,6 +3,7 @@ import EtcdClient
 import Logging
 import Operations
 import REST
+import Shares
 
 /// # LaunchRoutes: everything that `megam` does, as REST
 ///
@@ -18,6 +19,8 @@ public final class Launches: Sendable {
     let view: LiveView
     let commands: CommandClient
     let broadcast: Broadcast
+    let outlooks: Outlooks
+    let forecasts = Shares(each: 2, assured: 1)
     let organisationExists: @Sendable (String) async throws -> Bool
     let graphs = SharedAnswers<Encoded<FeedbackSeries>>()
     let recordings = SharedAnswers<Recording>()
@@ -32,6 +35,7 @@ public final class Launches: Sendable {
         self.organisationExists = organisationExists
         view = LiveView(client: client, logger: logger)
         broadcast = Broadcast(view)
+        outlooks = Outlooks(client: client, view: view)
         commands = CommandClient(as: client)
     }
 
@@ -41,6 +45,7 @@ public final class Launches: Sendable {
     public func run(probe: @escaping @Sendable (Problem.Part) async -> PartHealth.State) async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.view.run() }
+            group.addTask { await self.outlooks.run() }
             group.addTask { try? await self.broadcast.followSnapshots() }
             group.addTask { try? await self.broadcast.follow(\.database) { await probe(.database) } }
             group.addTask { try? await self.broadcast.follow(\.analytics) { await probe(.analytics) } }
@@ -55,7 +60,7 @@ public final class Launches: Sendable {
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
             cloudRoutes,
             poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes, upkeepRoutes,
-            ClusterRoutes(client: client).routes,
+            incidentRoutes, [metricsRoute], ClusterRoutes(client: client).routes,
         ].joined().map(KeyVerbs.applied)
     }
 }

@@ -3,6 +3,8 @@ public struct KeyLimits: Codable, Hashable, Sendable {
     /// Something that a limited key may do to an assembly. Each includes ``read``, which a change needs to wait for its end.
     public enum Verb: String, Codable, Sendable, CaseIterable {
         case read, logs, launch, update, scale, restart, rollback, start, stop, destroy, exec, secrets, backup
+        /// Reads the platform's metrics, if the key is an admin's.
+        case metrics
     }
 
     /// nil for all assemblies of the person.

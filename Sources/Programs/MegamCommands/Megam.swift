@@ -10,7 +10,7 @@ struct Megam: ParsableCommand {
         discussion: """
             A day with it:
               megam launch hello.yaml --wait
-              megam list; megam show hello; megam logs hello -f
+              megam status; megam list; megam show hello; megam logs hello -f
               megam plan hello.yaml; megam update hello.yaml --wait
               megam why hello; megam rollback hello --wait
               megam destroy hello --wait
@@ -33,6 +33,7 @@ struct Megam: ParsableCommand {
             LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
             PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
             CatalogueCommand.self, AuditCommand.self,
+            StatusCommand.self, IncidentsCommand.self, NotifyCommand.self, WhatIfCommand.self,
             UpgradeCommand.self, OffsiteCommand.self, ErrandCommands.self,
         ])
 

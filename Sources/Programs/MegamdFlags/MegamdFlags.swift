@@ -46,6 +46,12 @@ package struct Megamd: ParsableCommand {
     var stableFor: String?
 
     @Option(
+        help: ArgumentHelp(
+            "How long a fault must last to open an incident. The other times of incidents grow with it.",
+            valueName: "duration"))
+    var incidentAfter = "20s"
+
+    @Option(
         help: ArgumentHelp("Serve /metrics and /health here. Without it no port is opened.", valueName: "host:port"))
     var metricsListen: String?
 
@@ -85,6 +91,8 @@ package struct Megamd: ParsableCommand {
         configuration.access = try store.access(environment: ProcessInfo.processInfo.environment, prefix: "MEGAMD_")
         configuration.leaseTTL = try duration("--lease-ttl", leaseTTL, .seconds(1) ... .seconds(3_600))
         configuration.nodeGrace = try duration("--node-grace", nodeGrace, .zero ... .seconds(3_600))
+        configuration.incidentAfter = try duration(
+            "--incident-after", incidentAfter, .milliseconds(100) ... .seconds(3_600))
         if let text = stableFor ?? ProcessInfo.processInfo.environment["MEGAMD_STABLE_FOR"] {
             let source = stableFor == nil ? "MEGAMD_STABLE_FOR" : "--stable-for"
             configuration.stableFor = try duration(source, text, .zero ... .seconds(3_600))

@@ -10,6 +10,7 @@ import LocalCredentials
 import Logging
 import MachineBoot
 import MegamdFlags
+import Notifier
 import PoolManager
 import StandardLog
 import StatusPages
@@ -30,7 +31,7 @@ func runEngine(
     isSecure: Bool, packages: String
 ) async throws {
     var configuration = configuration
-    let name = configuration.name
+    let (name, incidentAfter) = (configuration.name, configuration.incidentAfter)
     configuration.standsBack = { try await Caretaker.mustStandBack(name, in: $0) }
     let engine = Engine(configuration: configuration, logger: logger) { leading in
         async let upkeep: Void = Caretaker.run(leading, engine: name, logger: logger)
@@ -38,8 +39,11 @@ func runEngine(
         async let clusters: Void = ClusterManager.run(leading.client, packages: packages, logger: logger)
         async let certificates: Void = CertificateManager.run(
             leading, environment: ProcessInfo.processInfo.environment, logger: logger)
+        async let incidents: Void = Notifier(
+            leading, after: incidentAfter, environment: ProcessInfo.processInfo.environment, logger: logger
+        ).run()
         await pools.run(leading)
-        _ = await (policies, clusters, certificates, upkeep)
+        _ = await (policies, clusters, certificates, upkeep, incidents)
     }
     if let address = metricsAddress {
         let pages = StatusPages(

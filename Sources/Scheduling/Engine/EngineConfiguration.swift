@@ -27,6 +27,8 @@ public struct EngineConfiguration: Sendable {
     public var reasonInterval: Duration = .seconds(5)
     /// How long a new run must stay healthy, unless its component sets `update.stable-for`.
     public var stableFor: Duration = .milliseconds(UpdateRule.defaultStableForMilliseconds)
+    /// How long a fault must last to open an incident.
+    package var incidentAfter: Duration = .seconds(20)
     /// How many transactions may be in flight at once.
     public var maximumCommits = 8
     /// Is asked after each election that this engine wins. With true it queues again, behind the other candidates.

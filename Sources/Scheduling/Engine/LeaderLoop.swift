@@ -122,6 +122,11 @@ actor LeaderLoop {
         wake.yield()
     }
 
+    /// Takes an assembly's secret inputs and stored secrets out of a text.
+    nonisolated func hide(_ text: String, of assembly: String) -> String {
+        storedSecrets.hide(secrets.hide(text, of: assembly), of: assembly)
+    }
+
     private func noteSecrets(in record: KeyValue) {
         secrets.add(key: record.key, value: record.value)
         guard let assembly = SecretIndex.assembly(ofKey: record.keyText) else { return }

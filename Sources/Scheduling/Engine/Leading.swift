@@ -15,6 +15,9 @@ public struct Leading: Sendable {
     /// The view is copied on write, so a caller should not keep it between its rounds.
     public func snapshot() async -> ClusterView? { await loop.snapshot }
 
+    /// Takes an assembly's secrets out of a text.
+    package func hide(_ text: String, of assembly: String) -> String { loop.hide(text, of: assembly) }
+
     /// Commits a step if this engine still leads. The step may be sent twice, so it must compare a key that it writes.
     ///
     /// - Returns: true if it was executed; the next snapshot then shows it. false if a compare failed, which the

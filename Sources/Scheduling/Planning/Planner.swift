@@ -74,7 +74,7 @@ public struct Planner: Sendable {
     /// The assemblies whose reservations the ledger includes.
     private var reserving: Set<String> = []
     private var clocks: [String: [Clocks.Condition: Int64]] = [:]
-    private var blockers: [String: [InstanceID: Cause]] = [:]
+    private(set) var blockers: [String: [InstanceID: Cause]] = [:]
     private var reasonWrittenAt: [String: Int64] = [:]
 
     /// - Parameters:

@@ -24,8 +24,12 @@ package enum Digest {
 
     /// Returns the HMAC-SHA256 of a message (RFC 2104).
     package static func hmacSHA256(of message: String, key: String) -> [UInt8] {
+        hmacSHA256(of: Array(message.utf8), key: Array(key.utf8))
+    }
+
+    package static func hmacSHA256(of message: [UInt8], key: [UInt8]) -> [UInt8] {
         var code = [UInt8](repeating: 0, count: SHA256.digestBytes)
-        let result = HMAC(EVP_sha256(), key, Int32(clamping: key.utf8.count), message, message.utf8.count, &code, nil)
+        let result = HMAC(EVP_sha256(), key, Int32(clamping: key.count), message, message.count, &code, nil)
         precondition(result != nil, "OpenSSL refused to compute an HMAC")
         return code
     }

@@ -62,6 +62,7 @@ public struct RefusalCause: Codable, Hashable, Sendable {
         case organisation, person, member, key, plan, upload, path, parameter, field, quota
         case cloud, pool, machine, cluster
         case host, route, certificate, registry
+        case incident, channel, zone
         case sshKey = "ssh-key"
         case catalogueEntry = "catalogue-entry"
         case other

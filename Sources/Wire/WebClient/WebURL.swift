@@ -28,7 +28,7 @@ public struct WebURL: Sendable, CustomStringConvertible {
         return url
     }
 
-    var host: String { (parts.encodedHost ?? "").filter { $0 != "[" && $0 != "]" } }
+    package var host: String { (parts.encodedHost ?? "").filter { $0 != "[" && $0 != "]" } }
     var port: Int { parts.port ?? (isSecure ? 443 : 80) }
     var hostAndPort: String { "\(parts.encodedHost ?? ""):\(port)" }
     var authority: String { parts.port == nil ? parts.encodedHost ?? "" : hostAndPort }
@@ -37,7 +37,7 @@ public struct WebURL: Sendable, CustomStringConvertible {
         (parts.path.isEmpty ? "/" : parts.percentEncodedPath) + (parts.percentEncodedQuery.map { "?\($0)" } ?? "")
     }
 
-    var authorization: String? {
+    package var authorization: String? {
         parts.user.map { "Basic " + Data("\($0):\(parts.password ?? "")".utf8).base64EncodedString() }
     }
 

@@ -173,6 +173,24 @@ def tour_clouds(tour: Tour, site: Site) -> None:
         tour.call("DELETE /v2/acme")
 
 
+def tour_incidents(tour: Tour, site: Site) -> None:
+    """A release that is rolled back opens an incident at once."""
+    call, name = tour.call, site.launch("broken", site.shell("web", "exec sleep 1000", ready_after="10ms"))
+    site.megam("update", site.write({"name": name, "components": [site.shell("web", "exit 1")]}), "--wait", expect=3)
+    wait_for(lambda: "rolled-back" not in tour.client.get("/v2/incidents").text, 120, "an incident")
+    number = next(each["id"] for each in call("GET /v2/incidents")["items"] if each["kind"] == "rolled-back")
+    call("GET /v2/incidents/{incident}", incident=number)
+    call("POST /v2/incidents/{incident}/silence", incident=number)
+    # The engine calls this URL.
+    call("POST /v2/channels", {"kind": "webhook", "url": "http://127.0.0.1:1/", "organisation": "default"})
+    for line in ("GET /v2/channels", "GET /v2/status", "GET /v2/metrics"):
+        call(line)
+    call("GET /v2/what-if", lose="n1")
+    for line in ("POST /v2/channels/{channel}/test", "DELETE /v2/channels/{channel}"):
+        call(line, channel="webhook", organisation="default")
+    site.megam("destroy", name, "--wait")
+
+
 def tour_upkeep(tour: Tour) -> None:
     """Some operations succeed only in a created cluster, and Tests/Packages calls them there. Here an admin learns what is missing."""
     for line in ("POST /v2/reboot", "GET /v2/rollout", "DELETE /v2/rollout", "GET /v2/offsite", "DELETE /v2/offsite"):
@@ -267,6 +285,7 @@ def tour(platform: Platform) -> Tour:
 
     tour_clouds(tour, platform.site)
     tour_upkeep(tour)
+    tour_incidents(tour, platform.site)
     tour_volumes(tour, platform.site)
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
     wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")
@@ -367,8 +386,8 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     document["components"]["schemas"]["PoolChange"]["properties"]["minimum"] = {"const": 0}
     for line, operation in operations(document).items():
         method, path = line.split()
-        # These would contact a random ACME service, web server or bucket.
-        if stream_of(operation) or line in ("DELETE /v2/session", "PUT /v2/acme", "POST /v2/upgrade", "PUT /v2/offsite"):
+        # These would contact a random ACME service, web server, bucket or receiver.
+        if stream_of(operation) or line in ("DELETE /v2/session", "PUT /v2/acme", "POST /v2/upgrade", "PUT /v2/offsite", "POST /v2/channels"):
             del document["paths"][path][method.lower()]
         operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in ("wait", "upload")]
         for parameter in operation["parameters"]:

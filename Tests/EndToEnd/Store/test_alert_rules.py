@@ -50,6 +50,11 @@ def cases(healthy: bool) -> dict[str, dict[str, str]]:
         "GulpdCertificateExpires": {"gulpd_tls_certificate_expiry_timestamp_seconds": either("1300000x30", "1200000x30")},
         "GulpdRejectsPeers": {f'gulpd_tls_rejected_connections_total{{listener="{either("client", "peer")}"}}': "0+1x30"},
         "GulpdLoginsFail": {'gulpd_logins_total{outcome="refused"}': either("0+50x30", "0+70x30")},
+        "MegamUnreachable": {'up{job="megam"}': either("1x28 0 0", "1x25 0x4")},
+        "MegamNoEngine": {"megam_engines": either("1x29 0", "1x25 0x4")},
+        "MegamIncident": {f'megam_incident_open{{silenced="{either("true", "false")}"}}': "1x30"},
+        "MegamBrake": {"megam_brake": either("0x29 1", "0x25 1x4")},
+        "MegamChannelFails": {"megam_channel_failing": either("0x20 1x9", "1x30")},
         "GulpdSlowDisk": slow("etcd_disk_wal_fsync_duration_seconds", healthy),
         "GulpdSlowLink": slow("etcd_network_peer_round_trip_time_seconds", healthy),
         "GulpdFewFileDescriptors": {
@@ -103,7 +108,8 @@ def test_a_member_serves_every_series_and_label_of_the_rules(make_cluster: Calla
     for kind in (rpc_pb2.NOSPACE, rpc_pb2.CORRUPT):
         leader.maintenance.Alarm(rpc_pb2.AlarmRequest(action=rpc_pb2.AlarmRequest.ACTIVATE, memberID=1, alarm=kind), timeout=30)
 
-    text = RULES.read_text()
+    # Gateway/test_incidents.py checks the series of the platform.
+    text = RULES.read_text().partition("- name: megam-platform")[0]
     expressions = "\n".join(re.findall(r"expr: (.*?)\n +(?:for|labels):", text, re.DOTALL))
     selectors = re.findall(r"\b((?:etcd|gulpd|grpc_server|process)_\w+)(?:\{(.*?)\})?", expressions, re.DOTALL)
     grouped = re.findall(r"\$labels\.(\w+)", text) + re.findall(r"\w+", " ".join(re.findall(r"by \((.*?)\)", expressions)))

@@ -18,6 +18,16 @@ private let seeds = ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].fla
         #expect(SeededRun.failure(seed: seed, hasRules: true) == nil)
     }
 
+    @Test(arguments: 1...2 * seeds)
+    func eachLastingFaultOpensOneIncidentAndClosesIt(seed: UInt64) {
+        #expect(IncidentRun.failure(seed: seed) == nil)
+    }
+
+    @Test(arguments: 1...2 * seeds)
+    func theForecastOfALossComesTrue(seed: UInt64) {
+        #expect(LossRun.failure(seed: seed) == nil)
+    }
+
     /// Launches, updates, rolls back, and lets an update fail. The engine is killed twice at the chosen steps: with the
     /// step in flight, and again once its successor has committed the step.
     ///

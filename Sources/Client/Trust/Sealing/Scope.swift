@@ -15,6 +15,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case secret
         /// The records that the hosts of an assembly's TOSCA scripts exchange.
         case lifecycle
+        /// Requests, incidents and their messages.
         case requests
         /// CAMP's plans and their contents.
         case plans
@@ -22,7 +23,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case analytics
         /// The gateway's catalogue, uploads and signing keys, which are stored in its database, and the log by which gateways share that.
         case catalogue
-        /// The credentials for clouds and registries, the recovery key, and the records of the clusters that this one has created.
+        /// The credentials for clouds, registries and channels, the recovery key, and the records of the clusters that this one has created.
         case cloud
         /// The private keys of routes, of their authority and of the ACME account.
         case certificates
@@ -60,7 +61,9 @@ package struct Scope: Hashable, Sendable, Codable {
             ("app", let assembly, "secrets") where parts.count == 4:
             self.init(.secret, "\(assembly)/\(rest)")
         case ("app", let assembly, "lifecycle") where parts.count == 4: self.init(.lifecycle, assembly)
-        case ("megam", "requests", _): self.init(.requests)
+        case ("megam", "requests", _), ("megam", "incidents", "records"), ("megam", "incidents", "outbox"):
+            self.init(.requests)
+        case ("megam", "incidents", "channels"): self.init(.cloud)
         case ("megam", "analytics", _): self.init(.analytics)
         case ("megam", "cloud", "credentials"), ("megam", "cloud", "clusters"): self.init(.cloud)
         case ("megam", "registries", _), ("megam", "upkeep", "recovery"): self.init(.cloud)

@@ -71,6 +71,12 @@ extension CloudStore: UpkeepAccess {
                 && (order.all == true || order.nodes?.contains(node.record.name) == true
                     || (order.waiting == true && node.record.system?.needsReboot == true))
         }
+        guard !chosen.isEmpty else {
+            // The record of the last rollout stays.
+            var news = RolloutNews(nil)
+            news.message = "no machine waits for a reboot"
+            return news
+        }
         try Self.requirePackaged(chosen)
         return try await begin { $0.reboots = chosen.map(\.record.name) }
     }

@@ -55,3 +55,10 @@ extension ComponentSpecification {
             "is missing; a command must write the copy that `backup.volumes` names")
     }
 }
+
+extension AssemblySpecification {
+    /// Returns the component if it has a `backup`, or else one with a `backup` that shares volumes with it.
+    package func saver(of component: ComponentSpecification) -> ComponentSpecification? {
+        ([component] + volumeGroup(of: component)).first { $0.backup != nil }
+    }
+}

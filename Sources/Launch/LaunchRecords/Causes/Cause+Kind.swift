@@ -289,6 +289,16 @@ extension Cause {
         case acmeRateLimited = "acme-rate-limited"
         case acmeInterrupted = "acme-interrupted"
 
+        // Incidents, and the forecast of a loss
+        case routeWithoutInstances = "route-without-instances"
+        case backupOverdue = "backup-overdue"
+        case offsiteFailed = "offsite-failed"
+        case diskFilling = "disk-filling"
+        case storeNearQuota = "store-near-quota"
+        case noSpareVoter = "no-spare-voter"
+        case quorumLost = "quorum-lost"
+        case cloudRefuses = "cloud-refuses"
+
         // Policies. `detail` has the decision with its measurements. Scaling goes from `total` instances to `count`.
         case policyBlocked = "policy-blocked"
         case policyDecision = "policy-decision"

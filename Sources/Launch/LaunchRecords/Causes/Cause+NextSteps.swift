@@ -92,6 +92,13 @@ extension Cause {
         case .certificateMissing, .certificateExpiring, .certificateExpired: [NextStep(.addCertificate)]
         case .challengeFailed: [NextStep(.pointHost, name: name)]
         case .acmeNotSetUp: [NextStep(.setUpAcme)]
+        case .routeWithoutInstances: [NextStep(.explain, assembly: names?.first)]
+        case .backupOverdue: [instance == nil ? NextStep(.backUpCluster) : NextStep(.backUp, instance: instance)]
+        case .offsiteFailed: [NextStep(.backUpCluster)]
+        case .diskFilling: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
+        case .storeNearQuota: [NextStep(.reclaimStore)]
+        case .noSpareVoter: [NextStep(.listNodes)]
+        case .cloudRefuses: [NextStep(.checkCloud, name: name)]
         case .unreadableRules: [NextStep(.resetRules, organisation: organisation)]
         default: []
         }

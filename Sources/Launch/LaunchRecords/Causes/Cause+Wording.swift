@@ -325,6 +325,20 @@ extension Cause {
         case .acmeRateLimited: "a rate limit of the ACME service is reached\(details)"
         case .acmeInterrupted: "the engine stopped before the ACME service had answered"
 
+        // Incidents
+        case .routeWithoutInstances: "no instance of \(part) serves \(named)"
+        case .backupOverdue:
+            "the backup of \(instance?.description ?? "the cluster") was due at \(when), and is not done"
+        case .offsiteFailed: "the cluster's backup has failed on \(place)\(details)"
+        case .diskFilling: "\(place) is running out of \(named) at \(detail ?? "")"
+        case .storeNearQuota:
+            "the store uses \((used ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB, and takes no writes when it is full"
+        case .noSpareVoter:
+            "\(number) of \(whole) voters answer, so the store stops if another fails"
+                + (names?.isEmpty == false ? " (silent: \(list))" : "")
+        case .quorumLost: "only \(number) of \(whole) voters remain, so the store stops and nothing moves"
+        case .cloudRefuses: "the cloud \(named) refuses\(details)"
+
         // Policies
         case .policyBlocked: "\(rule)\(details)"
         case .policyDecision, .policyScales, .policyRestarts, .policyReplaces, .policyGivesUp, .policyHealed,

@@ -42,6 +42,10 @@ public struct NextStep: Record {
         case addCertificate = "add-certificate"
         case renewCertificate = "renew-certificate"
         case limitRevisions = "limit-revisions"
+        case explain
+        case backUpCluster = "back-up-cluster"
+        case reclaimStore = "reclaim-store"
+        case checkCloud = "check-cloud"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
@@ -144,6 +148,10 @@ public struct NextStep: Record {
         case .addCertificate: "add a valid one with megam certificates add"
         case .renewCertificate: "megam certificates renew \(name) tries sooner"
         case .limitRevisions: "`keep-revisions: 10` in an assembly's file lets the nodes delete older images and files"
+        case .explain: "megam why \(assembly) has all findings"
+        case .backUpCluster: "fix the cause, and try again with megam offsite run"
+        case .reclaimStore: "megam store reclaim drops its history and frees the space"
+        case .checkCloud: "megam clouds check \(name) tries the credentials"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"

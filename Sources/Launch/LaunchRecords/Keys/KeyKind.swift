@@ -18,6 +18,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case createdCluster, sshKeys
     // Upkeep
     case rollout, recovery, offsite, offsiteTurn
+    // Incidents
+    case incident, channel, channelStatus, delivery
 
     package struct Row: Sendable {
         /// A part in capitals stands for a name, and `…` for all that follows.
@@ -131,6 +133,10 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .recovery: Row("/megam/upkeep/recovery", "RecoveryKit", by: .user)
         case .offsite: Row("/megam/upkeep/offsite", "OffsiteStatus", by: .user, .voter)
         case .offsiteTurn: Row("/megam/upkeep/turns/LEASE", nil, by: .voter)
+        case .incident: Row("/megam/incidents/records/N", "Incident", by: .engine, .user)
+        case .channel: Row("/megam/incidents/channels/OWNER/CHANNEL", "Channel", by: .user)
+        case .channelStatus: Row("/megam/incidents/statuses/OWNER/CHANNEL", "ChannelStatus", by: .engine)
+        case .delivery: Row("/megam/incidents/outbox/OWNER/CHANNEL/ID", "Delivery", by: .engine, .user)
         case .sshKeys: Row("/megam/cloud/ssh-keys/ORGANISATION", "AuthorizedKeys", by: .user)
         }
     }

@@ -12,6 +12,8 @@ actor DiskWatch {
     private let context: NodeContext
     private var paths: [String]
     private var last: FullDisk?
+    /// The disk that had little space left at the last measurement.
+    private(set) var filling: FullDisk?
 
     init(_ context: NodeContext) {
         self.context = context
@@ -37,6 +39,7 @@ actor DiskWatch {
         let paths = paths
         let disks = try? await DispatchQueue.global().result { paths.compactMap(Self.measure) }
         guard let disks else { return last }
+        filling = DiskSpace.fullDisk(among: disks, after: filling, below: .filling)
         let found = DiskSpace.fullDisk(among: disks, after: last)
         guard found != last else { return found }
         last = found

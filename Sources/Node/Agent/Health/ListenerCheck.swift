@@ -3,6 +3,7 @@ import Dispatch
 import NIOCore
 import NodeKit
 import Synchronization
+import Waiting
 
 /// Finds out whether a probe has reached the run itself, or another program that holds its port.
 ///

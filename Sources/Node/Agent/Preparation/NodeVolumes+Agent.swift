@@ -5,6 +5,7 @@ import Isolation
 import LaunchModel
 import NodeKit
 import SecretHiding
+import Waiting
 
 extension NodeVolumes {
     /// Makes the part with the agent's own secrets, runtimes and redaction.

@@ -3,6 +3,7 @@ import Dispatch
 import LaunchModel
 import NIOCore
 import NodeKit
+import Waiting
 
 /// Makes one attempt at a preflight. The quick checks come first, so that a mistake does not wait for a download.
 struct PreflightChecks: Sendable {

@@ -6,6 +6,7 @@ import Isolation
 import LaunchModel
 import NodeKit
 import Synchronization
+import Waiting
 
 /// Does the slow work before runs, each in a task of its own, and holds the results until the runs start.
 final class Preparer: Sendable {

@@ -5,6 +5,7 @@ import LaunchModel
 import NodeKit
 import SecretHiding
 import Trust
+import Waiting
 
 /// A secret exists, and this node has no key for it. A worker gets the key only with the assignment.
 struct SealedSecret: Error, CustomStringConvertible {

@@ -8,6 +8,7 @@ import Logging
 import NodeKit
 import RunModel
 import Synchronization
+import Waiting
 
 /// Performs the plan's effects and emits their results as events. Effects on runs go to the `Runtime`, and effects on
 /// directories to the `InstanceStore`.

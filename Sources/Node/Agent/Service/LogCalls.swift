@@ -8,6 +8,7 @@ import NIOCore
 import NodeKit
 import Shares
 import Synchronization
+import Waiting
 
 /// Serves the log calls of all event loops and limits their number.
 final class LogCalls: Sendable {

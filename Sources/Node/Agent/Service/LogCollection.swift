@@ -6,6 +6,7 @@ import LaunchModel
 import NIOCore
 import NodeKit
 import Synchronization
+import Waiting
 
 /// Hands the lines of all instances to the analytics, and delays the deletion of lines that it has not stored yet.
 /// Without a connected analytics it does no work and delays nothing.

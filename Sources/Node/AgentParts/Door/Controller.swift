@@ -6,6 +6,7 @@ import Logging
 import NodeKit
 import Retry
 import Synchronization
+import Waiting
 
 /// Keeps HAProxy running, and brings it and its files to the layout that the wishes ask for.
 ///

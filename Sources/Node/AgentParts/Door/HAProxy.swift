@@ -4,6 +4,7 @@ import DoorCore
 import Foundation
 import Glibc
 import NodeKit
+import Waiting
 
 /// Starts, reloads and commands the HAProxy of a door's directory, through the socket of its master.
 struct HAProxy: Sendable {

@@ -4,6 +4,7 @@ import Containers
 import Dispatch
 import LaunchModel
 import NodeKit
+import Waiting
 
 /// Builds one image through the node's engine, and stores it on the cluster's holders of bundles.
 struct ImageBuilder: Sendable {

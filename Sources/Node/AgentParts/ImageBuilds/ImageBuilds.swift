@@ -6,6 +6,7 @@ import LaunchModel
 import NIOCore
 import NodeKit
 import Shares
+import Waiting
 
 /// # ImageBuilds: the agent's part that builds images, and loads those that another node has built
 ///

@@ -6,6 +6,7 @@ import Guard
 import LaunchModel
 import NodeKit
 import Synchronization
+import Waiting
 
 /// The agent's part for names. It follows the store while an instance with names is on the node, and keeps the kernel and the
 /// hosts files up to date.

@@ -7,6 +7,7 @@ import Isolation
 import LaunchModel
 import NodeKit
 import Trust
+import Waiting
 
 /// Starts commands with the user, the variables and the isolation of an instance's latest run.
 package struct InstanceCommands: Sendable {

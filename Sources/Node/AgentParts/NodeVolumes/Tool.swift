@@ -3,6 +3,7 @@ import Dispatch
 import Foundation
 import Isolation
 import NodeKit
+import Waiting
 
 /// A run of restic, tar or another of Debian's programs. It has a low priority, and ends with the agent.
 struct Tool: Sendable {

@@ -4,14 +4,17 @@ import Planning
 
 extension Inventory {
     /// The ranges that a ``DryRun`` needs, besides those of the assemblies that it plans for.
-    static let clusterRanges: [KeyRange] = [
+    package static let clusterRanges: [KeyRange] = [
         Keys.nodes, Keys.agents, Keys.reports, Keys.volumes, Keys.drains, Keys.organisations,
     ].map {
         .prefix($0)
     }
 
     /// Hands the records to the engine's planner.
-    var dryRun: DryRun {
+    var dryRun: DryRun { DryRun(clusterView, at: .now) }
+
+    /// The records in the form that the planner reads.
+    package var clusterView: ClusterView {
         var assemblies: [String: AssemblyView] = [:]
         func copy<Value>(_ stored: Stored<Value>) -> Planning.Stored<Value> {
             .init(stored.value, createRevision: stored.createRevision, modRevision: stored.modRevision)
@@ -48,6 +51,6 @@ extension Inventory {
             revision: revision, nodes: nodes.mapValues(copy), alive: presences.mapValues { .init($0) },
             drains: Set(drains.keys), assemblies: assemblies, rules: rules.mapValues(copy))
         view.admissions = admissions
-        return DryRun(view, at: .now)
+        return view
     }
 }

@@ -54,7 +54,7 @@ extension LaunchStore {
         return OrganisationStatus(name, in: inventory, inventory.dryRun)
     }
 
-    static func requireOrganisationName(_ name: String) throws(OperationError) {
+    package static func requireOrganisationName(_ name: String) throws(OperationError) {
         if let complaint = Names.complaint(about: name) { throw OperationError(.invalid, "organisation: \(complaint)") }
     }
 

@@ -36,7 +36,7 @@ public struct Assembly: Sendable {
         self.steered = steered
     }
 
-    static func ranges(_ name: String) -> [KeyRange] {
+    package static func ranges(_ name: String) -> [KeyRange] {
         [Keys.specification(name), Keys.wanted(name), Keys.state(name), Keys.steering(name), Keys.organisation(name)]
             .map { .key($0) }
     }

@@ -46,6 +46,8 @@ public struct Inventory: Sendable {
     private var engineCandidates: [[UInt8]: KeyValue] = [:]
     /// The oldest key of the engines' election, which is the leader's.
     public var engineLeader: KeyValue? { engineCandidates.values.min { $0.createRevision < $1.createRevision } }
+    /// The names of the engines that lead or stand by.
+    package var engines: Set<String> { Set(engineCandidates.values.map(\.valueText)) }
     public var cluster: ClusterIdentity?
     /// By node.
     public var refusals: [String: NodeRefusal] = [:]

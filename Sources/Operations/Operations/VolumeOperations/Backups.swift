@@ -203,13 +203,6 @@ extension LaunchStore {
     }
 }
 
-extension AssemblySpecification {
-    /// Returns the component if it has a `backup`, or else one with a `backup` that shares volumes with it.
-    package func saver(of component: ComponentSpecification) -> ComponentSpecification? {
-        ([component] + volumeGroup(of: component)).first { $0.backup != nil }
-    }
-}
-
 extension BackupSpecification {
     /// All that a restore needs. Its order is not sealed, and the command may have a secret input.
     fileprivate var place: BackupSpecification {

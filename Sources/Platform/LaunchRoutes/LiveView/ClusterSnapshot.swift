@@ -1,6 +1,7 @@
 import CloudModel
 import EtcdClient
 import HostModel
+import Incidents
 import LaunchModel
 import Operations
 import Planning
@@ -40,6 +41,8 @@ public struct ClusterSnapshot: Sendable {
     /// The secrets of the last destroyed launch of each name. Requests, events and queues outlast a launch.
     private(set) var departed: [String: (launch: Int64, secrets: Set<String>)] = [:]
     private(set) var storedSecrets = SecretIndex()
+    private(set) var incidents = IncidentBook()
+    private(set) var offsite: OffsiteStatus?
 
     /// Returns the records that say where an assembly's instances are and were. A stream can hold them cheaply.
     public func places(of name: String) -> Inventory {
@@ -88,7 +91,12 @@ public struct ClusterSnapshot: Sendable {
     /// Applies a put, or a deletion for nil, and returns why the value cannot be read.
     mutating func apply(_ kv: KeyValue?, at key: [UInt8]) -> String? {
         guard let parsed = StoreKey(key: key) else { return nil }
-        if case .other = parsed { applySecret(kv, at: String(decoding: key, as: UTF8.self)) }
+        if case .other(let kind) = parsed {
+            let text = String(decoding: key, as: UTF8.self)
+            applySecret(kv, at: text)
+            incidents.apply(text, kv?.value, created: kv?.createRevision ?? 0, modified: kv?.modRevision ?? 0)
+            if kind == .offsite { offsite = kv.flatMap { try? OffsiteStatus(json: $0.value) } }
+        }
         guard parsed.isShown else { return nil }
         switch parsed {
         case .revision(let name, let number) where kv == nil:

@@ -16,7 +16,8 @@ import { drawOutages } from "./parts/outages.js";
 import { closeView, openView } from "./routes.js";
 
 const menu = () => [
-  ["#/", "Assemblies"], ["#/routes", "Routes"], ["#/nodes", "Nodes"], ...isAdmin() ? [["#/machines", "Machines"]] : [],
+  ["#/", "Assemblies"], ["#/incidents", "Incidents"], ["#/routes", "Routes"], ["#/nodes", "Nodes"],
+  ...isAdmin() ? [["#/machines", "Machines"]] : [],
   ["#/logs", "Logs"], ["#/data", "Data"], ["#/catalogue", "Catalogue"], ["#/history", "History"], ["#/people", "People"],
   ["#/manual", "Manual"],
 ];

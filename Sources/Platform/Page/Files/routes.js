@@ -4,6 +4,7 @@ import { organisationView } from "./accounts/organisations.js";
 import { peopleView, personView } from "./accounts/people.js";
 import { assemblyFrame } from "./assembly/assembly.js";
 import { address } from "./base/address.js";
+import { incidentView, incidentsView } from "./incidents/incidents.js";
 import { cloudsView } from "./machines/clouds.js";
 import { clustersView } from "./machines/clusters.js";
 import { machineView, machinesView } from "./machines/machines.js";
@@ -27,6 +28,8 @@ const routes = [
   ["assemblies", "#/", overviewView],
   ["assemblies/*/update", "#/", updateView],
   ["launch", "#/", launchView],
+  ["incidents", "#/incidents", incidentsView],
+  ["incidents/*", "#/incidents", incidentView],
   ["routes", "#/routes", routesView],
   ["nodes", "#/nodes", nodesView],
   ["nodes/*", "#/nodes", nodeView],

@@ -1,5 +1,5 @@
-import Glibc
 import GulpdFlags
+import HostPort
 
 /// Notices that the machine has changed its address while gulpd runs, as at the end of a DHCP lease.
 struct AddressWatch {
@@ -26,20 +26,8 @@ struct AddressWatch {
 
     /// Leaves out loopback and link-local addresses, at which no other machine is told to connect.
     private static func machineAddresses() -> Set<String> {
-        var list: UnsafeMutablePointer<ifaddrs>?
-        guard getifaddrs(&list) == 0, let first = list else { return [] }
-        defer { freeifaddrs(first) }
-        var found: Set<String> = []
-        for entry in sequence(first: first, next: { $0.pointee.ifa_next }) {
-            guard let address = entry.pointee.ifa_addr else { continue }
-            var text = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-            let isIPv4 = Int32(address.pointee.sa_family) == AF_INET
-            let size = socklen_t(isIPv4 ? MemoryLayout<sockaddr_in>.size : MemoryLayout<sockaddr_in6>.size)
-            guard getnameinfo(address, size, &text, socklen_t(text.count), nil, 0, NI_NUMERICHOST) == 0 else {
-                continue
-            }
-            found.insert(String(decoding: text.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self))
+        Set(HostAddresses.ofThisMachine()).filter { host in
+            host != "::1" && !["127.", "169.254.", "fe80:"].contains(where: host.hasPrefix)
         }
-        return found.filter { host in host != "::1" && !["127.", "169.254.", "fe80:"].contains(where: host.hasPrefix) }
     }
 }

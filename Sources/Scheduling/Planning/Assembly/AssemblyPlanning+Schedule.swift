@@ -56,9 +56,14 @@ extension AssemblyPlanning {
                 after: left > 0 ? min(left, Self.longestSleepMilliseconds) : Self.longestSleepMilliseconds)
         }
         guard book.record != stored else { return }
+        // The run's report goes with its assignment, so only the event keeps the end of its log.
+        let lastLines = view.holdings(of: instance).first?.latest?.lastEnd?.lastLines?.suffix(5).map(\.shortened)
         roster.attach(to: instance) { [book] edit in
             edit.amendments.append(.schedule(job.name, book.record))
-            for case let cause? in book.news.map({ $0.cause(for: instance) }) { edit.emit(cause, cause.node) }
+            for case var cause? in book.news.map({ $0.cause(for: instance) }) {
+                if cause.kind == .runFailed, lastLines?.isEmpty == false { cause.lastLines = lastLines }
+                edit.emit(cause, cause.node)
+            }
         }
     }
 

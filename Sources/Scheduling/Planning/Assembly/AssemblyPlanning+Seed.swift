@@ -4,8 +4,7 @@ import LaunchModel
 extension AssemblyPlanning {
     /// Returns a person's order to fill an instance's volumes, unless a later assignment has opened them.
     func seedOrder(for instance: InstanceID, _ component: ComponentSpecification) -> MoveOrder? {
-        guard let order = goal.wanted.moves?["\(instance)"], order.seed != nil else { return nil }
-        return view.newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token ? order : nil
+        goal.wanted.moves?["\(instance)"].flatMap { view.awaitsSeed($0, of: instance, component) ? $0 : nil }
     }
 
     /// Ends an assignment whose volumes get other content on the same node. The next round places the instance again.
@@ -24,6 +23,26 @@ extension AssemblyPlanning {
         let tokens = view.volumes(of: holding.instance, holding.component).filter { $0.node == holding.node }
         if !tokens.isEmpty, tokens.allSatisfy({ $0.token >= holding.token }), holding.latest?.startedAt != nil {
             roster.change(holding) { $0.assignment.seed = nil }
+        }
+    }
+}
+
+extension AssemblyView {
+    /// Whether an order has content for an instance's volumes that no assignment has opened yet.
+    func awaitsSeed(_ order: MoveOrder, of instance: InstanceID, _ component: ComponentSpecification) -> Bool {
+        order.seed != nil && newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token
+    }
+
+    /// The nodes from which volumes are still to be copied. It goes by the orders, because an instance has no assignment
+    /// for a moment between its two nodes.
+    package var nodesBeingCopied: Set<String> {
+        guard let wanted = wanted?.value, wanted.state == .running else { return [] }
+        return (wanted.moves ?? [:]).reduce(into: []) { nodes, move in
+            guard let instance = InstanceID(move.key),
+                let component = specification?.value?.component(instance.component),
+                instance.index < component.count, awaitsSeed(move.value, of: instance, component)
+            else { return }
+            nodes.formUnion(move.value.seed?.sources.compactMap(\.node) ?? [])
         }
     }
 }

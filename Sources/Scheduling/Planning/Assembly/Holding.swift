@@ -42,7 +42,7 @@ package struct Holding: PlacedInstance, Sendable {
     /// Whether the run is healthy. A new generation does not interrupt it.
     var isRunning: Bool { assignment.run && runReport?.state == .running }
     /// A job serves nobody before it has completed.
-    var isServing: Bool { isRunning && !isJob }
+    package var isServing: Bool { isRunning && !isJob }
     package var isUp: Bool { isServing || isCompleted }
     /// Whether the instance does its work or has done it, so that a second run of the same version is useless.
     var isAtWork: Bool { isRunning || isCompleted }
@@ -57,7 +57,7 @@ package struct Holding: PlacedInstance, Sendable {
     var awaitsOldRun: Bool { latest?.state.isLive == true && latest?.revision ?? 1 != assignment.revision ?? 1 }
 
     /// A fault of the run that waiting will not solve.
-    var fault: Cause? {
+    package var fault: Cause? {
         guard let report, !isSatisfied else { return nil }
         var fault: Cause
         if report.state == .failed {

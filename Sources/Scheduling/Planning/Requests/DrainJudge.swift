@@ -7,19 +7,7 @@ struct DrainJudge {
 
     /// Whether a drain with data has moved an instance away that still needs the node for its volumes.
     private var isBeingCopied: Bool {
-        view.drainsWithData.contains(node) && view.assemblies.values.contains(where: copiesFromNode)
-    }
-
-    /// It goes by the orders, because an instance has no assignment for a moment between its two nodes.
-    private func copiesFromNode(_ assembly: AssemblyView) -> Bool {
-        guard let wanted = assembly.wanted?.value, wanted.state == .running else { return false }
-        return (wanted.moves ?? [:]).contains { name, order in
-            guard order.seed?.sources.contains(where: { $0.node == node }) == true, let instance = InstanceID(name),
-                let component = assembly.specification?.value?.component(instance.component),
-                instance.index < component.count
-            else { return false }
-            return assembly.newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token
-        }
+        view.drainsWithData.contains(node) && view.assemblies.values.contains { $0.nodesBeingCopied.contains(node) }
     }
 
     /// - Parameters:

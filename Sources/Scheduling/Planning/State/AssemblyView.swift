@@ -32,7 +32,7 @@ public struct AssemblyView: Sendable, Hashable {
     package init() {}
 
     /// An unreadable record must not give the permissions of `default`, and no organisation has the empty name.
-    var organisation: String { ownership.map { $0.value?.organisation ?? "" } ?? Ownership.standard }
+    package var organisation: String { ownership.map { $0.value?.organisation ?? "" } ?? Ownership.standard }
 
     /// The policy manager's decisions; nil unless they are about this launch.
     public var currentSteering: Steering? {

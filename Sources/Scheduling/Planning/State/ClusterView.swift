@@ -21,7 +21,7 @@ public struct ClusterView: Sendable {
     /// The doors' own reports, by node. ``doorNodes`` says which of them count.
     package private(set) var doors: [String: Stored<DoorStatus>] = [:]
     /// A dry run has none, and waits for no door.
-    private(set) var hasDoorReports = true
+    var hasDoorReports = true
     /// The machines of pools that were asked for and have not joined yet.
     private(set) var comingMachines: Set<String> = []
     /// By organisation.
@@ -83,7 +83,7 @@ public struct ClusterView: Sendable {
     }
 
     /// Returns an assembly with only those records of workers that count.
-    func checkedAssembly(_ name: String) -> AssemblyView? { assemblies[name]?.checked(by: admissions) }
+    package func checkedAssembly(_ name: String) -> AssemblyView? { assemblies[name]?.checked(by: admissions) }
 
     /// Makes the next planner look at everything, as it does with a fresh read.
     mutating func markAllChanged() { changes.concernAll = true }

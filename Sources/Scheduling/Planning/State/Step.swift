@@ -10,6 +10,7 @@ public struct Step: Sendable, Hashable {
         case status
         /// The requests that have ended.
         case requests
+        case incidents
         case node(String)
         case assembly(String)
 
@@ -17,6 +18,7 @@ public struct Step: Sendable, Hashable {
             switch self {
             case .status: "engine"
             case .requests: "requests"
+            case .incidents: "incidents"
             case .node(let name): "node \(name)"
             case .assembly(let name): name
             }

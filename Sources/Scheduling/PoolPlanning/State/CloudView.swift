@@ -80,7 +80,7 @@ extension PoolMachine {
     var isComing: Bool { (state == .requested || state == .booting) && failure == nil }
     var isLeaving: Bool { state == .draining || state == .deleting }
     /// Whether it counts towards its pool's bounds.
-    var counts: Bool { isComing || (state == .ready && failure == nil) }
+    package var counts: Bool { isComing || (state == .ready && failure == nil) }
 
     func isOutdated(in pool: Pool) -> Bool { template != pool.template || cloud != pool.cloud }
 }

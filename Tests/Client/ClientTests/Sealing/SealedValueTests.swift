@@ -69,10 +69,12 @@ import Trust
             Scope(.secret, "shop/db"): [secret.valueKey, secret.recordKey],
             Scope(.lifecycle, "shop"): [LifecycleLayout.records("shop") + "shop.web.0"],
             Scope(.analytics): ["/megam/analytics/record", "/megam/analytics/alive"],
-            Scope(.requests): [Keys.request("1f")],
+            Scope(.requests): [
+                Keys.request("1f"), "/megam/incidents/records/7", "/megam/incidents/outbox/red/mail/7-1",
+            ],
             Scope(.cloud): [
                 "/megam/upkeep/recovery", "/megam/cloud/credentials/aws", "/megam/cloud/clusters/test",
-                Keys.registries(of: "red"),
+                Keys.registries(of: "red"), "/megam/incidents/channels/red/mail",
             ],
             Scope(.certificates): ["/megam/hosts/keys/account", "/megam/hosts/keys/own/default/shop"],
             nil: [

@@ -1,5 +1,6 @@
 import Certificates
 import Foundation
+import HostPort
 import LaunchModel
 import NodeKit
 import Testing
@@ -108,7 +109,7 @@ private func withFolder(_ body: (String) throws -> Void) throws {
             #expect(MetadataRules.addresses(named: nil, onNodeAt: host).isEmpty)
             #expect(MetadataRules.addresses(named: ["192.0.2.1"], onNodeAt: host) == ["192.0.2.1"])
         }
-        #expect(MetadataRules.addresses(named: nil, onNodeAt: "10.0.0.1") == MetadataRules.wellKnownAddresses.sorted())
+        #expect(MetadataRules.addresses(named: nil, onNodeAt: "10.0.0.1") == HostAddresses.ofCloudMetadata.sorted())
         #expect(MetadataRules.addresses(named: [], onNodeAt: "10.0.0.1").isEmpty)
     }
 

@@ -7,7 +7,7 @@ import Timetable
 struct SimulatedEngine {
     let name: String
     private let electedAt: Int64
-    private let leadership: Step.Compare
+    let leadership: Step.Compare
     private(set) var view: ClusterView
     private var planner: Planner
     private var book = StepBook()

@@ -15,8 +15,8 @@ import { secretSection } from "./secrets.js";
 /** @param {string} assembly */
 const mayDelete = assembly => may("operator", rowOf(assembly)?.organisation);
 
-/** @param {List<Volume>} list */
-function volumeTable({ items }) {
+/** @param {Volume[]} items */
+function volumeTable(items) {
   const remove = (/** @type {Volume} */ { directory, node }) => confirmLoss("Delete", directory,
     `All its files on ${node} are deleted permanently.`, () => change("POST", "volumes/delete", { directories: [directory], node }));
   const exportVolume = async (/** @type {Volume} */ { directory, node }) => {
@@ -36,7 +36,21 @@ function volumeTable({ items }) {
         && rowButton("Export", each.directory, () => report(exportVolume(each), "The download has begun.")),
       each.state !== "in-use" && rowButton("Delete…", each.directory, () => remove(each)),
     ],
-  }, "No volumes, and no directories left behind.");
+  }, "No volumes.");
+}
+
+/**
+ * Each update leaves directories behind, so they are folded away below the volumes.
+ * @param {List<Volume>} list
+ */
+function drawData({ items }) {
+  const left = items.filter(each => each.kind !== "volume");
+  const size = bytes(left.reduce((sum, each) => sum + (each.bytes ?? 0), 0));
+  return [
+    volumeTable(items.filter(each => each.kind === "volume")),
+    left.length > 0 && h("details", {}, h("summary", {}, `${count(left.length, "leftover directory", "leftover directories")} (${size})`),
+      h("div.stack", {}, volumeTable(left))),
+  ];
 }
 
 /** @param {Queue} listed @param {Group} group */
@@ -70,7 +84,7 @@ export function dataTables(visit) {
   const volumes = watched(signal, assembly || "*", () => getList("volumes", { assembly }), 5);
   const queues = new Resource(signal, () => getList("queues", { assembly }), 5);
   return () => [
-    section("Volumes", loaded(volumes, "the volumes", volumeTable)), section("Queues", loaded(queues, "the queues", queueTable)),
+    section("Volumes", loaded(volumes, "the volumes", drawData)), section("Queues", loaded(queues, "the queues", queueTable)),
     drawSecrets(),
   ];
 }

@@ -6,6 +6,7 @@ import { h } from "../base/draw.js";
 import { nodes, watched } from "../base/live.js";
 import { isAdmin } from "../base/session.js";
 import { assemblyOf, bytes, count, figure, plain, shortName, when } from "../base/words.js";
+import { lossSection } from "../incidents/status.js";
 import { instanceState } from "../assembly/instances.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
 import { bind, checkbox, field, rowButton } from "../parts/forms.js";
@@ -109,6 +110,7 @@ export function nodesView({ signal }) {
 export function nodeView({ signal, name }) {
   /** @type {Loaded<{node: Machine, instances: Instance[]}>} */
   const detail = watched(signal, "*", () => get(path`nodes/${name}`));
+  const drawLoss = lossSection(signal, name);
   return () => {
     const known = detail.value?.node;
     return [
@@ -125,6 +127,7 @@ export function nodeView({ signal, name }) {
           "State.name": instanceState,
           "Why here.wide": each => aside(plain(each.placement ?? "", assemblyOf(each.instance))),
         }, "None of your instances is here.")),
+        node.up && drawLoss(),
       ]),
     ];
   };

@@ -7,6 +7,7 @@ import { assemblies, live, nodes } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { ago, condition, count, plain } from "../base/words.js";
+import { statusStrip } from "../incidents/status.js";
 import { bind, choice, debounced, field } from "../parts/forms.js";
 import { sparkline } from "../parts/graph.js";
 import { aside, head, help, link, section, state, table, webLink } from "../parts/layout.js";
@@ -34,6 +35,7 @@ export function overviewView({ signal, query }) {
     `${row.name} ${row.organisation}`.includes(filter.text.trim().toLowerCase()) && (!filter.tones || filter.tones.includes(row.tone)));
   /** @type {Loaded<Map<string, Content>> | undefined} */
   let sparklines;
+  const drawStatus = statusStrip(signal);
   const filtered = debounced(signal, () => {
     rememberQuery(filter);
     sparklines?.refresh();
@@ -58,6 +60,7 @@ export function overviewView({ signal, query }) {
 
   return () => [
     head("Assemblies", null, may("operator") && h("a.button.main", { href: "#/launch" }, "Launch…")),
+    drawStatus(),
     drawTroubles(live.overview?.problems ?? []),
     withOverview("the assemblies", ({ assemblies: all }) => {
       if (!sparklines) sparklines = new Resource(signal, () => loadSparklines(matching()), 60);

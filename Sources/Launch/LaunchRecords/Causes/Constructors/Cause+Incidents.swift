@@ -1,0 +1,37 @@
+/// The constructors of the causes that only incidents and the forecast of a loss have.
+extension Cause {
+    package static func routeWithoutInstances(address: String, component: String, assembly: String) -> Cause {
+        Cause(.routeWithoutInstances, component: component, name: address, names: [assembly])
+    }
+
+    /// - Parameter instance: nil for the cluster's own backup.
+    package static func backupOverdue(instance: InstanceID?, time: Timestamp) -> Cause {
+        Cause(.backupOverdue, instance: instance, time: time)
+    }
+
+    package static func offsiteFailed(node: String?, detail: String) -> Cause {
+        Cause(.offsiteFailed, node: node, detail: detail)
+    }
+
+    package static func diskFilling(node: String, _ disk: FullDisk) -> Cause {
+        Cause(
+            .diskFilling, node: node, name: disk.lacksInodes ? "inodes" : "disk space", capacity: disk.capacity,
+            detail: disk.path)
+    }
+
+    package static func storeNearQuota(used: Int64, capacity: Int64) -> Cause {
+        var cause = Cause(.storeNearQuota, capacity: capacity)
+        cause.used = used
+        return cause
+    }
+
+    package static func noSpareVoter(silent names: [String], count: Int, total: Int) -> Cause {
+        Cause(.noSpareVoter, names: names, count: count, total: total)
+    }
+
+    package static func quorumLost(count: Int, total: Int) -> Cause { Cause(.quorumLost, count: count, total: total) }
+
+    package static func cloudRefuses(name: String, detail: String) -> Cause {
+        Cause(.cloudRefuses, name: name, detail: detail)
+    }
+}

@@ -1,0 +1,84 @@
+import CloudModel
+import EtcdClient
+import Incidents
+import LaunchModel
+import Operations
+
+/// A cluster on one screen, for `megam status` and the top of the page.
+package struct ClusterStatus: Codable, Sendable {
+    /// The last backup of an instance, or of the cluster.
+    package struct Backup: Codable, Sendable {
+        /// nil for the cluster's own.
+        package var instance: InstanceID?
+        /// nil if there is none yet.
+        package var time: Timestamp?
+        /// Whether the last attempt has failed.
+        package var hasFailed: Bool
+    }
+
+    package var nodes, nodesUp: Int
+    /// The assemblies that are wanted running, and those of them that do.
+    package var assemblies, assembliesRunning: Int
+    /// The leading engine. Without one, no incident is opened.
+    package var engine: String?
+    /// The IP addresses of the doors, for DNS.
+    package var addresses: [String]
+    package var domain: String?
+    /// The open ones, the newest first.
+    package var incidents: [IncidentReport]
+    /// The cluster's own first, then the oldest first.
+    package var backups: [Backup]
+    /// The number of channels that get messages, and the names of those that fail.
+    package var channels: Int
+    package var failingChannels: [String]
+    /// nil while a gateway computes the first one.
+    package var outlook: Outlook?
+
+    package init(
+        _ inventory: Inventory, _ book: IncidentBook, offsite: OffsiteStatus?, outlook: Outlook?, for reader: Reader
+    ) {
+        func sees(_ assembly: String) -> Bool { reader.sees(assembly: assembly, in: inventory) }
+        nodes = inventory.nodes.count
+        nodesUp = inventory.nodes.keys.count { inventory.presences[$0] != nil }
+        let wanted = inventory.specifications.filter {
+            inventory.wanted[$0.key]?.value.state == .running && sees($0.key)
+        }
+        assemblies = wanted.count
+        assembliesRunning = wanted.count { name, stored in
+            inventory.states[name].map { $0.value.state == .running && $0.value.launch == stored.createRevision }
+                ?? false
+        }
+        engine = inventory.engineLeader?.valueText
+        addresses = inventory.outerAddresses
+        domain = inventory.hosts.domain.domain
+        incidents = book.reports(for: reader, all: false)
+        backups = offsite.flatMap { reader.isAdmin ? [Backup(time: $0.time, hasFailed: $0.failure != nil)] : nil } ?? []
+        backups += Self.backups(in: inventory).filter { sees($0.instance?.assembly ?? "") }
+        let listed = book.listedChannels(for: reader)
+        channels = listed.count { $0.kind != .heartbeat }
+        failingChannels = listed.filter { $0.status.failure != nil }.map(\.name)
+        self.outlook = outlook?.shown(at: .now, sees: sees)
+    }
+
+    /// Returns the last backup of each instance that has a `backup`, the oldest first.
+    package static func backups(in inventory: Inventory) -> [Backup] {
+        inventory.assignments.filter { slot, stored in
+            stored.value.component.backup != nil && !stored.value.component.backedUpVolumes(of: slot.instance).isEmpty
+        }.sorted { $0.key < $1.key }.map { slot, stored in
+            let status = inventory.backupStatus(of: slot.instance, stored.value.component, on: slot.node)
+            return Backup(
+                instance: slot.instance, time: status?.snapshots.map(\.time).max(), hasFailed: status?.failure != nil)
+        }.sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }
+    }
+}
+
+extension LaunchStore {
+    /// It plays the loss of each machine here, which takes long in a large cluster.
+    package func status() async throws -> ClusterStatus {
+        let cluster = try await wholeCluster()
+        let outlook = Outlook(cluster.forecaster(voters: try await client.voterNames()))
+        let offsite = try await client.get(.key(OffsiteStatus.key)).first.flatMap { try? OffsiteStatus(json: $0.value) }
+        let book = try await book([.prefix(IncidentKeys.root)])
+        return ClusterStatus(cluster, book, offsite: offsite, outlook: outlook, for: .admin)
+    }
+}

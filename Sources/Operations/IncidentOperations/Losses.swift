@@ -1,0 +1,64 @@
+import EtcdClient
+import Incidents
+import LaunchModel
+import Operations
+import PoolPlanning
+import Voters
+
+extension Inventory {
+    /// Prepares the forecasts of losses. The inventory must have all assemblies.
+    package func forecaster(voters: [String]) -> LossForecaster {
+        var around = Surroundings()
+        around.hosts = hosts
+        around.clouds = cloud
+        around.store.voters = voters
+        return LossForecaster(clusterView, around, engines: engines, at: .now)
+    }
+
+    /// Returns the nodes that some names stand for. A node's name comes before a zone's.
+    package func nodes(named names: [String], voters: [String]) throws(OperationError) -> Set<String> {
+        guard !names.isEmpty else { throw .field("lose", "name a node or a zone") }
+        var found: Set<String> = []
+        for name in names {
+            let inZone = nodes.filter { $0.value.value.zone == name }.map(\.key)
+            let own = nodes[name] != nil || voters.contains(name) ? [name] : inZone
+            guard !own.isEmpty else {
+                let known = Set(nodes.keys).union(nodes.values.compactMap(\.value.zone)).sorted()
+                throw .missing(
+                    "there is no node or zone", name, as: .node, among: known, otherwise: "megam nodes lists them")
+            }
+            found.formUnion(own)
+        }
+        return found
+    }
+}
+
+extension EtcdClient {
+    /// Returns the names of the store's voters.
+    package func voterNames() async throws -> [String] {
+        try await members().filter { !$0.isLearner }.map(\.label).sorted()
+    }
+}
+
+extension LaunchStore {
+    package func forecast(lossOf names: [String]) async throws -> LossForecast {
+        let (cluster, voters) = (try await wholeCluster(), try await client.voterNames())
+        let lost = try cluster.nodes(named: names, voters: voters)
+        return cluster.forecaster(voters: voters).forecast(lossOf: lost)
+    }
+
+    /// Reads all that the planner needs, without the assemblies' events and old revisions.
+    func wholeCluster() async throws -> Inventory {
+        let names = try await names()
+        var cluster = try await inventory(
+            Inventory.clusterRanges + Inventory.engineRanges + Inventory.entranceRanges + CloudView.ranges)
+        // A transaction has at most 128 operations.
+        for start in stride(from: 0, to: names.count, by: 24) {
+            let ranges = names[start...].prefix(24).flatMap(Assembly.ranges)
+            let read = try await client.commit(Transaction().then(ranges.map { .get($0) }))
+            cluster.add(ranges.indices.flatMap { read.get($0)?.kvs ?? [] })
+            cluster.revision = max(cluster.revision, read.header.revision)
+        }
+        return cluster
+    }
+}

@@ -1,0 +1,157 @@
+import CloudModel
+import Engine
+import EtcdClient
+import HostModel
+import Incidents
+import LaunchModel
+import Logging
+import Planning
+import Timetable
+
+/// # Notifier: the leading engine's work on incidents
+///
+/// ```
+///   the engine's view, its own watch, StoreSurvey ──▶ Symptoms ──▶ IncidentPlanner ──▶ the store
+///   the outbox in the store ──▶ Courier ──▶ Sender ──▶ mail, Slack, ntfy, a webhook
+/// ```
+///
+/// A message leaves the outbox only when its receiver has accepted it, so it may arrive twice but is not lost with a leader.
+package actor Notifier {
+    private static let followed: [KeyRange] = [
+        .prefix(IncidentKeys.root), .prefix(HostKeys.names), .key(HostKeys.entrance), .key(HostKeys.domain),
+        .prefix(HostKeys.gateways), .prefix(CloudKeys.pools), .prefix(CloudKeys.statuses), .prefix(CloudKeys.machines),
+        .key(OffsiteStatus.key),
+    ]
+
+    private let leading: Leading
+    /// The time that a fault must last. The other times are multiples of it.
+    private let unit: Duration
+    private let logger: Logger
+    private let courier: Courier
+    private let start = ContinuousClock.now
+    private var planner: IncidentPlanner
+    private var book = IncidentBook()
+    private var around = Surroundings()
+    private var survey: StoreSurvey?
+    private var isFollowing = false
+    /// The last symptoms, with the revision of the view and the moment at which they were found.
+    private var seen: (symptoms: [String: Symptom], revision: Int64, at: ContinuousClock.Instant)?
+
+    package init(_ leading: Leading, after unit: Duration, environment: [String: String], logger: Logger) {
+        self.leading = leading
+        self.unit = unit
+        self.logger = logger
+        courier = Courier(leading, sender: Sender(environment: environment), unit: unit, logger: logger)
+        planner = IncidentPlanner(unit: Int64(unit / .milliseconds(1)), hide: leading.hide)
+    }
+
+    /// Works for one leadership, until its task is cancelled.
+    package func run() async {
+        async let _: Void = follow()
+        async let _: Void = surveyStore()
+        let interval = min(.seconds(2), unit / 4)
+        var pause = interval
+        while (try? await Task.sleep(for: pause)) != nil {
+            guard isFollowing, survey != nil, let view = await leading.snapshot() else { continue }
+            let began = ContinuousClock.now
+            var symptoms = symptoms(in: view)
+            // A large cluster in flux gets at most a tenth of a core.
+            pause = max(interval, min(unit, began.duration(to: .now) * 10))
+            await addLastLines(to: &symptoms)
+            await record(symptoms)
+            await courier.dispatch(book, in: Situation(view, around, survey))
+        }
+        await courier.stop()
+    }
+
+    private func follow() async {
+        try? await StoreFollower(leading.client, of: "the incidents", logger: logger).run { read in
+            isFollowing = false
+            var all: [KeyValue] = []
+            for range in Self.followed { try await read.eachPage(of: range) { all += $0 } }
+            let store = around.store
+            (book, around) = (IncidentBook(), Surroundings())
+            around.store = store
+            for kv in all { apply(kv, exists: true) }
+            isFollowing = true
+            return Self.followed
+        } events: { events in
+            for event in events { apply(event.kv, exists: event.kind == .put) }
+        } failure: { _ in
+            isFollowing = false
+        }
+    }
+
+    private func apply(_ kv: KeyValue, exists: Bool) {
+        let (key, json) = (kv.keyText, exists ? kv.value : nil)
+        seen = nil
+        switch StoreKey(key) {
+        case .hosts: around.hosts.apply(key, json, at: kv.modRevision)
+        case .cloud: around.clouds.apply(key, json, at: kv.modRevision)
+        case .other(.offsite): around.offsite = json.flatMap { try? OffsiteStatus(json: $0) }
+        default: book.apply(key, json, created: kv.createRevision, modified: kv.modRevision)
+        }
+    }
+
+    private func surveyStore() async {
+        repeat {
+            let next = await StoreSurvey(leading.client, after: survey)
+            if next.store != around.store { seen = nil }
+            around.store = next.store
+            survey = next
+        } while (try? await Task.sleep(for: unit)) != nil
+    }
+
+    /// Some symptoms come and go with the time alone, so even an unchanged cluster is looked at again.
+    private func symptoms(in view: ClusterView) -> [String: Symptom] {
+        if let seen, seen.revision == view.revision, seen.at.duration(to: .now) < unit { return seen.symptoms }
+        var zones: [String: ZoneRules?] = [:]
+        let symptoms = Symptoms(view, around, book, at: .now, unit: Int64(unit / .milliseconds(1))) { name in
+            if zones[name] == nil { zones[name] = .some(ZoneRules.installed(name)) }
+            return zones[name] ?? nil
+        }
+        seen = (symptoms.all, view.revision, .now)
+        return symptoms.all
+    }
+
+    /// The runs of a failed job or release are gone, so only the events still have the end of their logs.
+    private func addLastLines(to symptoms: inout [String: Symptom]) async {
+        let fresh = symptoms.filter { $0.value.patience == .immediate && $0.value.assembly != nil }
+        let latest = fresh.isEmpty ? [:] : book.latest
+        for (subject, symptom) in fresh where latest[subject]?.incident.isOpen != true {
+            guard let instance = symptom.finding.cause.chain.compactMap(\.instance).first,
+
+                let events = try? await leading.client.get(.prefix(Keys.events(instance.assembly))).kvs
+            else { continue }
+            let newest = events.suffix(20).reversed().compactMap { try? AssemblyEvent(json: $0.value).cause }
+            let own = symptom.finding.cause
+            let causes =
+                symptom.finding.kind == .jobFailed
+                ? newest.filter { $0.time == own.time } : newest.prefix { $0.kind != .updated }.flatMap(\.chain)
+            symptoms[subject]?.finding.lastLines =
+                causes.first { $0.instance == instance && $0.lastLines?.isEmpty == false }?.lastLines
+        }
+    }
+
+    private func record(_ symptoms: [String: Symptom]) async {
+        let now = Planner.Time(wall: .now, uptime: Int64(start.duration(to: .now) / .milliseconds(1)))
+        let before = book
+        guard let step = planner.plan(symptoms, before, at: now) else { return }
+        do {
+            guard try await leading.commit(step) else { return }
+        } catch {
+            return logger.debug("cannot record the incidents now", metadata: ["reason": "\(error)"])
+        }
+        for put in step.puts where put.key.hasPrefix(IncidentKeys.incidents) {
+            guard let incident = try? Incident(json: put.value),
+                before.incidents[incident.number]?.incident.isOpen != incident.isOpen
+            else { continue }
+            logger.info(
+                incident.isOpen ? "an incident is open" : "an incident is closed",
+                metadata: [
+                    "incident": "\(incident.number)", "kind": "\(incident.finding.kind.rawValue)",
+                    "subject": "\(incident.subject)",
+                ])
+        }
+    }
+}

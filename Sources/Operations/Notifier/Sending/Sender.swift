@@ -1,0 +1,108 @@
+import Dispatch
+import HostPort
+import Incidents
+import LaunchModel
+import NIOCore
+import NIOHTTP1
+import Waiting
+import WebClient
+
+/// A channel, with all that sending to it needs.
+struct Job: Sendable {
+    let id: Incidents.Channel.ID
+    let channel: Incidents.Channel
+    let page: String?
+    let ownHosts: Set<String>
+}
+
+/// Why a receiver has not accepted a message. The text has no secret, and none of the receiver's words.
+struct SendFailure: Error {
+    let text: String
+    /// The receiver works, and refuses this one message.
+    var isAboutMessage = false
+}
+
+/// Sends one message. It is the only way out for messages, and checks each address by ``ClosedAddresses``.
+struct Sender: Sendable {
+    /// The status is all that counts, so the body is never read.
+    private struct Answered: Error { let status: Int }
+
+    let environment: [String: String]
+
+    /// Returns nil if the receiver has accepted the message.
+    func send(_ delivery: Delivery, _ job: Job) async -> SendFailure? {
+        let message = Message(delivery, page: job.page)
+        return switch job.channel.kind {
+        case .heartbeat: await beat(job)
+        case .mail:
+            await reach(job) { addresses, _ in await MailCall(job.channel, environment).send(message, to: addresses) }
+        case .slack: await post(message.forSlack, job)
+        case .ntfy: await post(message.forNtfy(token: job.channel.secret), job)
+        case .webhook: await post(message.forWebhook(secret: job.channel.secret ?? "", at: .now), job)
+        }
+    }
+
+    func beat(_ job: Job) async -> SendFailure? { await request(.GET, WebMessage(headers: [], body: []), job) }
+
+    private func post(_ message: WebMessage, _ job: Job) async -> SendFailure? { await request(.POST, message, job) }
+
+    /// Resolves the channel's host, and calls `body` unless one of its addresses is closed.
+    private func reach(_ job: Job, _ body: ([String], ClosedAddresses) async -> SendFailure?) async -> SendFailure? {
+        let host = job.channel.host
+        let found = try? await DispatchQueue.global().result {
+            (HostAddresses.resolve(host) ?? [], ClosedAddresses(for: job.id, besides: job.ownHosts))
+        }
+        guard let (addresses, closed) = found else { return SendFailure(text: "\(host) cannot be resolved") }
+        guard addresses.contains(where: closed.contains) else { return await body(addresses, closed) }
+        let places =
+            job.id.organisation == nil ? "a metadata address" : "this cluster's own machines or a metadata address"
+        return SendFailure(
+            text: "\(host) leads to \(places), which this channel may not call; name a receiver elsewhere")
+    }
+
+    private func request(_ method: HTTPMethod, _ message: WebMessage, _ job: Job) async -> SendFailure? {
+        let host = job.channel.host
+        guard let url = WebURL(job.channel.url) else {
+            return SendFailure(text: "the URL is not valid; add the channel again")
+        }
+        var headers = HTTPHeaders([("User-Agent", "megam")] + message.headers)
+        if let login = url.authorization, !headers.contains(name: "Authorization") {
+            headers.add(name: "Authorization", value: login)
+        }
+        return await reach(job) { [headers] _, closed in
+            // A proxy would resolve the name again, out of sight.
+            let proxies = job.id.organisation == nil ? ProxyRules(environment: environment) : .direct
+            var web = WebClient(proxies: proxies, connectTimeout: .seconds(10))
+            web.isClosed = closed.contains
+            do {
+                try await web.stream(
+                    method, url, headers: headers, body: message.body, patience: .seconds(20), onConnection: {}
+                ) {
+                    if case .head(let status, _) = $0 { throw Answered(status: status) }
+                }
+                return SendFailure(text: "\(host) has closed the connection without an answer")
+            } catch let answer as Answered {
+                return Self.failure(of: host, answering: answer.status)
+            } catch WebClient.Failure.unreachable(let reason), WebClient.Failure.unacceptable(let reason) {
+                return SendFailure(text: "\(host) cannot be reached: \(reason)".shortened)
+            } catch WebClient.Failure.timedOut {
+                return SendFailure(text: "\(host) has not answered within 20 s")
+            } catch {
+                return SendFailure(text: "\(host) cannot be reached: \(error)".shortened)
+            }
+        }
+    }
+
+    private static func failure(of host: String, answering status: Int) -> SendFailure? {
+        guard status / 100 != 2 else { return nil }
+        let advice =
+            switch status {
+            case 300..<400: "; redirects are not followed, so give the final URL"
+            case 401, 403: "; check the URL and its token or secret"
+            case 404, 405, 410: "; check the URL"
+            default: ""
+            }
+        return SendFailure(
+            text: "\(host) answers with HTTP \(status)\(advice)", isAboutMessage: [400, 413, 422].contains(status))
+    }
+}

@@ -1,0 +1,38 @@
+import EtcdClient
+import Incidents
+import Voters
+
+/// The answers of the store's members about themselves.
+struct StoreSurvey: Sendable {
+    private(set) var store = Surroundings.Store()
+    /// The hosts of all members' URLs.
+    private(set) var hosts: [String] = []
+    /// Whether the store has answered, and takes writes.
+    private(set) var isWritable = false
+
+    /// - Parameter last: its facts stay if the store does not answer.
+    init(_ client: EtcdClient, after last: StoreSurvey?) async {
+        guard let members = try? await client.members() else {
+            store = last?.store ?? store
+            hosts = last?.hosts ?? []
+            return
+        }
+        let voters = members.filter { !$0.isLearner }
+        hosts = members.flatMap { $0.clientURLs + $0.peerURLs }.compactMap { try? EtcdEndpoint($0).host }
+        store.voters = voters.map(\.label).sorted()
+        store.wantedVoters = (try? await VoterStatus(reading: client))?.wanted ?? voters.count
+        for voter in voters {
+            guard let status = await client.status(of: voter) else {
+                store.silent.append(voter.label)
+                continue
+            }
+            guard status.quotaBytes > 0,
+                store.quotaBytes == 0 || status.quotaBytes - status.databaseBytes < store.quotaBytes - store.usedBytes
+            else { continue }
+            store.usedBytes = status.databaseBytes
+            store.quotaBytes = status.quotaBytes
+        }
+        store.silent.sort()
+        isWritable = (try? await client.alarms())?.contains { $0.kind == .noSpace } != true
+    }
+}

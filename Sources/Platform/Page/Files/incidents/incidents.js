@@ -1,0 +1,83 @@
+// The incidents: the open ones with their causes, then the closed ones and the channels.
+
+import { assemblyLink } from "../base/address.js";
+import { change, get, getList, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { rowOf } from "../base/live.js";
+import { Resource } from "../base/resource.js";
+import { isAdmin, may } from "../base/session.js";
+import { ago, count, plain, span, when } from "../base/words.js";
+import { ask, report, tell } from "../parts/dialog.js";
+import { button, choice } from "../parts/forms.js";
+import { aside, empty, head, help, link, loaded, row, section, table } from "../parts/layout.js";
+import { channelSection } from "./channels.js";
+
+/** @param {number} id @param {number} seconds */
+const silence = (id, seconds) => change("POST", path`incidents/${id}/silence`, { seconds });
+
+/** @param {Incident} incident */
+function askSilence({ id, title }) {
+  ask({
+    title: `Silence incident ${id}?`,
+    body: () => [
+      h("p", {}, `No channel hears that ${title}, until the time is over. Its end is still told.`),
+      choice("For", "seconds", [["3600", "1 hour"], ["28800", "8 hours"], ["86400", "1 day"], ["604800", "7 days"]]),
+    ],
+    verb: "Silence",
+    async submit({ seconds }) {
+      await silence(id, Number(seconds));
+      tell("The incident is silenced.");
+    },
+  });
+}
+
+/** @param {Incident} incident */
+function subjectButton({ kind, name = "", organisation }) {
+  if (kind === "certificate") return h("a.button", { href: "#/routes" }, "Show routes");
+  if (organisation) return rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show assembly");
+  if (["node-lost", "disk-filling", "door-failed"].includes(kind)) return h("a.button", { href: "#/nodes" }, "Show nodes");
+  return kind === "pool-blocked" && h("a.button", { href: path`#/pools/${name}` }, "Show pool");
+}
+
+/** @param {Incident} incident */
+function card(incident) {
+  const { id, title, text, next, lastLines, affected, openedAt, closedAt, relapses, silencedUntil, silencedBy, organisation } = incident;
+  const maySilence = !closedAt && (organisation ? may("operator", organisation) : isAdmin());
+  return h("div.need", { key: id, class: closedAt || silencedUntil ? "busy" : "bad" },
+    h("div", {},
+      link(path`#/incidents/${id}`, title), h("div", {}, plain(text)),
+      lastLines.length > 0 && h("pre", {}, lastLines.join("\n")),
+      next && aside(`Next: ${next}`),
+      affected.map(each => h("div", { key: each.assembly }, link(assemblyLink(each.assembly), each.assembly), ` · ${each.text}`, aside(`Next: ${each.next}`))),
+      aside(`Incident ${id}, opened ${when(openedAt)}`, relapses > 0 && `, came back ${count(relapses, "time")}`, closedAt && `, closed ${when(closedAt)}`,
+        silencedUntil && `, silenced until ${when(silencedUntil)} by ${silencedBy ?? "somebody"}`)),
+    row(subjectButton(incident), maySilence && (silencedUntil
+      ? button("End silence", () => report(silence(id, 0), "The silence has ended."))
+      : button("Silence…", () => askSilence(incident)))));
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function incidentView({ signal, name }) {
+  /** @type {Loaded<Incident>} */
+  const incident = new Resource(signal, () => get(path`incidents/${name}`), 5);
+  return () => [head(`Incident ${name}`, link("#/incidents", "All incidents")), loaded(incident, "this incident", card)];
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function incidentsView(visit) {
+  /** @type {Loaded<List<Incident>>} */
+  const open = new Resource(visit.signal, () => getList("incidents"), 5);
+  /** @type {Loaded<List<Incident>>} */
+  const all = new Resource(visit.signal, () => getList("incidents", { all: true }, 50), 5);
+  const drawChannels = channelSection(visit);
+  return () => [
+    head("Incidents", ["A fault that lasts opens an incident, and its end closes it. ", help("incidents", "", "Read more")]),
+    section("Open", loaded(open, "the incidents", ({ items }) => items.length ? h("div.needs", {}, items.map(card)) : empty("No incident is open."))),
+    drawChannels(),
+    section("Closed", loaded(all, "the closed incidents", ({ items }) => table(items.filter(each => each.closedAt), each => each.id, {
+      "Incident.roomy": each => link(path`#/incidents/${each.id}`, each.title),
+      "Opened.name": each => ago(each.openedAt),
+      "Lasted.number": each => span(Date.parse(each.closedAt ?? "") - Date.parse(each.openedAt)),
+    }, "None yet."))),
+  ];
+}

@@ -1,0 +1,69 @@
+// The cluster in four facts at the top of the first view, and the forecast for the loss of one node.
+
+import { get, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { Resource } from "../base/resource.js";
+import { ago, count } from "../base/words.js";
+import { aside, link, loaded, section, state } from "../parts/layout.js";
+
+const shownRows = 3;
+
+/** @param {Content[]} rows @param {Content} ifNone */
+function first(rows, ifNone) {
+  if (!rows.length) return ifNone;
+  return [rows.slice(0, shownRows).map(each => h("div", {}, each)), rows.length > shownRows && aside(`and ${rows.length - shownRows} more`)];
+}
+
+/** @param {ClusterStatus} status */
+function drawStatus({ incidents, channels, failingChannels, addresses, domain, backups, outlook }) {
+  const fact = (/** @type {string} */ title, /** @type {Content} */ content) => h("div", {}, h("dt", {}, title), h("dd", {}, content));
+  const open = incidents.map(each => state(each.silencedUntil ? "idle" : "bad", link(path`#/incidents/${each.id}`, each.title)));
+  const saved = backups.map(({ instance, time, hasFailed }) =>
+    state(hasFailed ? "bad" : time ? "good" : "warn", `${instance ?? "The cluster"}: ${time ? ago(time) : "none yet"}${hasFailed ? ", then failed" : ""}`));
+  return h("dl.sheet.padded.status", { "aria-label": "The cluster's status" },
+    fact("Incidents", [
+      first(open, state("good", "None open")),
+      channels === 0 && aside("Nobody is told. ", link("#/incidents", "Add a channel")),
+      failingChannels.length > 0 && aside(link("#/incidents", `${count(failingChannels.length, "channel")} failing`)),
+    ]),
+    fact("Address", [first(addresses, "No node is a door"), domain && aside(`*.${domain}`)]),
+    fact("Last backups", first(saved, "None are set up")),
+    fact("If a machine is lost", outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
+}
+
+/** @param {AbortSignal} signal @returns {Draw} */
+export function statusStrip(signal) {
+  /** @type {Loaded<ClusterStatus>} */
+  const status = new Resource(signal, () => get("status"), 10);
+  // The banner of an outage says why it is missing.
+  return () => status.value && drawStatus(status.value);
+}
+
+/** @param {LossForecast} forecast */
+function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor, deadAddresses, moves, stranded, machines, routes, volumes, backups }) {
+  const fact = (/** @type {string} */ title, /** @type {(string | false)[]} */ lines, none = "") => {
+    const shown = lines.filter(Boolean);
+    return (shown.length > 0 || none) && [h("dt.quiet", {}, title), h("dd", {}, shown.length ? shown.map(line => h("div", {}, line)) : none)];
+  };
+  return h("dl.sheet.padded.facts", {},
+    fact("Store", [`${keepsQuorum ? "Keeps" : "Loses"} its quorum, with ${votersLeft} of ${count(voters, "voter")}`]),
+    fact("Engine", [!keepsEngine && "None is left, so nothing moves"]),
+    fact("Moves", moves.map(each => `${each.instance} to ${each.to}`), "Nothing"),
+    fact("Stays down", stranded.map(each => `${each.instance}${each.getsMachine ? ", until a new machine has joined" : ""}: ${each.text}`)),
+    fact("Buys", machines.map(each => `${count(each.count, "machine")} of size ${each.size} for the pool ${each.pool}`)),
+    fact("Routes", [
+      !keepsDoor && "No door is left", ...deadAddresses.map(each => `${each} is in DNS, and leads nowhere`),
+      ...routes.map(each => `${each.address} ${each.staysDark ? "stays dark" : "is dark until its instances have moved"}`),
+    ], "None goes dark"),
+    fact("Data", [
+      ...volumes.map(each => `${each.volume} loses ${each.lastBackup ? `${each.hours} hours` : "everything: it has no backup elsewhere"}`),
+      ...backups.map(each => `${each} loses its backups`),
+    ], "None is lost"));
+}
+
+/** @param {AbortSignal} signal @param {string} node @returns {Draw} */
+export function lossSection(signal, node) {
+  /** @type {Loaded<LossForecast>} */
+  const forecast = new Resource(signal, () => get("what-if", { lose: node }), 60);
+  return () => section("If it was lost now", loaded(forecast, "the forecast", drawForecast));
+}

@@ -1,0 +1,62 @@
+import ArgumentParser
+import IncidentOperations
+
+struct StatusCommand: StoreCommand {
+    static let configuration = command(
+        "status", "Show the cluster on one screen: incidents, its address, backups, and what a lost machine would cost."
+    )
+
+    /// `-o json` has all rows.
+    private static let mostRows = 5
+
+    @OptionGroup var global: GlobalOptions
+
+    func run(in session: Session) async throws {
+        let status = try await session.incidents.status()
+        try session.print(status) { Words.sections(Self.sections(of: status)) }
+    }
+
+    private static func sections(of status: ClusterStatus) -> [(String, [String])] {
+        func first(_ rows: [String], else none: String) -> [String] {
+            rows.isEmpty
+                ? [none] : rows.prefix(mostRows) + (rows.count > mostRows ? ["and \(rows.count - mostRows) more"] : [])
+        }
+        let incidents = status.incidents.map {
+            "\($0.id): \($0.title), for \(Words.age(since: $0.openedAt))"
+                + ($0.silencedUntil == nil ? "" : " (silenced)")
+        }
+        let backups = status.backups.map { backup in
+            "\(backup.instance?.description ?? "the cluster"): "
+                + (backup.time.map { "\(Words.age(since: $0)) ago" } ?? "none yet")
+                + (backup.hasFailed ? "; the last attempt has failed" : "")
+        }
+        let failing =
+            status.failingChannels.isEmpty
+            ? "" : "; failing: \(status.failingChannels.joined(separator: ", ")) (see megam notify)"
+        let assemblies =
+            "\(status.assembliesRunning) of \(status.assemblies) assembl\(status.assemblies == 1 ? "y" : "ies") running"
+        let address =
+            status.addresses.prefix(mostRows).joined(separator: ", ") + (status.domain.map { " (*.\($0))" } ?? "")
+        return [
+            ("cluster", ["\(status.nodesUp) of \(Words.count(status.nodes, "node")) up, \(assemblies)"]),
+            (
+                "engine",
+                status.engine == nil ? ["none leads, so nothing is healed and no incident is opened; start megamd"] : []
+            ),
+            ("address", [status.addresses.isEmpty ? "none, because no node is a door" : address]),
+            ("incidents", first(incidents, else: "none open")),
+            (
+                "channels",
+                [
+                    (status.channels == 0
+                        ? "none, so nobody is told; megam notify add makes one" : "\(status.channels)") + failing
+                ]
+            ),
+            ("backups", first(backups, else: "none are set up")),
+            (
+                "what if",
+                [status.outlook?.summary ?? "the gateway is computing its first forecast; ask again in a minute"]
+            ),
+        ]
+    }
+}

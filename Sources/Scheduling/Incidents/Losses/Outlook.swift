@@ -1,0 +1,110 @@
+import LaunchModel
+
+/// The result of a ``LossForecast`` for each machine: all that would not come back by itself.
+package struct Outlook: Codable, Sendable {
+    package struct Risk: Codable, Hashable, Sendable {
+        /// The gravest first.
+        package enum Kind: String, Codable, Sendable, CaseIterable { case quorum, engine, doors, volume, unplaced }
+
+        package var kind: Kind
+        package var node: String
+        package var instance: InstanceID?
+        /// For a volume: the oldest of the last backups of the instance's volumes; nil if one has none.
+        package var lastBackup: Timestamp?
+        /// The risk as a phrase. ``Outlook/shown(at:sees:)`` sets it.
+        package var text = ""
+    }
+
+    private static let namedInSummary = 3
+
+    /// When it was computed.
+    package var time: Timestamp
+    /// The number of machines whose loss was played.
+    package var machines: Int
+    package var risks: [Risk]
+    /// The result in one sentence. ``shown(at:sees:)`` sets it.
+    package var summary = ""
+
+    package init(_ forecaster: LossForecaster) {
+        let all = forecaster.machines
+        let found = all.flatMap { Self.risks(in: forecaster.forecast(lossOf: [$0]), on: $0) }
+        time = forecaster.now
+        machines = all.count
+        risks = Risk.Kind.allCases.flatMap { kind in found.filter { $0.kind == kind } }
+    }
+
+    private static func risks(in forecast: LossForecast, on node: String) -> [Risk] {
+        var risks: [Risk] = []
+        if !forecast.keepsQuorum {
+            risks.append(Risk(kind: .quorum, node: node))
+        } else if !forecast.keepsEngine {
+            risks.append(Risk(kind: .engine, node: node))
+        }
+        let isAtStandstill = !risks.isEmpty
+        if !forecast.keepsDoor, !forecast.routes.isEmpty { risks.append(Risk(kind: .doors, node: node)) }
+        let volumes = Dictionary(grouping: forecast.volumes, by: \.instance)
+        for (instance, own) in volumes.sorted(by: { $0.key < $1.key }) {
+            let times = own.compactMap(\.lastBackup)
+            risks.append(
+                Risk(
+                    kind: .volume, node: node, instance: instance,
+                    lastBackup: times.count == own.count ? times.min() : nil))
+        }
+        guard !isAtStandstill else { return risks }
+        return risks
+            + forecast.stranded.filter {
+                !$0.getsMachine && volumes[$0.instance] == nil && $0.cause.kind != .lostWithVolumes
+            }.map {
+                Risk(kind: .unplaced, node: node, instance: $0.instance)
+            }
+    }
+
+    /// Returns the outlook with its sentences, and with only the assemblies that a reader may see.
+    package func shown(at now: Timestamp, sees: (_ assembly: String) -> Bool) -> Outlook {
+        var shown = self
+        shown.risks = risks.filter { $0.instance.map { sees($0.assembly) } ?? true }.map { risk in
+            var risk = risk
+            risk.text = risk.phrase(at: now)
+            return risk
+        }
+        let rest = shown.risks.count - Self.namedInSummary
+        let list =
+            shown.risks.prefix(Self.namedInSummary).map(\.text).joined(separator: "; ")
+            + (rest > 0 ? "; and \(rest) more" : "")
+        let fatal = Set(risks.filter { $0.kind == .quorum || $0.kind == .engine }.map(\.node))
+        shown.summary =
+            if machines == 0 {
+                "has no machine yet"
+            } else if fatal.count == machines {
+                "does not survive the loss of a machine (\(list))"
+            } else {
+                "survives the loss of any one machine" + (list.isEmpty ? "" : ", except \(list)")
+            }
+        return shown
+    }
+}
+
+extension Outlook.Risk {
+    fileprivate func phrase(at now: Timestamp) -> String {
+        let who = instance.map { $0.index == 0 ? "\($0.assembly).\($0.component)" : $0.description } ?? ""
+        return switch kind {
+        case .quorum: "\(node): the store loses its quorum"
+        case .engine: "\(node): no other engine runs"
+        case .doors: "\(node): it is the only door"
+        case .volume:
+            "\(who) on \(node): "
+                + (lastBackup.map { "last backup \(Self.age(of: $0, at: now))" } ?? "no backup elsewhere")
+        case .unplaced: "\(who) on \(node): no other node takes it"
+        }
+    }
+
+    private static func age(of time: Timestamp, at now: Timestamp) -> String {
+        let minutes = max(0, now.milliseconds - time.milliseconds) / 60_000
+        return switch minutes {
+        case ..<2: "just now"
+        case ..<120: "\(minutes) minutes ago"
+        case ..<2_880: "\(minutes / 60) hours ago"
+        default: "\(minutes / 1_440) days ago"
+        }
+    }
+}

@@ -1,0 +1,232 @@
+import LaunchModel
+import Planning
+import Timetable
+
+/// Finds the symptoms of the assemblies that are wanted running.
+extension Examination {
+    /// One launch, with the records that count.
+    private struct Launch {
+        let name: String
+        let view: AssemblyView
+        let specification: AssemblySpecification
+        let record: AssemblyRecord
+        /// Without the runs of scheduled jobs.
+        let holdings: [Holding]
+
+        var isInError: Bool { record.state == .preerror || record.state == .posterror }
+
+        func subject(_ topic: String) -> String { "\(topic)/\(name)/\(record.launch)" }
+
+        func finding(_ kind: Incident.Kind, _ cause: Cause, steps: [NextStep] = []) -> Incident.Finding {
+            let next = steps + cause.nextSteps
+            return Incident.Finding(
+                kind, name, cause, steps: next.isEmpty ? [NextStep(.explain, assembly: name)] : next,
+                organisation: view.organisation)
+        }
+    }
+
+    /// This many crashes within this many units are a loop, although the instance runs between them.
+    private static let loop = (crashes: 3, units: Int64(30))
+    /// Nobody may ever make another revision, so a rollback is no fault after this time.
+    private static let rollbackMilliseconds: Int64 = 12 * 3_600_000
+    /// A backup is overdue this many units after its time.
+    static let backupGraceUnits: Int64 = 180
+
+    mutating func examineAssembly(_ name: String) {
+        guard let assembly = view.checkedAssembly(name), assembly.wanted?.value?.state == .running,
+            let record = assembly.currentRecord, let stored = assembly.specification?.value
+        else { return }
+        let holdings = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter { !$0.isScheduled }
+        let launch = Launch(
+            name: name, view: assembly, specification: stored.steered(by: assembly.currentSteering), record: record,
+            holdings: holdings)
+        examineRuns(of: launch, isStranded: noteStranded(of: launch))
+        examineLastUpdate(of: launch)
+        examineJobs(of: launch)
+        examineBackups(of: launch)
+    }
+
+    /// Hands the instances that are left on lost nodes to those nodes' symptoms, and returns whether there are any.
+    private mutating func noteStranded(of launch: Launch) -> Bool {
+        let left = launch.holdings.filter { holding in
+            !isAlive(holding.node) && !holding.hasEnded
+                && launch.view.assignments[holding.instance]?.keys.contains(where: isAlive) != true
+        }
+        for holding in left {
+            stranded[holding.node, default: 0] += 1
+            // Without an error the engine is about to move the instance, and its organisation need not hear of it.
+            guard launch.isInError, affected[holding.node]?.last?.assembly != launch.name else { continue }
+            let blocker = launch.record.blockers?["\(holding.instance)"] ?? Cause.cutOff(of: holding)
+            let cause = holding.component.hasVolumes ? Cause.waitsForVolumes(of: holding) : blocker.withoutForeignText
+            let isSaved = launch.specification.saver(of: holding.component) != nil
+            let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []
+            affect(holding.node, launch, cause, steps: restore + cause.nextSteps)
+        }
+        return !left.isEmpty
+    }
+
+    private mutating func affect(_ node: String, _ launch: Launch, _ cause: Cause, steps: [NextStep]) {
+        affected[node, default: []].append(
+            Incident.Affected(assembly: launch.name, organisation: launch.view.organisation, cause: cause, steps: steps)
+        )
+    }
+
+    // MARK: Runs
+
+    /// An assembly has one incident for its runs, however many of them fail.
+    private mutating func examineRuns(of launch: Launch, isStranded: Bool) {
+        guard var (finding, patience) = crashLoop(in: launch) ?? failure(of: launch) ?? darkRoute(of: launch) else {
+            return
+        }
+        let report = finding.cause.chain.lazy.compactMap { cause in
+            launch.holdings.first { $0.instance == cause.instance && $0.node == cause.node }?.latest
+        }.first
+        finding.lastLines = report?.lastEnd?.lastLines
+        if isStranded {
+            // The others may fail only because they cannot reach the lost one.
+            patience = .endless
+        } else if isUnderWay(launch) {
+            patience = max(patience, .planned)
+        }
+        add(launch.subject("runs"), finding, patience, assembly: launch.name)
+    }
+
+    private func isUnderWay(_ launch: Launch) -> Bool {
+        let record = launch.record
+        return (record.rollout != nil && record.isRolloutStuck != true) || record.cause?.first(.waitsForMachine) != nil
+            || launch.holdings.contains { $0.node == maintainedNode }
+    }
+
+    private func crashLoop(in launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
+        let horizon = Timestamp(milliseconds: now.milliseconds - Self.loop.units * unit)
+        for holding in launch.holdings where holding.assignment.run && !holding.hasEnded {
+            guard let report = holding.latest, report.crashes != nil || report.isTroubling else { continue }
+            let count = report.crashes?.since(horizon).count ?? 0
+            guard holding.fault?.kind == .crashLoop || (count >= Self.loop.crashes && report.state != .failed) else {
+                continue
+            }
+            var cause = Cause.crashLoop(
+                of: holding, count: max(count, report.failures ?? 0), detail: report.lastEnd?.text ?? report.reason)
+            if !report.hasLog { cause.lastLines = [] }
+            return (launch.finding(.crashLoop, cause), .brief)
+        }
+        return nil
+    }
+
+    private func failure(of launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
+        let record = launch.record
+        guard record.state != .running else { return nil }
+        let up = Set(launch.holdings.filter(\.isUp).map(\.instance.component))
+        let isDown = launch.specification.components.contains {
+            $0.count > 0 && $0.schedule == nil && !up.contains($0.name)
+        }
+        let kind: Incident.Kind = isDown ? .down : .degraded
+        if launch.isInError, let cause = Cause.of(record.reason, stored: record.cause) {
+            return (launch.finding(kind, cause), .brief)
+        }
+        let late = launch.holdings.first { $0.assignment.run && !$0.isUp }
+        let cause =
+            late.map {
+                Cause.starting(of: $0, time: $0.latest?.since ?? record.since, detail: $0.latest?.reason, because: nil)
+            }
+            ?? Cause.inState(name: record.state.rawValue, names: [launch.name], time: record.since, because: nil)
+        // A copy of volumes and a job take as long as they take. A first start loads images.
+        let isAtWork = late.map { $0.assignment.seed != nil || $0.component.isJob == true } ?? false
+        return (launch.finding(kind, cause), isAtWork ? .endless : record.lastRevisionThatRan == nil ? .planned : .slow)
+    }
+
+    private func darkRoute(of launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
+        for target in launch.view.routes?.value?.targets ?? [] where target.servers.isEmpty {
+            guard launch.specification.component(target.component)?.count ?? 0 > 0, let route = target.routes.first
+            else { continue }
+            let cause = Cause.routeWithoutInstances(
+                address: route.address, component: target.component, assembly: launch.name)
+            return (launch.finding(.routeWithoutInstances, cause), .brief)
+        }
+        return nil
+    }
+
+    // MARK: Updates, jobs and backups
+
+    /// Each failed release is an incident of its own.
+    private mutating func examineLastUpdate(of launch: Launch) {
+        guard let note = launch.specification.revision, note.cause == .failure,
+            age(of: note.time) < Self.rollbackMilliseconds
+        else { return }
+        let cause = Cause.lastUpdateFailed(earlierRevision: note.restores ?? 1, because: note.failureCause)
+        var finding = launch.finding(.rolledBack, cause)
+        finding.steps = [NextStep(.correctFile, assembly: launch.name)]
+        add(launch.subject("update") + "/\(note.number)", finding, .immediate, assembly: launch.name)
+    }
+
+    private mutating func examineJobs(of launch: Launch) {
+        let verdicts: [ScheduleRecord.State] = [.succeeded, .failed, .timedOut, .lost, .missed]
+        for (job, schedule) in (launch.record.schedules ?? [:]).inOrder where schedule.isPaused != true {
+            guard let run = schedule.runs.last(where: { verdicts.contains($0.state) }),
+                let cause = run.cause(for: InstanceID(assembly: launch.name, component: job, index: 0))
+            else { continue }
+            var patience = Symptom.Patience.immediate
+            if run.state == .lost, let node = run.node {
+                let isOfNode = !isAlive(node) && view.nodes[node] != nil
+                if isOfNode, affected[node]?.last?.assembly != launch.name {
+                    affect(node, launch, cause, steps: [NextStep(.explain, assembly: launch.name)])
+                }
+                if isOfNode || wasLost(node, at: run.endedAt ?? run.due) { patience = .endless }
+            }
+            add(launch.subject("job") + "/\(job)", launch.finding(.jobFailed, cause), patience, assembly: launch.name)
+        }
+    }
+
+    private func wasLost(_ node: String, at time: Timestamp) -> Bool {
+        book.incidents.values.contains {
+            $0.incident.subject == Self.subject(ofNode: node) && $0.incident.closedAt ?? now >= time
+        }
+    }
+
+    private mutating func examineBackups(of launch: Launch) {
+        for holding in launch.holdings {
+            let component = holding.component
+            guard let backup = component.backup, let volume = component.backedUpVolumes(of: holding.instance).first,
+                let status = launch.view.volumes[component.volumeID(volume.name, of: holding.instance)]?[holding.node]?
+                    .value?.backups, status.repository == backup.to
+            else { continue }
+            let isOfLostNode = [holding.node, backup.holder].contains {
+                $0.map { !isAlive($0) && view.nodes[$0] != nil } == true
+            }
+            let subject = launch.subject("backup")
+            if let failure = status.failure {
+                let cause = Cause.backupFailed(of: holding, name: failure.step, detail: failure.detail)
+                let patience: Symptom.Patience = isOfLostNode ? .endless : maintainedNode == nil ? .brief : .planned
+                add(subject, launch.finding(.backupFailed, cause), patience, assembly: launch.name)
+            } else if let due = missedTime(of: backup, status) {
+                let finding = launch.finding(.backupOverdue, Cause.backupOverdue(instance: holding.instance, time: due))
+                add(subject, finding, isOfLostNode ? .endless : .slow, assembly: launch.name)
+            }
+        }
+    }
+
+    /// Returns the due time of a backup that has not begun, or the start of one that has passed all its limits.
+    private func missedTime(of backup: BackupSpecification, _ status: BackupStatus) -> Timestamp? {
+        let (last, grace) = (status.attemptedAt ?? status.since, Self.backupGraceUnits * unit)
+        guard age(of: last) > grace else { return nil }
+        // Each of its four steps has the limit.
+        if status.isRunning { return age(of: last) / 4 > backup.timeoutMilliseconds ? last : nil }
+        guard let zone = zones(backup.timeZone ?? "UTC"), let cron = try? CronExpression(backup.schedule),
+            let due = Timetable(cron, in: zone).next(after: last)
+        else { return nil }
+        return age(of: due) > grace ? due : nil
+    }
+}
+
+extension Cause {
+    /// The cause without the fields that may quote a secret, or name another organisation's instance.
+    var withoutForeignText: Cause {
+        map { part in
+            part.holder = nil
+            part.lastLines = nil
+            if ![.wrongZone, .lacksLabel, .wrongArchitecture, .nodeRuledOut, .nodeLacksTopology].contains(part.kind) {
+                part.detail = nil
+            }
+        }
+    }
+}

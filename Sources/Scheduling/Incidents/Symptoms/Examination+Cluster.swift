@@ -1,0 +1,129 @@
+import CloudModel
+import HostModel
+import LaunchModel
+import Planning
+import PoolPlanning
+
+/// Finds the symptoms of nodes, the store, clouds and certificates. The assemblies must have been examined.
+extension Examination {
+    /// A node's incident lists this many assemblies of each organisation.
+    static let mostAffected = 10
+
+    mutating func examineCluster() {
+        examineNodes()
+        examineStore()
+        examineOffsite()
+        examinePools()
+        examineCertificates()
+    }
+
+    private mutating func examineNodes() {
+        // A pool may replace a dead machine sooner than any patience ends.
+        let deaths = around.clouds.statuses.values.flatMap(\.failures).filter {
+            ($0.kind == .died || $0.kind == .lost) && (0..<3 * unit).contains(age(of: $0.time))
+        }.map(\.machine)
+        for node in Set(view.nodes.keys).union(stranded.keys).union(deaths) where !isAlive(node) {
+            var finding = Incident.Finding(.nodeLost, node, Cause.nodeDown(node: node, count: stranded[node] ?? 0))
+            finding.affected = affected[node] ?? []
+            add(Self.subject(ofNode: node), finding, deaths.contains(node) ? .immediate : patience(withLossOf: node))
+        }
+        for (node, stored) in view.nodes where isAlive(node) {
+            guard let record = stored.value,
+                let cause = record.fullDisk?.cause(on: node)
+                    ?? record.fillingDisk.map({ Cause.diskFilling(node: node, $0) })
+            else { continue }
+            // A build or a pull fills a disk for a moment.
+            add("disk/\(node)", Incident.Finding(.diskFilling, node, cause), record.fullDisk == nil ? .slow : .brief)
+        }
+        for node in view.doorNodes {
+            guard var cause = view.doors[node]?.value?.problems?.first(where: { $0.kind == .doorFailed }) else {
+                continue
+            }
+            // A worker has written the cause, so only its text is taken.
+            cause = Cause.doorFailed(detail: cause.detail)
+            cause.node = node
+            let finding = Incident.Finding(.doorFailed, node, cause, steps: [NextStep(.readAgentLog, node: node)])
+            add("door/\(node)", finding, node == maintainedNode ? .planned : .brief)
+        }
+    }
+
+    private func patience(withLossOf node: String) -> Symptom.Patience {
+        let machine = around.clouds.machines[node]
+        // A pool drains a machine that has failed, too.
+        if machine?.failure != nil { return .brief }
+        if node == maintainedNode { return .planned }
+        guard view.drains.contains(node) || machine?.leaving != nil else { return .brief }
+        return stranded[node] == nil ? .endless : .planned
+    }
+
+    private mutating func examineStore() {
+        let store = around.store
+        if store.quotaBytes > 0, store.usedBytes >= store.quotaBytes / 5 * 4 {
+            let cause = Cause.storeNearQuota(used: store.usedBytes, capacity: store.quotaBytes)
+            add("store/quota", Incident.Finding(.storeNearQuota, nil, cause), .brief)
+        }
+        // A cluster that wants fewer than three voters has chosen to have none to spare.
+        let answering = store.voters.count - store.silent.count
+        guard store.wantedVoters >= 3, answering <= store.voters.count / 2 + 1 else { return }
+        let cause = Cause.noSpareVoter(
+            silent: store.silent, count: answering, total: max(store.voters.count, store.wantedVoters))
+        let isOfLostNode = store.silent.contains { found[Self.subject(ofNode: $0)]?.patience ?? .endless <= .brief }
+        let isPlanned = maintainedNode != nil || store.silent.contains(where: view.drains.contains)
+        // Self-repair needs minutes to replace a voter.
+        add(
+            "store/voters", Incident.Finding(.noSpareVoter, nil, cause),
+            isOfLostNode ? .endless : isPlanned ? .planned : .slow)
+    }
+
+    private mutating func examineOffsite() {
+        guard let status = around.offsite else { return }
+        if let failure = status.failure {
+            let finding = Incident.Finding(.backupFailed, nil, Cause.offsiteFailed(node: status.node, detail: failure))
+            return add("offsite", finding, maintainedNode == nil ? .brief : .planned)
+        }
+        guard let last = status.time else { return }
+        let due = last.adding(seconds: Int64(Int32(clamping: status.everySeconds)))
+        guard age(of: due) > Self.backupGraceUnits * unit else { return }
+        add("offsite", Incident.Finding(.backupOverdue, nil, Cause.backupOverdue(instance: nil, time: due)), .slow)
+    }
+
+    private mutating func examinePools() {
+        for (name, pool) in around.clouds.pools.inOrder {
+            guard let reason = around.clouds.statuses[name]?.reason(of: pool) else { continue }
+            if let error = reason.error, error.kind == .credentials || error.kind == .forbidden {
+                let cause = Cause.cloudRefuses(name: pool.cloud, detail: error.description)
+                add("cloud/\(pool.cloud)", Incident.Finding(.cloudCredentials, pool.cloud, cause), .brief)
+            } else {
+                let cause = Cause.poolBlocked(instance: nil, name: name, detail: reason.description)
+                let isPassing = reason.kind == .zonesFull || reason.error?.isPassing == true
+                add("pool/\(name)", Incident.Finding(.poolBlocked, name, cause), isPassing ? .slow : .brief)
+            }
+        }
+    }
+
+    private mutating func examineCertificates() {
+        for (host, record) in around.hosts.hosts where record.unusedSince == nil {
+            guard let (cause, patience) = certificateFault(of: host, record) else { continue }
+            let organisation = record.organisation == PageGateway.owner ? nil : record.organisation
+            let steps =
+                cause.kind == .certificateExpiring && record.served?.source != .own
+                ? [NextStep(.renewCertificate, name: host)] : cause.nextSteps
+            let finding = Incident.Finding(.certificate, host, cause, steps: steps, organisation: organisation)
+            add("certificate/\(record.organisation)/\(host)", finding, patience)
+        }
+    }
+
+    private func certificateFault(of host: String, _ record: HostRecord) -> (Cause, Symptom.Patience)? {
+        let problem = record.problem
+        if let problem, [.certificateExpiring, .certificateExpired, .certificateMissing].contains(problem.kind) {
+            return (problem, problem.kind == .certificateMissing ? .slow : .brief)
+        }
+        let failure = problem?.kind == .certificateFailed ? problem : nil
+        guard let served = record.served, served.source == .acme else { return failure.map { ($0, .slow) } }
+        // A renewal has the first third of the time that is left to succeed, without waking anybody.
+        guard age(of: served.renewsAt) > (served.notAfter.milliseconds - served.renewsAt.milliseconds) / 3 else {
+            return nil
+        }
+        return (failure ?? Cause.certificateExpiring(name: host, time: served.notAfter), .slow)
+    }
+}

@@ -1,0 +1,49 @@
+import CloudModel
+import HostModel
+import LaunchModel
+import PoolPlanning
+
+/// A fault that can be seen at this moment.
+package struct Symptom: Sendable {
+    /// How long a fault must last to open an incident, in units of the engine's `--incident-after`.
+    package enum Patience: Int64, Comparable, Sendable {
+        case immediate = 0
+        case brief = 1
+        /// It often ends by itself, as a slow start does.
+        case slow = 15
+        /// Planned work explains it, but not for ever.
+        case planned = 90
+        /// Another incident or a person's order explains it. It only keeps an open incident open.
+        case endless = 1_000_000
+
+        package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }
+    }
+
+    package var finding: Incident.Finding
+    package var patience: Patience
+    /// The assembly whose secrets the finding may quote.
+    package var assembly: String?
+}
+
+/// The facts about a cluster that the engine's view lacks.
+package struct Surroundings: Sendable {
+    /// The store, as its members describe it.
+    package struct Store: Hashable, Sendable {
+        package var wantedVoters = 0
+        package var voters: [String] = []
+        /// The voters that do not answer.
+        package var silent: [String] = []
+        /// Of the member that is nearest to its quota; both 0 if no member names one.
+        package var usedBytes: Int64 = 0
+        package var quotaBytes: Int64 = 0
+
+        package init() {}
+    }
+
+    package var hosts = HostState()
+    package var clouds = CloudView()
+    package var offsite: OffsiteStatus?
+    package var store = Store()
+
+    package init() {}
+}

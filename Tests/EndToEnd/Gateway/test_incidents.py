@@ -1,0 +1,291 @@
+"""Incidents, channels, `what-if` and `status`, with real receivers: docs/operate/incidents.md."""
+
+import json
+import os
+import re
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from browser import Browser
+from certificates import Authority
+from harness import ROOT, Processes, Server, wait_until
+from launch_harness import Programs, Site, holds_for, running_site, tidy
+from page_scene import FLAGS, faults_of_views
+from platform_harness import Client, Platform
+from prometheus_client.parser import text_string_to_metric_families
+from receivers import MailServer, WebReceiver
+from standardwebhooks import Webhook, WebhookVerificationError
+
+pytestmark = pytest.mark.gulpd_only("incidents do not depend on the kind of store")
+
+SECRET = "correct-horse-battery"
+PATIENCE = 120
+
+
+@pytest.fixture(scope="module")
+def authority(module_processes: Processes) -> Authority:
+    return Authority(module_processes.directory / "mail-authority")
+
+
+@pytest.fixture(scope="module")
+def platform(server: Server, programs: Programs, module_processes: Processes, authority: Authority) -> Iterator[Platform]:
+    def prepare(site: Site) -> None:
+        for engine in site.engines:
+            engine.flags = ("--incident-after", "2s", "--node-grace", "0s")
+        for agent, zone in zip(site.agents, "aab", strict=True):
+            agent.flags = ("--agent-zone", zone, "--agent-labels", f"name={agent.name}")
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SSL_CERT_FILE", str(authority.anonymous.ca))
+        with running_site(server, programs, module_processes, prepare) as site, Platform(site, flags=FLAGS) as platform:
+            yield platform
+
+
+@pytest.fixture
+def site(platform: Platform) -> Iterator[Site]:
+    """Each test begins without channels, assemblies or open incidents."""
+    wait_until(lambda: not platform.admin.items("/v2/incidents"), PATIENCE, "the last test's incidents to close")
+    with tidy(platform.site) as site:
+        yield site
+        for each in platform.admin.items("/v2/channels"):
+            platform.admin.ok("DELETE", f"/v2/channels/{each['name']}", params={"organisation": each.get("organisation")})
+        for each in platform.admin.items("/v2/assemblies"):
+            platform.admin.delete(f"/v2/assemblies/{each['name']}?volumes=true")
+
+
+@pytest.fixture
+def web() -> Iterator[WebReceiver]:
+    # An organisation's channel may not call the cluster's own address.
+    with WebReceiver("127.0.0.2") as receiver:
+        yield receiver
+
+
+def add_webhook(site: Site, web: WebReceiver, name: str, *flags: str) -> str:
+    """Returns its signing secret."""
+    return site.megam("notify", "add", "webhook", f"{web.url}/{name}", "--name", name, *flags, "--json").json["secret"]
+
+
+def member(platform: Platform, organisation: str, role: str = "operator") -> Client:
+    platform.admin.post("/v2/organisations", json={"name": organisation})
+    email = f"{role}@{organisation}.example"
+    platform.admin.post("/v2/people", json={"email": email, "organisation": organisation, "role": role})
+    return platform.client(email)
+
+
+def open_incident(site: Site, kind: str) -> dict[str, Any]:
+    def found() -> list[dict[str, Any]]:
+        return [each for each in site.megam("incidents", "--json").json if each["kind"] == kind]
+
+    wait_until(found, PATIENCE, f"an incident {kind}")
+    return found()[0]
+
+
+def test_a_crash_loop_reaches_each_kind_of_channel_without_its_secret(site: Site, web: WebReceiver, authority: Authority) -> None:
+    password, switch = 'pa"ss\\ wörd', site.processes.directory / "crash"
+    (password_file := site.processes.directory / "password").write_text(password + "\n")
+    with MailServer(identity=authority.issue("mail", ("IP:127.0.0.1",)), login=("megam@shop.test", password)) as mail:
+        site.megam("notify", "add", "mail", mail.url, "--login", "megam@shop.test", "--secret-file", password_file, "--to", "a@shop.test,b@shop.test")
+        site.megam("notify", "add", "slack", f"{web.url}/slack")
+        site.megam("notify", "add", "ntfy", web.url.replace("//", "//ann:pw@") + "/ntfy")
+        secret = add_webhook(site, web, "hook")
+        assert mail.subjects == ["Test: this channel works"] and mail.recipients == [["a@shop.test", "b@shop.test"]]
+
+        script = f'until [ -e {switch} ]; do sleep 0.2; done; echo "<!channel> no login with $WORD"; echo .; exit 3'
+        inputs = {"password": {"default": SECRET, "secret": True}}
+        name = site.launch("shop", site.shell("web", script, env={"WORD": "${password}"}, ready_after="10ms"), inputs=inputs)
+        switch.touch()
+        wait_until(lambda: len(mail.mails) > 1 and web.story("/hook", secret) and len(web.accepted("/slack") + web.accepted("/ntfy")) > 3, PATIENCE, "the messages")
+        assert web.story("/hook", secret) == ["opened crash-loop"] and mail.subjects[1] == f"Incident: {name} keeps crashing"
+        text = mail.mails[1].get_content()
+        assert "exit code 3" in text and "| <!channel> no login with (secret)" in text and f"megam logs {name}.web.0" in text
+        assert "&lt;!channel&gt;" in json.loads(web.accepted("/slack")[1].body)["text"]
+        ntfy = web.accepted("/ntfy")[1]
+        assert ntfy.headers["title"] == mail.subjects[1] and ntfy.headers["authorization"] == "Basic YW5uOnB3"
+        shown = site.megam("incidents").out + site.megam("notify", "--json").out
+        assert "keeps crashing" in shown and "ann:pw" not in shown and secret not in shown
+        assert not any(SECRET in each for each in [text, shown, str(web.calls), str(site.keys("/megam/incidents/"))])
+        with pytest.raises(WebhookVerificationError):
+            Webhook(secret).verify(web.accepted("/hook")[1].body + b" ", web.accepted("/hook")[1].headers)
+
+        site.megam("stop", name)
+        wait_until(lambda: len(mail.mails) > 2 and len(web.story("/hook", secret)) > 1, PATIENCE, "the end")
+        assert web.story("/hook", secret) == ["opened crash-loop", "closed crash-loop"]
+        assert mail.subjects[2:] == [f"Ended: {name} keeps crashing"] and mail.mails[1]["References"] == mail.mails[2]["References"]
+
+
+def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(site: Site, platform: Platform, web: WebReceiver) -> None:
+    red, blue = member(platform, "red"), member(platform, "blue")
+    secrets = {name: add_webhook(site, web, name, *flags) for name, flags in {"all": [], "red": ["--organisation=red"], "blue": ["--organisation=blue"]}.items()}
+    here = {"labels": {"name": "n3"}}
+    files = {
+        "red": [site.shell("db", "exec sleep 1000", volumes=["data"], requirements=here, ready_after="10ms")],
+        "blue": [site.shell("web", "exec sleep 1000", count=3, ready_after="10ms")],
+    }
+    for name, components in files.items():
+        site.megam("launch", site.write({"name": site.name(name), "components": components}), "--organisation", name, "--wait")
+    database = f"{site.name('red')}.db.0"
+    wait_until(lambda: site.keys("/megam/volumes/n3/"), PATIENCE, "the volume's record")
+    forecast = site.megam("what-if", "lose", "b", "--json").json
+    assert forecast == platform.admin.ok("GET", "/v2/what-if?lose=n3") and forecast["keepsQuorum"]
+    assert [each["instance"] for each in forecast["stranded"] + forecast["volumes"]] == [database] * 2
+    assert "loses everything" in site.megam("what-if", "lose", "n3").out
+    assert not site.megam("what-if", "lose", "m1", "m2", "--json").json["keepsQuorum"]
+    assert "did you mean" in site.megam("what-if", "lose", "n33", expect=1).err
+    assert f"survives the loss of any one machine, except {site.name('red')}.db on n3: no backup elsewhere" in site.megam("status").out
+    assert blue.ok("GET", "/v2/status")["outlook"]["summary"] == "survives the loss of any one machine"
+    assert site.name("red") not in blue.get("/v2/what-if?lose=n3").text
+
+    web.status = 503
+    site.agent("n3").kill()
+    incident = open_incident(site, "node-lost")
+    wait_until(lambda: "HTTP 503" in site.megam("notify").out and red.items("/v2/incidents"), PATIENCE, "a failed delivery")
+    (move,) = forecast["moves"]
+    assert (move["to"], move["instance"]) in site.assignments()
+    site.leading_engine().kill()
+    web.status = 200
+    wait_until(lambda: web.story("/all", secrets["all"]) and web.story("/red", secrets["red"]), PATIENCE, "the next leader's deliveries")
+    assert len({call.headers["webhook-id"] for call in web.calls if call.path == "/all"}) == 2
+    assert database in web.events("/red", secrets["red"])[-1]["data"]["text"]
+    assert blue.items("/v2/incidents") == [] and blue.get(f"/v2/incidents/{incident['id']}").status_code == 404
+    assert red.post(f"/v2/incidents/{incident['id']}/silence", json={"seconds": 60}).status_code == 403
+
+    key = platform.admin.ok("POST", "/v2/keys", json={"name": "prometheus", "verbs": ["metrics"]})["secret"]
+    page = Client(platform.url, key).get("/v2/metrics").text
+    samples = [sample for family in text_string_to_metric_families(page) for sample in family.samples]
+    assert [each.labels["kind"] for each in samples if each.name == "megam_incident_open"] == ["node-lost"]
+    assert {each.labels["node"]: each.value for each in samples if each.name == "megam_node_up"} == {"n1": 1, "n2": 1, "n3": 0}
+    rules = (ROOT / "cluster/prometheus-alerts.yaml").read_text()
+    assert set(re.findall(r"\bmegam_\w+", rules)) <= {each.name for each in samples}
+    assert subprocess.run([ROOT / ".build-promtool/promtool", "check", "metrics"], input=page, text=True).returncode == 0
+
+    site.agent("n3").start()
+    wait_until(lambda: all(len(web.story(f"/{name}", secrets[name])) > 1 for name in ("all", "red")), PATIENCE, "the end")
+    story = ["opened node-lost", "closed node-lost"]
+    assert [web.story(f"/{name}", secret) for name, secret in secrets.items()] == [story, story, []]
+
+    site.megam("destroy", site.name("red"), "--volumes", "--wait")
+    wait_until(lambda: platform.admin.delete("/v2/organisations/red").ok, PATIENCE, "the organisation's removal")
+    assert site.name("red") not in str(site.keys("/megam/incidents/")) and not site.keys("/megam/incidents/channels/red/")
+
+
+def test_a_failed_release_and_a_failed_job_are_told_with_their_last_lines(site: Site, web: WebReceiver) -> None:
+    secret = add_webhook(site, web, "hook")
+    job = site.shell("report", "echo no such table; exit 4", kind="job", schedule="0 0 1 1 *")
+    name = site.launch("shop", site.shell("web", "exec sleep 1000", ready_after="10ms"), job)
+
+    def update(script: str, expect: int) -> None:
+        component = site.shell("web", script, ready_after="10ms", update={"stable-for": "2s", "linger": "0s"})
+        site.megam("update", site.write({"name": name, "components": [component, job]}), "--wait", expect=expect)
+
+    update("exec sleep 1001", 0)
+    update("echo bad import; sleep 0.5; exit 1", 3)
+    assert open_incident(site, "rolled-back")["lastLines"] == ["bad import"]
+    update("exec sleep 1002", 0)
+    wait_until(lambda: len(web.story("/hook", secret)) > 1, PATIENCE, "the end")
+    assert web.story("/hook", secret) == ["opened rolled-back", "closed rolled-back"]
+
+    site.megam("start", name, "--again", "report")
+    incident = open_incident(site, "job-failed")
+    assert incident["lastLines"] == ["no such table"] and "exit code 4" in incident["text"]
+    wait_until(lambda: len(web.story("/hook", secret)) > 2, PATIENCE, "its message")
+    site.megam("incidents", "silence", incident["id"], "--for", "1h")
+    assert "silenced" in site.megam("incidents").out
+    late = add_webhook(site, web, "late")
+    holds_for(lambda: web.story("/late", late), 2, "a silenced incident must not be told")
+    site.megam("incidents", "silence", incident["id"], "--cancel")
+    wait_until(lambda: web.story("/late", late) == ["opened job-failed"], PATIENCE, "the new channel to hear of it")
+
+
+def test_a_heartbeat_writes_nothing_and_ends_with_the_last_engine(site: Site, web: WebReceiver) -> None:
+    site.megam("notify", "add", "heartbeat", f"{web.url}/ping", "--every", "1s")
+    revision, count = site.revision(), len(web.calls)
+    wait_until(lambda: len(web.calls) > count + 4, PATIENCE, "more beats")
+    assert site.revision() == revision
+    for engine in site.engines:
+        engine.kill()
+    wait_until(lambda: "none leads" in site.megam("status").out, PATIENCE, "the status to miss the engine")
+    count = len(web.calls)
+    holds_for(lambda: len(web.calls) > count, 2, "the beats must stop")
+
+
+def test_a_channel_that_cannot_work_says_why(site: Site, platform: Platform, web: WebReceiver, authority: Authority) -> None:
+    def refusal(*arguments: object, expect: int = 1) -> str:
+        said = site.megam("notify", "add", *arguments, "--replace", expect=expect).err
+        assert SECRET not in said and "own words" not in said
+        return said
+
+    with WebReceiver() as own:
+        for host in "127.0.0.1", "localhost", "0.0.0.0", "[::ffff:127.0.0.1]", "2130706433":
+            assert "may not call" in refusal("slack", own.url.replace("127.0.0.1", host), "--organisation", "default")
+        assert "may not call" in refusal("mail", own.url.replace("http", "smtp"), "--from=a@b.test", "--to=a@b.test", "--organisation=default")
+        assert own.calls == []
+    web.status = 307
+    assert "redirects are not followed" in refusal("slack", f"{web.url}/{SECRET}")
+    assert len(web.calls) == 1
+    assert "there is a channel slack already" in site.megam("notify", "add", "slack", web.url, expect=1).err
+    assert "url:" in refusal("slack", f"hooks.test/{SECRET}", expect=2)
+    assert "to:" in refusal("mail", "mail.test", "--from=a@b.test", "--to=a@b.test>\r\nBcc: c@b.test", expect=2)
+    assert member(platform, "green").post("/v2/channels", json={"kind": "heartbeat", "url": web.url}).status_code == 422
+
+    (wrong := site.processes.directory / "wrong").write_text(SECRET)
+    login, identity = ["--login=a@b.test", "--to=a@b.test", "--secret-file", wrong], authority.issue("mail-2", ("IP:127.0.0.1",))
+    with MailServer() as plain, MailServer(identity=identity) as strict, MailServer(identity=identity, implicit=True) as implicit:
+        assert "does not offer STARTTLS" in refusal("mail", plain.url, *login)
+        assert "refuses the login" in refusal("mail", strict.url, *login)
+        assert "not trusted" in refusal("mail", strict.url.replace("127.0.0.1", "localhost"), *login)
+        for server, flags in (plain, ["--no-tls"]), (implicit, []):
+            site.megam("notify", "add", "mail", server.url, "--from=a@b.test", "--to=a@b.test", "--replace", *flags)
+        assert (len(plain.mails), len(strict.mails), len(implicit.mails)) == (1, 0, 1)
+
+
+def test_the_page_shows_the_status_silences_an_incident_and_adds_a_channel(site: Site, platform: Platform, web: WebReceiver) -> None:
+    parts = [site.shell("db", "exec sleep 1000", volumes=["data"], ready_after="10ms"), site.shell("web", "exec sleep 1000", ready_after="10ms")]
+    shop = site.launch("shop", *parts)
+    site.megam("restart", f"{shop}.web", "--wait")
+    name = site.launch("reports", site.shell("web", "echo '<b>connection refused</b>'; exit 1"), wait=False)
+    number = open_incident(site, "crash-loop")["id"]
+    node = next(node for node, instance in site.assignments() if instance == f"{shop}.db.0")
+
+    def views(page: Browser) -> Iterator[str]:
+        page.go("#/")
+        page.see(f"{shop}.db on {node}: no backup elsewhere", ".status")
+        page.see(f"{name} keeps crashing", ".status")
+        yield "status"
+        page.go("#/incidents")
+        page.press("Add a channel…")
+        yield "add-channel"
+        page.choose("Kind", "webhook")
+        page.fill("URL", f"{web.url}/page")
+        page.press("Add")
+        page.see("signing secret")
+        secret = page.value("Copy it now; it is not shown again")
+        page.confirm("Close")
+        page.see("Last message")
+        page.see("<b>connection refused</b>")
+        wait_until(lambda: web.story("/page", secret), PATIENCE, "the message")
+        yield "incidents"
+        page.driver.get(web.events("/page", secret)[-1]["data"]["link"])
+        page.see(f"Incident {number}", "h1")
+        page.press("Silence…")
+        page.confirm("Silence")
+        page.see("silenced until")
+        yield "incident"
+        page.go(f"#/nodes/{node}")
+        page.see("loses everything")
+        yield "loss"
+        page.go("#/data")
+        page.see("leftover director")
+        page.see(f"{shop}.db.0:data")
+        page.see_no(f"{shop}.web.0@")
+        yield "data"
+
+    with Browser(site.processes) as page:
+        page.log_in(platform.login_link())
+        if directory := os.environ.get("GULP_PICTURES"):
+            from pathlib import Path
+            from page_pictures import take_pictures
+            take_pictures(page, views(page), Path(directory))
+            return
+        assert faults_of_views(page, views(page)) == {}

@@ -1,0 +1,226 @@
+import CloudModel
+import HostModel
+import LaunchModel
+import PoolPlanning
+import Testing
+
+@testable import Incidents
+@testable import Planning
+
+private let hour: Int64 = 3_600_000
+
+private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: milliseconds) }
+
+/// The symptoms that the simulation has no parts for, and the limits of the planner.
+@Suite struct IncidentTests {
+    private var cluster = SimulatedCluster.calm(nodes: 4)
+    private var around = Surroundings()
+
+    /// Each is `KIND NAME PATIENCE`.
+    private func symptoms(at time: Int64 = 0) -> [String] {
+        Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(time), unit: 20_000) { _ in .utc }.all.values
+            .map { "\($0.finding.kind.rawValue) \($0.finding.name ?? "-") \($0.patience)" }.sorted()
+    }
+
+    /// Launches a database with nightly backups, and returns its node.
+    private mutating func launchDatabase(_ change: (inout BackupStatus) -> Void) throws -> String {
+        var database = part("db")
+        database.backup = BackupSpecification(schedule: "0 3 * * *", to: "node:n4", password: "p")
+        cluster = SimulatedCluster.calm(nodes: 4, [database])
+        let key = try #require(cluster.store.keys(Keys.volumes).first)
+        var record: VolumeRecord = try #require(cluster.store.value(key))
+        var status = BackupStatus(repository: "node:n4", since: at(0))
+        change(&status)
+        record.backups = status
+        cluster.store.put(key, record)
+        return try #require(cluster.runs("a").first?.node)
+    }
+
+    private mutating func addPool(minimum: Int, machines: [String]) {
+        let template = MachineTemplate(size: "small", image: "debian")
+        around.clouds.clouds["c"] = Cloud(name: "c", kind: .local)
+        around.clouds.pools["p"] = Pool(
+            name: "p", cloud: "c", minimum: minimum, maximum: 9, template: template,
+            capacity: Resources(millicores: 1_000))
+        for name in machines {
+            around.clouds.machines[name] = PoolMachine(
+                name: name, pool: "p", cloud: "c", zone: nil, template: template, purpose: .init(.minimum),
+                state: .ready, at: at(0))
+        }
+    }
+
+    private func forecaster(at time: Int64 = 0) -> LossForecaster {
+        LossForecaster(cluster.store.readAll(), around, engines: ["e"], at: at(time))
+    }
+
+    @Test mutating func aBackupIsOverdueAnHourAfterItsTimeUnlessItRuns() throws {
+        _ = try launchDatabase { _ in }
+        #expect(symptoms(at: 4 * hour) == [] && symptoms(at: 4 * hour + 1) == ["backup-overdue a slow"])
+        _ = try launchDatabase { ($0.attemptedAt, $0.isRunning) = (at(3 * hour), true) }
+        #expect(symptoms(at: 27 * hour) == [] && symptoms(at: 28 * hour) == ["backup-overdue a slow"])
+    }
+
+    @Test mutating func aFailedBackupBelongsToTheLostNodeThatKeepsIt() throws {
+        _ = try launchDatabase { $0.failure = .init(step: "upload", detail: "no route") }
+        #expect(symptoms() == ["backup-failed a brief"])
+        cluster.store.delete([Keys.alive("n4")])
+        #expect(symptoms() == ["backup-failed a endless", "node-lost n4 brief"])
+    }
+
+    @Test mutating func theClustersOwnBackupCounts() {
+        around.offsite = OffsiteStatus(to: "s3:https://s3.test/b", everySeconds: 3_600)
+        around.offsite?.time = at(0)
+        #expect(symptoms(at: 2 * hour) == [] && symptoms(at: 3 * hour) == ["backup-overdue - slow"])
+        around.offsite?.failure = "access denied"
+        #expect(symptoms() == ["backup-failed - brief"])
+    }
+
+    @Test mutating func aRenewalMayFailForAThirdOfItsTime() {
+        var record = HostRecord(organisation: "default")
+        record.served = CertificateFacts(
+            .acme, id: "1", hosts: ["a.test"], issuer: "", validity: at(0)...at(90 * 24 * hour))
+        record.problem = Cause.certificateFailed(name: "a.test", count: 3, time: nil, because: nil)
+        around.hosts.apply(HostKeys.name("a.test"), record.json, at: 1)
+        #expect(symptoms(at: 69 * 24 * hour) == [] && symptoms(at: 71 * 24 * hour) == ["certificate a.test slow"])
+        record.unusedSince = at(0)
+        around.hosts.apply(HostKeys.name("a.test"), record.json, at: 2)
+        #expect(symptoms(at: 71 * 24 * hour) == [])
+    }
+
+    @Test mutating func aSilentVoterIsOneIncidentWithItsNode() {
+        cluster.run(atMost: 500)
+        (around.store.wantedVoters, around.store.voters) = (3, ["n1", "n2", "n3"])
+        (around.store.usedBytes, around.store.quotaBytes) = (79, 100)
+        #expect(symptoms() == [])
+        (around.store.silent, around.store.usedBytes) = (["n1"], 80)
+        #expect(symptoms() == ["no-spare-voter - slow", "store-near-quota - brief"])
+        around.store.usedBytes = 0
+        cluster.store.delete([Keys.alive("n1")])
+        #expect(symptoms() == ["no-spare-voter - endless", "node-lost n1 brief"])
+    }
+
+    @Test mutating func aRebootIsPlannedWork() throws {
+        let node = try launchDatabase { _ in }
+        var rollout = Rollout(id: "1", since: at(0), by: nil)
+        rollout.step = .init(node: node, job: .reboot, phase: .working, awaited: [:])
+        cluster.store.put(Keys.rollout, rollout)
+        cluster.store.delete([Keys.alive(node)])
+        #expect(symptoms() == ["node-lost \(node) planned"])
+    }
+
+    @Test mutating func aFillingDiskAndADarkRouteAreSymptoms() throws {
+        var web = part("web")
+        web.routes = [.init(address: "a.test")]
+        cluster = SimulatedCluster.calm(nodes: 4, [web])
+        var routes: PublishedRoutes = try #require(cluster.store.value(Keys.routes("a")))
+        routes.targets[0].servers = []
+        cluster.store.put(Keys.routes("a"), routes)
+        var node: NodeRecord = try #require(cluster.store.value(Keys.node("n2")))
+        node.fillingDisk = FullDisk(path: "/var", lacksInodes: false, capacity: 100, needed: 20)
+        cluster.store.put(Keys.node("n2"), node)
+        #expect(symptoms() == ["disk-filling n2 slow", "route-without-instances a brief"])
+    }
+
+    @Test mutating func aPoolsTroubleNamesItsCloudOnlyForTheCredentials() {
+        addPool(minimum: 1, machines: [])
+        var status = PoolStatus()
+        for (kind, expected) in [
+            (CloudError.Kind.credentials, "cloud-credentials c brief"), (.quota, "pool-blocked p brief"),
+            (.throttled, "pool-blocked p slow"),
+        ] {
+            status.problem = CloudError(kind)
+            around.clouds.statuses["p"] = status
+            #expect(symptoms() == [expected])
+        }
+        status.problem = nil
+        status.failures = [MachineFailure(machine: "gone", kind: .died, time: at(0))]
+        around.clouds.statuses["p"] = status
+        #expect(symptoms(at: 1_000) == ["node-lost gone immediate"] && symptoms(at: hour) == [])
+    }
+
+    @Test mutating func theOutlookNamesTheVolumeWithItsLastBackup() throws {
+        let node = try launchDatabase { $0.snapshots = [.init(id: "1", time: at(3 * hour))] }
+        let outlook = Outlook(forecaster(at: 12 * hour))
+        #expect(
+            outlook.shown(at: at(12 * hour)) { _ in true }.summary
+                == "survives the loss of any one machine, except a.db on \(node): last backup 9 hours ago")
+        #expect(outlook.shown(at: at(12 * hour)) { _ in false }.risks.isEmpty)
+        #expect(forecaster(at: 12 * hour).forecast(lossOf: [node]).volumes.map(\.hours) == [9])
+        #expect(forecaster().forecast(lossOf: [node, "n4"]).volumes.map(\.lastBackup) == [nil])
+        #expect(forecaster().forecast(lossOf: ["n4"]).backups.map(\.description) == ["a.db.0"])
+    }
+
+    @Test mutating func aPoolBuysForWhatNoLongerFitsAndForItsMinimum() {
+        cluster = SimulatedCluster.calm(nodes: 4, [part("web", count: 4, millicores: 800)])
+        #expect(Outlook(forecaster()).risks.map(\.kind) == [.unplaced, .unplaced, .unplaced, .unplaced])
+        addPool(minimum: 0, machines: ["n1", "n2", "n3", "n4"])
+        let forecast = forecaster().forecast(lossOf: ["n1", "n2"])
+        #expect(
+            forecast.stranded.map(\.getsMachine) == [true, true]
+                && forecast.machines == [.init(pool: "p", size: "small", count: 2)])
+        #expect(Outlook(forecaster()).risks.isEmpty)
+        cluster = SimulatedCluster.calm(nodes: 4, [part("web")])
+        addPool(minimum: 4, machines: [])
+        #expect(forecaster().forecast(lossOf: ["n4"]).machines.map(\.count) == [1])
+        around.store.voters = ["n1", "n2", "n3"]
+        let standstill = forecaster().forecast(lossOf: ["n1", "n2"])
+        #expect(!standstill.keepsQuorum && standstill.moves.isEmpty && standstill.machines.isEmpty)
+    }
+
+    /// A planner on a store that is always current.
+    private struct Desk {
+        var store = SimulatedStore()
+        var planner = IncidentPlanner(unit: 1_000) { text, _ in text }
+        var book = IncidentBook()
+        private var cursor = 0
+
+        mutating func plan(_ subjects: [String], at time: Int64) {
+            let symptom = Symptom(finding: .init(.nodeLost, "n", Cause.noNodes), patience: .immediate)
+            while true {
+                for (revision, key, change) in store.history[cursor...] {
+                    let json: [UInt8]? = if case .put(let json, _) = change { json } else { nil }
+                    book.apply(key, json, created: revision, modified: revision)
+                }
+                cursor = store.history.count
+                let symptoms = Dictionary(uniqueKeysWithValues: subjects.map { ($0, symptom) })
+                guard let step = planner.plan(symptoms, book, at: .init(wall: at(time), uptime: time)) else { return }
+                #expect(
+                    step.puts.count + step.deletes.count <= Step.maximumOperations
+                        && step.compares.count <= Step.maximumOperations)
+                #expect(store.commit(step) != nil)
+            }
+        }
+
+        func events(of name: String) -> [Delivery.Event] { book.queue(of: .init(name, of: nil)).map(\.delivery.event) }
+
+        mutating func addChannel(_ name: String) {
+            store.put(IncidentKeys.channel(.init(name, of: nil)), Channel(.slack, url: "", host: "", addedAt: at(0)))
+        }
+    }
+
+    @Test func aStormIsToldInSeveralTransactionsAndOnlyItsNewestIncidentsAreKept() {
+        var desk = Desk()
+        for name in ["a", "b", "c"] { desk.addChannel(name) }
+        desk.plan((1...130).map { "s\($0)" }, at: 0)
+        #expect(desk.book.incidents.count == 130 && desk.events(of: "c").count == 130)
+        desk.plan([], at: 3_000)
+        #expect(desk.book.incidents.keys.sorted() == Array(31...130) && desk.events(of: "c").count == 260)
+    }
+
+    @Test func anOpenIncidentIsToldAgainEachDayAndAfterASilence() throws {
+        var desk = Desk()
+        desk.addChannel("a")
+        for time in [0, 23 * hour, 24 * hour] { desk.plan(["s"], at: time) }
+        #expect(desk.events(of: "a") == [.opened, .reminder])
+        var incident = try #require(desk.book.incidents[1]?.incident)
+        incident.silencedUntil = at(80 * hour)
+        desk.store.put(IncidentKeys.incident(1), incident)
+        desk.plan(["s"], at: 70 * hour)
+        desk.plan([], at: 71 * hour)
+        // The fault's next incident inherits the silence.
+        desk.plan(["s"], at: 79 * hour)
+        #expect(desk.events(of: "a") == [.opened, .reminder, .closed] && desk.book.incidents.count == 2)
+        desk.plan(["s"], at: 80 * hour)
+        #expect(desk.events(of: "a").last == .opened)
+    }
+}
