@@ -388,8 +388,8 @@ addWing(
         .tests(
             "OperationsTests",
             imports: """
-                AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel IncidentOperations
-                Incidents LaunchModel Notifier Operations Planning SeededRandom
+                AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel HostPort
+                IncidentOperations Incidents LaunchModel Notifier Operations Planning SeededRandom
                 """),
     ])
 

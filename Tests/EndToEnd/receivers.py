@@ -6,6 +6,7 @@ import json
 import ssl
 import threading
 from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from email.message import EmailMessage
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Self
@@ -60,6 +61,7 @@ class Call:
     headers: dict[str, str]
     body: bytes
     status: int
+    arrived: datetime
 
 
 class WebReceiver:
@@ -73,7 +75,7 @@ class WebReceiver:
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self) -> None:
                 body, status = self.rfile.read(int(self.headers.get("Content-Length", 0))), receiver.status
-                receiver.calls.append(Call(self.path, {name.lower(): value for name, value in self.headers.items()}, body, status))
+                receiver.calls.append(Call(self.path, {name.lower(): value for name, value in self.headers.items()}, body, status, datetime.now(UTC)))
                 self.send_response(status)
                 self.send_header("Location", "/redirected")
                 self.end_headers()
@@ -93,7 +95,13 @@ class WebReceiver:
     def events(self, path: str, secret: str) -> list[dict[str, Any]]:
         """The payloads of a webhook, each once. The library checks their signatures."""
         for call in self.accepted(path):
-            Webhook(secret).verify(call.body, call.headers)
+            sent = datetime.fromtimestamp(int(call.headers["webhook-timestamp"]), UTC)
+            assert abs(call.arrived - sent) < timedelta(minutes=4)
+            # `verify` refuses a message after five minutes, which a long test may take to look at it.
+            if datetime.now(UTC) - sent < timedelta(minutes=4):
+                Webhook(secret).verify(call.body, call.headers)
+            else:
+                assert Webhook(secret).sign(call.headers["webhook-id"], sent, call.body) == call.headers["webhook-signature"]
         return list({call.headers["webhook-id"]: json.loads(call.body) for call in self.accepted(path)}.values())
 
     def story(self, path: str, secret: str) -> list[str]:

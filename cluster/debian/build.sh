@@ -166,7 +166,7 @@ make_megam() {
     install -D -m 755 $source/megam/keep-packages "$work/megam/usr/libexec/megam-keep-packages"
     install -D -m 644 $source/megam/apt.conf "$work/megam/etc/apt/apt.conf.d/80megam"
     mkdir -p "$work/megam/var/lib/megam/packages"
-    documents megam docs/{start,guides}/*.md docs/operate/{backups,booting}.md \
+    documents megam docs/{start,guides}/*.md docs/operate/{backups,booting,incidents}.md \
         docs/reference/{assemblies,commands,components,containers,files,glossary,messaging,policies,routes,tosca,updates}.md cluster/samples/hello.yaml
     pack megam
 }

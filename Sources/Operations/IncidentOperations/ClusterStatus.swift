@@ -28,7 +28,7 @@ package struct ClusterStatus: Codable, Sendable {
     package var incidents: [IncidentReport]
     /// The cluster's own first, then the oldest first.
     package var backups: [Backup]
-    /// The number of channels that get messages, and the names of those that fail.
+    /// The number of channels that get messages, and the names of those that fail, each after its organisation.
     package var channels: Int
     package var failingChannels: [String]
     /// nil while a gateway computes the first one.
@@ -56,7 +56,9 @@ package struct ClusterStatus: Codable, Sendable {
         backups += Self.backups(in: inventory).filter { sees($0.instance?.assembly ?? "") }
         let listed = book.listedChannels(for: reader)
         channels = listed.count { $0.kind != .heartbeat }
-        failingChannels = listed.filter { $0.status.failure != nil }.map(\.name)
+        failingChannels = listed.filter { $0.status.failure != nil }.map { channel in
+            (channel.organisation.map { "\($0)/" } ?? "") + channel.name
+        }
         self.outlook = outlook?.shown(at: .now, sees: sees)
     }
 
@@ -76,7 +78,7 @@ extension LaunchStore {
     /// It plays the loss of each machine here, which takes long in a large cluster.
     package func status() async throws -> ClusterStatus {
         let cluster = try await wholeCluster()
-        let outlook = Outlook(cluster.forecaster(voters: try await client.voterNames()))
+        let outlook = Outlook(cluster.forecaster(on: try await client.voters(besides: cluster)))
         let offsite = try await client.get(.key(OffsiteStatus.key)).first.flatMap { try? OffsiteStatus(json: $0.value) }
         let book = try await book([.prefix(IncidentKeys.root)])
         return ClusterStatus(cluster, book, offsite: offsite, outlook: outlook, for: .admin)

@@ -7,11 +7,11 @@ import Voters
 
 extension Inventory {
     /// Prepares the forecasts of losses. The inventory must have all assemblies.
-    package func forecaster(voters: [String]) -> LossForecaster {
+    package func forecaster(on store: Surroundings.Store) -> LossForecaster {
         var around = Surroundings()
         around.hosts = hosts
         around.clouds = cloud
-        around.store.voters = voters
+        around.store = store
         return LossForecaster(clusterView, around, engines: engines, at: .now)
     }
 
@@ -34,17 +34,23 @@ extension Inventory {
 }
 
 extension EtcdClient {
-    /// Returns the names of the store's voters.
-    package func voterNames() async throws -> [String] {
-        try await members().filter { !$0.isLearner }.map(\.label).sorted()
+    /// Lists the store's voters. A node's lease shows whether it is alive, so only the other voters are asked.
+    package func voters(besides cluster: Inventory) async throws -> Surroundings.Store {
+        var store = Surroundings.Store()
+        for voter in try await members() where !voter.isLearner {
+            store.voters.append(voter.label)
+            if cluster.nodes[voter.label] == nil, await status(of: voter) == nil { store.silent.append(voter.label) }
+        }
+        return store
     }
 }
 
 extension LaunchStore {
     package func forecast(lossOf names: [String]) async throws -> LossForecast {
-        let (cluster, voters) = (try await wholeCluster(), try await client.voterNames())
-        let lost = try cluster.nodes(named: names, voters: voters)
-        return cluster.forecaster(voters: voters).forecast(lossOf: lost)
+        let cluster = try await wholeCluster()
+        let store = try await client.voters(besides: cluster)
+        let lost = try cluster.nodes(named: names, voters: store.voters)
+        return cluster.forecaster(on: store).forecast(lossOf: lost)
     }
 
     /// Reads all that the planner needs, without the assemblies' events and old revisions.

@@ -14,6 +14,8 @@ actor Courier {
         /// The revision of the channel's record. A changed channel is tried at once.
         var revision: Int64?
         var failures = 0
+        /// How often the receiver has called the first message malformed.
+        var rejections = 0
         var notBefore = ContinuousClock.now
         /// The messages that need no further attempt, while the book still has them.
         var finished: Set<String> = []
@@ -45,6 +47,8 @@ actor Courier {
     func dispatch(_ book: IncidentBook, in situation: Situation) {
         let ids = Set(book.channels.keys).union(book.outbox.keys)
         lines = lines.filter { ids.contains($0.key) || $0.value.task != nil }
+        // A channel that was removed or replaced must not get the rest of its backlog.
+        for (id, line) in lines where line.revision != book.channelRevisions[id] { line.task?.cancel() }
         for id in ids where lines[id]?.task == nil {
             let (queue, revision) = (book.queue(of: id), book.channelRevisions[id])
             var line =
@@ -60,7 +64,7 @@ actor Courier {
                 let place = places.take(for: id.owner)
             {
                 let job = channel.map {
-                    Job(id: id, channel: $0, page: situation.page(for: $0), ownHosts: situation.ownHosts)
+                    Job(id: id, channel: $0, page: situation.page(for: $0), ownPlaces: situation.ownPlaces)
                 }
                 line.task = Task {
                     defer { place.hold() }
@@ -112,10 +116,11 @@ actor Courier {
         guard !Task.isCancelled, var line = lines[id] else { return }
         let isTest = delivery.event == .test
         line.failures = failure == nil ? 0 : line.failures + (isTest ? 0 : 1)
-        let isGivenUp = !isTest && failure?.isAboutMessage == true && line.failures >= Self.mostRejections
+        if !isTest, failure?.isAboutMessage == true { line.rejections += 1 }
+        let isGivenUp = !isTest && failure != nil && line.rejections >= Self.mostRejections
         let isOver = failure == nil || isTest || isGivenUp
         if isOver { line.finished.insert(delivery.id) }
-        if isGivenUp { line.failures = 0 }
+        if isOver, !isTest { (line.failures, line.rejections) = (0, 0) }
         if failure == nil { line.notBefore = .now }
         if !isOver { line.notBefore = .now + pauses.pause(afterDoublings: line.failures - 1) }
         lines[id] = line

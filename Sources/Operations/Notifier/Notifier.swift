@@ -34,6 +34,8 @@ package actor Notifier {
     private var around = Surroundings()
     private var survey: StoreSurvey?
     private var isFollowing = false
+    /// False while the store refuses the planner's transaction.
+    private var isRecording = true
     /// The last symptoms, with the revision of the view and the moment at which they were found.
     private var seen: (symptoms: [String: Symptom], revision: Int64, at: ContinuousClock.Instant)?
 
@@ -59,7 +61,7 @@ package actor Notifier {
             pause = max(interval, min(unit, began.duration(to: .now) * 10))
             await addLastLines(to: &symptoms)
             await record(symptoms)
-            await courier.dispatch(book, in: Situation(view, around, survey))
+            await courier.dispatch(book, in: Situation(view, around, survey, isRecording: isRecording))
         }
         await courier.stop()
     }
@@ -136,11 +138,15 @@ package actor Notifier {
     private func record(_ symptoms: [String: Symptom]) async {
         let now = Planner.Time(wall: .now, uptime: Int64(start.duration(to: .now) / .milliseconds(1)))
         let before = book
+        let wasRecording = exchange(&isRecording, with: true)
         guard let step = planner.plan(symptoms, before, at: now) else { return }
         do {
             guard try await leading.commit(step) else { return }
         } catch {
-            return logger.debug("cannot record the incidents now", metadata: ["reason": "\(error)"])
+            isRecording = false
+            return logger.log(
+                level: wasRecording ? .warning : .debug, "cannot record the incidents now",
+                metadata: ["reason": "\(error)"])
         }
         for put in step.puts where put.key.hasPrefix(IncidentKeys.incidents) {
             guard let incident = try? Incident(json: put.value),

@@ -1,3 +1,4 @@
+import HostPort
 import Incidents
 import Planning
 
@@ -6,21 +7,35 @@ struct Situation: Sendable {
     private let view: ClusterView
     private let around: Surroundings
     private let survey: StoreSurvey?
+    /// Whether an incident could be recorded now. If not, the heartbeat must stop.
+    let isAlive: Bool
 
-    init(_ view: ClusterView, _ around: Surroundings, _ survey: StoreSurvey?) {
+    init(_ view: ClusterView, _ around: Surroundings, _ survey: StoreSurvey?, isRecording: Bool) {
         self.view = view
         self.around = around
         self.survey = survey
+        isAlive = isRecording && survey?.isWritable == true
     }
 
-    /// A full store cannot record an incident, so the heartbeat must stop.
-    var isAlive: Bool { survey?.isWritable == true }
-
-    /// The names and addresses of the cluster's machines.
-    var ownHosts: Set<String> {
-        let machines = around.clouds.machines.values.flatMap { [$0.address, $0.publicAddress].compactMap(\.self) }
-        return Set(view.nodes.values.compactMap(\.value?.address) + machines + (survey?.hosts ?? []))
-            .union(around.hosts.entrance?.addresses ?? [])
+    var ownPlaces: OwnPlaces {
+        var own = OwnPlaces()
+        own.hosts.formUnion(
+            around.clouds.machines.values.flatMap { [$0.address, $0.publicAddress].compactMap(\.self) })
+        own.hosts.formUnion(around.hosts.entrance?.addresses ?? [])
+        for endpoint in survey?.endpoints ?? [] {
+            own.hosts.insert(endpoint.host)
+            own.ports.insert(endpoint.port)
+        }
+        for (name, stored) in view.nodes {
+            guard let node = stored.value else { continue }
+            if view.admissions.isTrusted(name) {
+                own.hosts.insert(node.address)
+                if let port = HostAndPort(node.agentAddress)?.port { own.ports.insert(port) }
+            } else {
+                own.claimedHosts.insert(node.address)
+            }
+        }
+        return own
     }
 
     /// Returns the address of the page for a channel's links; nil if none is known.

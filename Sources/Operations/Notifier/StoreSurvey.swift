@@ -5,8 +5,8 @@ import Voters
 /// The answers of the store's members about themselves.
 struct StoreSurvey: Sendable {
     private(set) var store = Surroundings.Store()
-    /// The hosts of all members' URLs.
-    private(set) var hosts: [String] = []
+    /// All members' URLs.
+    private(set) var endpoints: [EtcdEndpoint] = []
     /// Whether the store has answered, and takes writes.
     private(set) var isWritable = false
 
@@ -14,11 +14,11 @@ struct StoreSurvey: Sendable {
     init(_ client: EtcdClient, after last: StoreSurvey?) async {
         guard let members = try? await client.members() else {
             store = last?.store ?? store
-            hosts = last?.hosts ?? []
+            endpoints = last?.endpoints ?? []
             return
         }
         let voters = members.filter { !$0.isLearner }
-        hosts = members.flatMap { $0.clientURLs + $0.peerURLs }.compactMap { try? EtcdEndpoint($0).host }
+        endpoints = members.flatMap { $0.clientURLs + $0.peerURLs }.compactMap { try? EtcdEndpoint($0) }
         store.voters = voters.map(\.label).sorted()
         store.wantedVoters = (try? await VoterStatus(reading: client))?.wanted ?? voters.count
         for voter in voters {

@@ -43,8 +43,8 @@ actor Outlooks {
     }
 
     private func compute(_ snapshot: ClusterSnapshot) async throws -> Outlook {
-        let voters = try await client.voterNames()
-        let outlook = try await DispatchQueue.global().result { Outlook(snapshot.inventory.forecaster(voters: voters)) }
+        let store = try await client.voters(besides: snapshot.records)
+        let outlook = try await DispatchQueue.global().result { Outlook(snapshot.inventory.forecaster(on: store)) }
         latest = (outlook, snapshot.revision)
         return outlook
     }

@@ -54,11 +54,12 @@ struct Draft {
         incident.told = incident.told.filter { names.contains($0.key) }
         let (mailing, before) = (incident.mailings &+ 1, incident)
         for (id, _) in listeners where hasRoom {
-            guard let event = event(about: before, toldAt: before.told[id.description]) else { continue }
-            let report = IncidentReport(before, at: now) { id.organisation ?? $0 == $0 }
+            guard let event = event(about: before, for: id) else { continue }
+            let report = IncidentReport(before, at: now) { id.organisation == nil || id.organisation == $0 }
             let name = "\(incident.number)-\(mailing)"
             let delivery = Delivery(
-                id: "msg_\(incident.openedAt.milliseconds)-\(name)-\(id.name)", event: event, time: now,
+                id: "msg_\(incident.openedAt.milliseconds)-\(name)_\(id.organisation ?? "")_\(id.name)", event: event,
+                time: now,
                 incident: report)
             put(IncidentKeys.outbox(id) + name, delivery.json)
             incident.told[id.description] = event == .closed ? nil : now
@@ -67,8 +68,9 @@ struct Draft {
     }
 
     /// A silence holds back everything but the end of an incident that a channel has heard of.
-    private func event(about incident: Incident, toldAt last: Timestamp?) -> Delivery.Event? {
-        guard incident.isOpen else { return last == nil ? nil : .closed }
+    private func event(about incident: Incident, for id: Channel.ID) -> Delivery.Event? {
+        let last = incident.told[id.description]
+        guard incident.isOpen(for: id.organisation) else { return last == nil ? nil : .closed }
         if incident.isSilenced(at: now) { return nil }
         guard let last else { return .opened }
         return incident.needsReminder(after: last, at: now) ? .reminder : nil

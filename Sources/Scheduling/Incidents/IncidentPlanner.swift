@@ -24,6 +24,7 @@ package struct IncidentPlanner: Sendable {
     }
 
     private static let whole: Int64 = 1_000_000
+    private static let mostCauseBytes = 16 << 10
 
     /// Each organisation, and the cluster, keeps this many closed incidents.
     package static let mostClosed = 100
@@ -86,7 +87,8 @@ package struct IncidentPlanner: Sendable {
         if let last, let end = last.incident.closedAt, now.milliseconds - end.milliseconds < Units.relapse * unit {
             var incident = last.incident
             incident.finding = shown(symptom)
-            incident.closedAt = nil
+            (incident.recoveredAt, incident.closedAt, incident.reopenedAt) = (nil, nil, now)
+
             incident.relapses &+= 1
             return draft.write(incident, over: last)
         }
@@ -103,20 +105,27 @@ package struct IncidentPlanner: Sendable {
         var incident = old
         guard incident.isOpen else { return incident }
         guard let symptom else {
+            incident.recoveredAt = incident.recoveredAt ?? now.wall
             let quiet = (incident.relapses == 0 ? Units.quiet : Units.relapse) * unit
             if now.uptime - (episodes[incident.subject]?.lastSeen ?? now.uptime) >= quiet {
                 incident.closedAt = now.wall
             }
             return incident
         }
+        incident.recoveredAt = nil
         incident.finding.affected = Self.fairShare(of: incident.finding.affected + symptom.finding.affected)
+        for (index, each) in incident.finding.affected.enumerated() {
+            incident.finding.affected[index].hasRecovered = !symptom.dependants.contains(each.assembly)
+        }
         guard symptom.patience <= .slow else { return incident }
-        let isWorse = old.finding.kind == .degraded && symptom.finding.kind != .degraded && symptom.patience <= .brief
+        let isWorse = symptom.finding.gravity > old.finding.gravity && symptom.patience <= .brief
         if isWorse { incident.told = incident.told.mapValues { _ in Timestamp(milliseconds: 0) } }
         let isReminded =
             !incident.isSilenced(at: now.wall)
             && incident.told.values.contains { incident.needsReminder(after: $0, at: now.wall) }
-        if isWorse || isReminded {
+        // These causes change only with a new attempt or a moved instance. The others count seconds and restarts.
+        let isSteady = [.jobFailed, .backupFailed, .nodeLost].contains(symptom.finding.kind)
+        if isWorse || isReminded || isSteady {
             let affected = incident.finding.affected
             incident.finding = shown(symptom)
             incident.finding.affected = affected
@@ -124,10 +133,20 @@ package struct IncidentPlanner: Sendable {
         return incident
     }
 
-    /// Returns a finding without secrets, and without the instances of other assemblies.
+    /// Returns the finding to store. A worker writes parts of its cause, and must not make the record huge or unreadable.
     private func shown(_ symptom: Symptom) -> Incident.Finding {
-        var finding = symptom.finding
+        var finding = redacted(symptom)
         finding.affected = Self.fairShare(of: finding.affected)
+        let json = finding.cause.json
+        guard json.count > Self.mostCauseBytes || (try? Cause(json: json)) == nil else { return finding }
+        finding.cause = Cause(text: finding.cause.fact.shortened)
+        finding.steps = symptom.assembly.map { [NextStep(.explain, assembly: $0)] } ?? []
+        return finding
+    }
+
+    /// Returns a finding without secrets, and without the instances of other assemblies.
+    private func redacted(_ symptom: Symptom) -> Incident.Finding {
+        var finding = symptom.finding
         guard let assembly = symptom.assembly else { return finding }
         func lines(_ all: [String]?) -> [String]? { all?.suffix(10).map { hide($0, assembly).shortened } }
         finding.lastLines = lines(finding.lastLines ?? finding.cause.chain.lazy.compactMap(\.lastLines).first)
@@ -147,6 +166,14 @@ package struct IncidentPlanner: Sendable {
             kept[$0.organisation, default: []].count < Examination.mostAffected
                 && kept[$0.organisation, default: []].insert($0.assembly).inserted
         }
+    }
+}
+
+extension Incident.Finding {
+    /// An open incident is told again when this rises.
+    fileprivate var gravity: Int {
+        if [.outOfDiskSpace, .outOfInodes, .certificateExpired].contains(cause.kind) { return 2 }
+        return kind == .degraded ? 0 : 1
     }
 }
 

@@ -29,7 +29,7 @@ public struct WebURL: Sendable, CustomStringConvertible {
     }
 
     package var host: String { (parts.encodedHost ?? "").filter { $0 != "[" && $0 != "]" } }
-    var port: Int { parts.port ?? (isSecure ? 443 : 80) }
+    package var port: Int { parts.port ?? (isSecure ? 443 : 80) }
     var hostAndPort: String { "\(parts.encodedHost ?? ""):\(port)" }
     var authority: String { parts.port == nil ? parts.encodedHost ?? "" : hostAndPort }
 

@@ -1,7 +1,6 @@
 """Incidents, channels, `what-if` and `status`, with real receivers: docs/operate/incidents.md."""
 
 import json
-import os
 import re
 import subprocess
 from collections.abc import Iterator
@@ -38,6 +37,7 @@ def platform(server: Server, programs: Programs, module_processes: Processes, au
             agent.flags = ("--agent-zone", zone, "--agent-labels", f"name={agent.name}")
 
     with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("MEGAMD_OPEN_RECEIVERS", "127.0.0.2")
         patch.setenv("SSL_CERT_FILE", str(authority.anonymous.ca))
         with running_site(server, programs, module_processes, prepare) as site, Platform(site, flags=FLAGS) as platform:
             yield platform
@@ -57,7 +57,7 @@ def site(platform: Platform) -> Iterator[Site]:
 
 @pytest.fixture
 def web() -> Iterator[WebReceiver]:
-    # An organisation's channel may not call the cluster's own address.
+    # The engines open this address to organisations.
     with WebReceiver("127.0.0.2") as receiver:
         yield receiver
 
@@ -112,7 +112,7 @@ def test_a_crash_loop_reaches_each_kind_of_channel_without_its_secret(site: Site
         site.megam("stop", name)
         wait_until(lambda: len(mail.mails) > 2 and len(web.story("/hook", secret)) > 1, PATIENCE, "the end")
         assert web.story("/hook", secret) == ["opened crash-loop", "closed crash-loop"]
-        assert mail.subjects[2:] == [f"Ended: {name} keeps crashing"] and mail.mails[1]["References"] == mail.mails[2]["References"]
+        assert mail.subjects[2:] == [f"Ended: the crash loop of {name}"] and mail.mails[1]["References"] == mail.mails[2]["References"]
 
 
 def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(site: Site, platform: Platform, web: WebReceiver) -> None:
@@ -160,8 +160,11 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     assert set(re.findall(r"\bmegam_\w+", rules)) <= {each.name for each in samples}
     assert subprocess.run([ROOT / ".build-promtool/promtool", "check", "metrics"], input=page, text=True).returncode == 0
 
+    site.megam("stop", site.name("red"))
+    wait_until(lambda: len(web.story("/red", secrets["red"])) > 1, PATIENCE, "the end for the organisation")
+    assert len(web.story("/all", secrets["all"])) == 1 and open_incident(site, "node-lost")["affected"] == []
     site.agent("n3").start()
-    wait_until(lambda: all(len(web.story(f"/{name}", secrets[name])) > 1 for name in ("all", "red")), PATIENCE, "the end")
+    wait_until(lambda: len(web.story("/all", secrets["all"])) > 1, PATIENCE, "the end")
     story = ["opened node-lost", "closed node-lost"]
     assert [web.story(f"/{name}", secret) for name, secret in secrets.items()] == [story, story, []]
 
@@ -283,9 +286,4 @@ def test_the_page_shows_the_status_silences_an_incident_and_adds_a_channel(site:
 
     with Browser(site.processes) as page:
         page.log_in(platform.login_link())
-        if directory := os.environ.get("GULP_PICTURES"):
-            from pathlib import Path
-            from page_pictures import take_pictures
-            take_pictures(page, views(page), Path(directory))
-            return
         assert faults_of_views(page, views(page)) == {}

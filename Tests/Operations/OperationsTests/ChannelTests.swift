@@ -1,3 +1,4 @@
+import HostPort
 import Incidents
 import LaunchModel
 import Operations
@@ -8,24 +9,36 @@ import Testing
 @testable import Notifier
 
 @Suite struct ChannelTests {
-    private func closed(for organisation: String?, own: Set<String>) -> ClosedAddresses {
-        ClosedAddresses(
-            for: .init("hook", of: organisation), besides: own, interfaces: { ["172.17.0.1"] },
-            resolve: { _ in ["10.0.0.9"] })
+    private func closed(for organisation: String?, port: Int = 80, open: String = "198.51.100.0/24") -> ClosedAddresses
+    {
+        let own = OwnPlaces(hosts: ["10.0.0.1", "vm9.internal"], claimedHosts: ["192.0.2.5"], ports: [2379])
+        return
+            ClosedAddresses(
+                for: .init("hook", of: organisation), port: port, besides: own, open: [open].compactMap(IPNetwork.init),
+                interfaces: { ["172.17.0.1"] },
+                resolve: { _ in ["10.0.0.9"] })
     }
 
     @Test(arguments: [
         "169.254.169.254", "::ffff:169.254.169.254", "fd00:ec2::254", "100.100.100.200", "fe80::1%eth0", "0.0.0.0",
     ])
     func noChannelReachesAMetadataAddress(address: String) {
-        #expect(closed(for: nil, own: []).contains(address) && closed(for: "red", own: ["127.0.0.1"]).contains(address))
+        #expect(closed(for: nil).contains(address) && closed(for: "red", open: "::/0").contains(address))
     }
 
     @Test(arguments: ["10.0.0.1", "10.0.0.9", "172.17.0.1", "127.0.0.2", "::1", "::ffff:10.0.0.1", "64:ff9b::a00:1"])
     func onlyTheAdminsReachTheClustersOwnMachines(address: String) {
-        let own: Set = ["10.0.0.1", "vm9.internal", "127.0.0.1"]
-        #expect(closed(for: "red", own: own).contains(address) && !closed(for: nil, own: own).contains(address))
-        #expect(!closed(for: "red", own: own).contains("203.0.113.7"))
+
+        #expect(closed(for: "red").contains(address) && !closed(for: nil).contains(address))
+        #expect(!closed(for: "red").contains("203.0.113.7"))
+    }
+
+    @Test func ourPortsAreClosedAtEveryAddressAndAWorkerClosesNoPublicReceiver() {
+        #expect(
+            closed(for: "red", port: 2379).contains("203.0.113.7")
+                && closed(for: "red", port: 2379).contains("198.51.100.1"))
+        #expect(closed(for: "red").contains("192.0.2.5") && !closed(for: "red", port: 443).contains("192.0.2.5"))
+        #expect(!closed(for: "red", open: "10.0.0.1").contains("10.0.0.1"))
     }
 
     private func mail(_ url: String) -> ChannelOrder {

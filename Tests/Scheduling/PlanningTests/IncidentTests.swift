@@ -60,6 +60,29 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(symptoms(at: 27 * hour) == [] && symptoms(at: 28 * hour) == ["backup-overdue a slow"])
     }
 
+    @Test mutating func aFailedBackupEndsOnlyWithABackup() throws {
+        _ = try launchDatabase { $0.failure = .init(step: "before", detail: "exit 1") }
+        func found(_ book: IncidentBook) -> [String: Symptom] {
+            Symptoms(cluster.store.readAll(), around, book, at: at(0), unit: 20_000) { _ in .utc }.all
+        }
+        let (subject, symptom) = try #require(found(IncidentBook()).first)
+        var book = IncidentBook()
+        let incident = Incident(number: 1, subject: subject, finding: symptom.finding, openedAt: at(0))
+        book.apply(IncidentKeys.incident(1), incident.json, created: 1, modified: 1)
+        // This is the record of a restored volume.
+        _ = try launchDatabase { _ in }
+        #expect(found(book).mapValues(\.patience) == [subject: .endless])
+        _ = try launchDatabase { $0.attemptedAt = at(0) }
+        #expect(found(book).isEmpty)
+    }
+
+    @Test mutating func aLostNodeNamesItsDatabaseBeforeTheEngineHasGivenItUp() throws {
+        let node = try launchDatabase { _ in }
+        cluster.store.delete([Keys.alive(node)])
+        let found = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 1) { _ in nil }
+        #expect(found.all["node/\(node)"]?.finding.affected.map(\.assembly) == ["a"])
+    }
+
     @Test mutating func aFailedBackupBelongsToTheLostNodeThatKeepsIt() throws {
         _ = try launchDatabase { $0.failure = .init(step: "upload", detail: "no route") }
         #expect(symptoms() == ["backup-failed a brief"])
@@ -67,8 +90,30 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(symptoms() == ["backup-failed a endless", "node-lost n4 brief"])
     }
 
+    @Test mutating func aFailedBackupIsAnIncidentOfItsOwnWhenItsHolderIsOffForMaintenance() throws {
+        _ = try launchDatabase { $0.failure = .init(step: String(repeating: "x", count: 1 << 20), detail: "no route") }
+        cluster.drain("n4")
+        cluster.store.delete([Keys.alive("n4")])
+        #expect(symptoms() == ["backup-failed a planned", "node-lost n4 endless"])
+        let found = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 1) { _ in nil }
+        #expect(found.all.values.allSatisfy { $0.finding.json.count < 2_000 })
+    }
+
+    @Test mutating func aStrandedInstanceDoesNotHideTheFaultOfItsSibling() throws {
+        cluster = SimulatedCluster.calm(nodes: 4, [part("db", count: 3)])
+        let runs = cluster.runs("a")
+        let (lost, sick) = (try #require(cluster.agents.firstIndex { $0.name == runs[0].node }), runs[1].instance)
+        cluster.agents[lost].die(at: cluster.now)
+        cluster.run(atMost: 20_000)
+        #expect(symptoms() == ["degraded a endless", "node-lost \(runs[0].node) brief"])
+        for index in cluster.agents.indices { cluster.agents[index].sick = sick }
+        cluster.run(atMost: 2_000)
+        #expect(symptoms().first == "degraded a brief")
+    }
+
     @Test mutating func theClustersOwnBackupCounts() {
         around.offsite = OffsiteStatus(to: "s3:https://s3.test/b", everySeconds: 3_600)
+        #expect(symptoms() == ["backup-overdue - planned"])
         around.offsite?.time = at(0)
         #expect(symptoms(at: 2 * hour) == [] && symptoms(at: 3 * hour) == ["backup-overdue - slow"])
         around.offsite?.failure = "access denied"
@@ -164,6 +209,8 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(forecaster().forecast(lossOf: ["n4"]).machines.map(\.count) == [1])
         around.store.voters = ["n1", "n2", "n3"]
         let standstill = forecaster().forecast(lossOf: ["n1", "n2"])
+        around.store.silent = ["n3"]
+        #expect(!forecaster().forecast(lossOf: ["n1"]).keepsQuorum)
         #expect(!standstill.keepsQuorum && standstill.moves.isEmpty && standstill.machines.isEmpty)
     }
 
@@ -205,6 +252,20 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(desk.book.incidents.count == 130 && desk.events(of: "c").count == 130)
         desk.plan([], at: 3_000)
         #expect(desk.book.incidents.keys.sorted() == Array(31...130) && desk.events(of: "c").count == 260)
+    }
+
+    @Test func anIncidentKeepsTheTimesOfItsLatestOutage() {
+        var desk = Desk()
+        desk.plan(["s"], at: 0)
+        desk.plan([], at: 1_000)
+        #expect(
+            desk.book.incidents[1]?.incident.recoveredAt == at(1_000) && desk.book.incidents[1]?.incident.isOpen == true
+        )
+        desk.plan([], at: 3_000)
+        desk.plan(["s"], at: 9_000)
+        #expect(
+            desk.book.incidents[1]?.incident.recoveredAt == nil
+                && desk.book.incidents[1]?.incident.reopenedAt == at(9_000))
     }
 
     @Test func anOpenIncidentIsToldAgainEachDayAndAfterASilence() throws {

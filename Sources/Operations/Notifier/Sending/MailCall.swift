@@ -40,7 +40,9 @@ struct MailCall {
         if let file = environment["SSL_CERT_FILE"] { options.append(("cacert", file)) }
         if let folder = environment["SSL_CERT_DIR"] { options.append(("capath", folder)) }
         if let login = mail.login { options.append(("user", "\(login):\(channel.secret ?? "")")) }
-        let flags = ["--disable", "--silent", "--globoff", "--config", "-"] + (mail.isPlain ? [] : ["--ssl-reqd"])
+        var flags = ["--disable", "--silent", "--globoff", "--config", "-"] + (mail.isPlain ? [] : ["--ssl-reqd"])
+        // A mailbox that has been closed must not silence the other recipients. The test still shows it.
+        if message.delivery.event != .test { flags.append("--mail-rcpt-allowfails") }
         var curl = ChildProcess("curl", flags, environment: environment.filter { $0.key == "PATH" })
         curl.input = Array(options.map { "\($0) = \"\(Self.escaped($1))\"\n" }.joined().utf8)
         curl.timeout = .seconds(40)
@@ -75,6 +77,6 @@ struct MailCall {
                 status.map { "\(host) refuses the message with SMTP \($0); check the sender and the recipients" }
                     ?? "the exchange with \(host) has failed (curl's exit code \(code))"
             }
-        return text.map { SendFailure(text: $0, isAboutMessage: status == 552 || status == 554) }
+        return text.map { SendFailure(text: $0, isAboutMessage: status == 552) }
     }
 }

@@ -35,12 +35,21 @@ struct Message {
                 "Test: this channel works", ["Megam will tell you here when something breaks, and when it works again."]
             )
         }
-        let since = "\(incident.openedAt.description.prefix(19))Z"
+        func text(_ time: Timestamp) -> String { "\(time.description.prefix(19))Z" }
+        let since = text(incident.reopenedAt ?? incident.openedAt)
         if delivery.event == .closed {
-            let minutes = ((incident.closedAt ?? delivery.time).milliseconds - incident.openedAt.milliseconds) / 60_000
+            let title = "Ended: \(incident.matter)"
+            guard let closed = incident.closedAt else {
+                return (
+                    title,
+                    ["Your assemblies no longer depend on it. Incident \(incident.id) stays open for the admins."]
+                )
+            }
+            let outcome =
+                incident.kind == .nodeLost ? ["The node is back, or was forgotten with nothing left on it."] : []
             return (
-                "Ended: \(incident.title)",
-                ["Incident \(incident.id) began at \(since), and has ended after \(max(1, minutes)) min."]
+                title,
+                outcome + ["Incident \(incident.id) lasted from \(since) to \(text(incident.recoveredAt ?? closed))."]
             )
         }
         var lines = [incident.text]

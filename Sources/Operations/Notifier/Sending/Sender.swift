@@ -1,4 +1,4 @@
-import Dispatch
+import Foundation
 import HostPort
 import Incidents
 import LaunchModel
@@ -12,7 +12,7 @@ struct Job: Sendable {
     let id: Incidents.Channel.ID
     let channel: Incidents.Channel
     let page: String?
-    let ownHosts: Set<String>
+    let ownPlaces: OwnPlaces
 }
 
 /// Why a receiver has not accepted a message. The text has no secret, and none of the receiver's words.
@@ -49,13 +49,21 @@ struct Sender: Sendable {
     /// Resolves the channel's host, and calls `body` unless one of its addresses is closed.
     private func reach(_ job: Job, _ body: ([String], ClosedAddresses) async -> SendFailure?) async -> SendFailure? {
         let host = job.channel.host
+        let port = WebURL(job.channel.url)?.port ?? URLComponents(string: job.channel.url)?.port ?? 0
+        let open = (environment["MEGAMD_OPEN_RECEIVERS"] ?? "").split { $0 == "," || $0 == " " }.compactMap {
+            IPNetwork(String($0))
+        }
         let found = try? await DispatchQueue.global().result {
-            (HostAddresses.resolve(host) ?? [], ClosedAddresses(for: job.id, besides: job.ownHosts))
+            (
+                HostAddresses.resolve(host) ?? [],
+                ClosedAddresses(for: job.id, port: port, besides: job.ownPlaces, open: open)
+            )
         }
         guard let (addresses, closed) = found else { return SendFailure(text: "\(host) cannot be resolved") }
         guard addresses.contains(where: closed.contains) else { return await body(addresses, closed) }
         let places =
-            job.id.organisation == nil ? "a metadata address" : "this cluster's own machines or a metadata address"
+            job.id.organisation == nil
+            ? "a metadata address" : "this cluster's own machines or ports, or a metadata address"
         return SendFailure(
             text: "\(host) leads to \(places), which this channel may not call; name a receiver elsewhere")
     }

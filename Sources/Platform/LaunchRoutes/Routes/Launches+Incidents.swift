@@ -83,11 +83,11 @@ extension Launches {
         defer { place.hold() }
         let inventory = try await snapshot().inventory
         let forecast = try await explaining {
-            let voters = try await client.voterNames()
+            let store = try await client.voters(besides: inventory)
             let lost = try inventory.nodes(
-                named: (call[Self.lose] ?? "").split(separator: ",").map(String.init), voters: voters)
+                named: (call[Self.lose] ?? "").split(separator: ",").map(String.init), voters: store.voters)
             return try await DispatchQueue.global().result {
-                inventory.forecaster(voters: voters).forecast(lossOf: lost)
+                inventory.forecaster(on: store).forecast(lossOf: lost)
             }
         }
         let reader = call.caller.reader

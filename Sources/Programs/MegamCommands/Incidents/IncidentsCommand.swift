@@ -19,7 +19,7 @@ struct IncidentsCommand: ParsableCommand {
                 for row in rows {
                     table.add(
                         "\(row.id)", row.state, "\(Words.age(since: row.openedAt)) ago", row.title,
-                        notes: row.closedAt == nil ? row.lines : [])
+                        notes: row.closedAt == nil && row.recoveredAt == nil ? row.lines : [])
                 }
                 return table.text(within: session.console.width)
             }
@@ -39,7 +39,7 @@ struct IncidentsCommand: ParsableCommand {
             try session.print(incident) {
                 Words.fields([
                     ("incident", incident.title), ("state", incident.state), ("opened", Words.time(incident.openedAt)),
-                    ("closed", incident.closedAt.map(Words.time)),
+                    ("recovered", incident.recoveredAt.map(Words.time)), ("closed", incident.closedAt.map(Words.time)),
                     ("came back", incident.relapses == 0 ? nil : Words.count(incident.relapses, "time")),
                     (
                         "silenced",
@@ -78,7 +78,9 @@ struct IncidentsCommand: ParsableCommand {
 }
 
 extension IncidentReport {
-    var state: String { closedAt != nil ? "closed" : silencedUntil != nil ? "silenced" : "open" }
+    var state: String {
+        closedAt != nil ? "closed" : recoveredAt != nil ? "recovered" : silencedUntil != nil ? "silenced" : "open"
+    }
 
     /// The cause, the end of the log and the next steps.
     fileprivate var lines: [String] {

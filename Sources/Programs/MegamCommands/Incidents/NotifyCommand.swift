@@ -34,7 +34,8 @@ struct NotifyCommand: ParsableCommand {
                 ]
                 table.add(
                     row.name, row.kind.rawValue, subject, row.to?.joined(separator: ",") ?? row.host, "\(row.waiting)",
-                    status.deliveredAt.map(Words.time) ?? "-", notes: notes.compactMap(\.self))
+                    row.kind == .heartbeat ? "-" : status.deliveredAt.map(Words.time) ?? "-",
+                    notes: notes.compactMap(\.self))
             }
         }
     }

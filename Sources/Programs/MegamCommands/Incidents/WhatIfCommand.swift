@@ -38,8 +38,8 @@ extension LossForecast {
         let data =
             volumes.map { volume in
                 "\(volume.volume) loses "
-                    + (volume.lastBackup.map { "\(volume.hours) hours, since its backup of \(Words.time($0))" }
-                        ?? "everything (\(volume.hours) hours): it has no backup elsewhere")
+                    + (volume.lastBackup.map { "the \(Words.age(since: $0)) since its backup of \(Words.time($0))" }
+                        ?? "everything: it has no backup elsewhere")
             } + backups.map { "\($0) loses its backups" }
         func lines(_ all: [String], else none: String) -> [String] { all.isEmpty ? [none] : all }
         return [

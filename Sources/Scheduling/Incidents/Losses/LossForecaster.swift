@@ -40,7 +40,9 @@ package struct LossForecaster: Sendable {
 
     package func forecast(lossOf nodes: Set<String>) -> LossForecast {
         let voters = around.store.voters
-        let left = voters.count { !nodes.contains($0) && (view.alive[$0] != nil || view.nodes[$0] == nil) }
+        let left = voters.count {
+            !nodes.contains($0) && !around.store.silent.contains($0) && (view.alive[$0] != nil || view.nodes[$0] == nil)
+        }
         var forecast = LossForecast(
             nodes: nodes.sorted(), voters: voters.count, votersLeft: left,
             keepsQuorum: voters.isEmpty || left > voters.count / 2, keepsEngine: !engines.isSubset(of: nodes),
@@ -146,7 +148,8 @@ package struct LossForecaster: Sendable {
                     seen.insert(id).inserted
                 else { continue }
                 let last =
-                    record.backupHolder.map(lost.contains) == true ? nil : record.backups?.snapshots.map(\.time).max()
+                    record.backupHolder.map { lost.contains($0) || view.alive[$0] == nil } == true
+                    ? nil : record.backups?.snapshots.map(\.time).max()
                 let minutes = max(0, now.milliseconds - (last ?? record.since).milliseconds) / 60_000
                 forecast.volumes.append(
                     .init(

@@ -33,6 +33,8 @@ package struct Incident: Record {
         package var organisation: String
         package var cause: Cause
         package var steps: [NextStep]
+        /// It no longer depends on the node, so the incident has ended for it.
+        package var hasRecovered = false
     }
 
     /// What is wrong, and whose business it is.
@@ -61,9 +63,14 @@ package struct Incident: Record {
     package var subject: String
     package var finding: Finding
     package var openedAt: Timestamp
+    /// Since when the fault has been gone. The incident stays open for a while, in case it returns.
+    package var recoveredAt: Timestamp?
     package var closedAt: Timestamp?
+
     /// How often it was opened again soon after its end.
     package var relapses = 0
+    package var reopenedAt: Timestamp?
+
     package var silencedUntil: Timestamp?
     package var silencedBy: String?
     /// The channels that still take it for open, each with the time of its last message.
@@ -74,6 +81,12 @@ package struct Incident: Record {
     package var isOpen: Bool { closedAt == nil }
 
     package func isSilenced(at now: Timestamp) -> Bool { silencedUntil.map { now < $0 } ?? false }
+
+    /// Whether it still needs the attention of an organisation, or of the admins for nil.
+    package func isOpen(for organisation: String?) -> Bool {
+        guard let organisation, organisation != finding.organisation else { return isOpen }
+        return isOpen && finding.affected.contains { $0.organisation == organisation && !$0.hasRecovered }
+    }
 
     /// Whether it is an organisation's own, or has broken one of its assemblies.
     package func concerns(_ organisation: String) -> Bool {

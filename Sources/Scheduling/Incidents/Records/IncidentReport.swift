@@ -24,14 +24,17 @@ package struct IncidentReport: Record {
     package var lastLines: [String]
     package var affected: [Affected]
     package var openedAt: Timestamp
+    /// Since when the fault has been gone, also while the incident is still open.
+    package var recoveredAt: Timestamp?
     package var closedAt: Timestamp?
     package var relapses: Int
+    package var reopenedAt: Timestamp?
     /// Set only while the silence lasts.
     package var silencedUntil: Timestamp?
     package var silencedBy: String?
 
-    /// - Parameter sees: whether the reader may see an organisation's assemblies.
-    package init(_ incident: Incident, at now: Timestamp, sees: (String) -> Bool) {
+    /// - Parameter sees: whether the reader may see an organisation's assemblies, or the cluster's own things for nil.
+    package init(_ incident: Incident, at now: Timestamp, sees: (String?) -> Bool) {
         let finding = incident.finding
         id = incident.number
         kind = finding.kind
@@ -39,19 +42,46 @@ package struct IncidentReport: Record {
         organisation = finding.organisation
         title = finding.title
         text = finding.cause.fact
-        next = NextStep.describe(finding.steps)
+        steps = sees(finding.organisation) ? finding.steps : []
+        next = sees(finding.organisation) ? NextStep.describe(steps) : "that is the work of the cluster's admins"
         cause = finding.cause
-        steps = finding.steps
         lastLines = finding.lastLines ?? []
-        affected = finding.affected.filter { sees($0.organisation) }.prefix(Self.mostAffected).map {
+        affected = finding.affected.filter { sees($0.organisation) && !$0.hasRecovered }.prefix(Self.mostAffected).map {
             Affected(assembly: $0.assembly, text: $0.cause.fact, next: NextStep.describe($0.steps))
         }
         openedAt = incident.openedAt
+        recoveredAt = incident.recoveredAt
         closedAt = incident.closedAt
+        reopenedAt = incident.reopenedAt
+
         relapses = incident.relapses
         guard incident.isSilenced(at: now) else { return }
         silencedUntil = incident.silencedUntil
         silencedBy = incident.silencedBy
+    }
+}
+
+extension IncidentReport {
+    /// Names the fault in the message about its end, where ``title`` would read as a new alarm.
+    package var matter: String {
+        let subject = name ?? "the cluster"
+        return switch kind {
+        case .down, .routeWithoutInstances: "the outage of \(subject)"
+        case .degraded: "the lack of instances in \(subject)"
+        case .crashLoop: "the crash loop of \(subject)"
+        case .rolledBack: "the failed update of \(subject)"
+        case .jobFailed: "the failure of the job \(cause.instance?.component ?? "") of \(subject)"
+        case .backupFailed, .backupOverdue: "the gap in the backups of \(subject)"
+        case .certificate: "the trouble with the certificate of \(subject)"
+        case .nodeLost: "the loss of the node \(subject)"
+        case .doorFailed: "the failure of the door on \(subject)"
+        case .diskFilling: "the lack of disk space on \(subject)"
+        case .storeNearQuota: "the lack of space in the store"
+        case .noSpareVoter: "the lack of a spare voter"
+        case .poolBlocked: "the trouble of the pool \(subject)"
+        case .cloudCredentials: "the trouble with the credentials for the cloud \(subject)"
+        case .other: "the fault of \(subject)"
+        }
     }
 }
 

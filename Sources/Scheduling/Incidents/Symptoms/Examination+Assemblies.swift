@@ -28,7 +28,7 @@ extension Examination {
     /// This many crashes within this many units are a loop, although the instance runs between them.
     private static let loop = (crashes: 3, units: Int64(30))
     /// Nobody may ever make another revision, so a rollback is no fault after this time.
-    private static let rollbackMilliseconds: Int64 = 12 * 3_600_000
+    private static let rollbackMilliseconds: Int64 = 3_600_000
     /// A backup is overdue this many units after its time.
     static let backupGraceUnits: Int64 = 180
 
@@ -40,32 +40,35 @@ extension Examination {
         let launch = Launch(
             name: name, view: assembly, specification: stored.steered(by: assembly.currentSteering), record: record,
             holdings: holdings)
-        examineRuns(of: launch, isStranded: noteStranded(of: launch))
+        examineRuns(of: launch, stranded: noteStranded(of: launch))
         examineLastUpdate(of: launch)
         examineJobs(of: launch)
         examineBackups(of: launch)
     }
 
-    /// Hands the instances that are left on lost nodes to those nodes' symptoms, and returns whether there are any.
-    private mutating func noteStranded(of launch: Launch) -> Bool {
+    /// Hands the instances that are left on lost nodes to those nodes' symptoms, and returns them.
+    private mutating func noteStranded(of launch: Launch) -> [Holding] {
         let left = launch.holdings.filter { holding in
             !isAlive(holding.node) && !holding.hasEnded
                 && launch.view.assignments[holding.instance]?.keys.contains(where: isAlive) != true
         }
         for holding in left {
             stranded[holding.node, default: 0] += 1
-            // Without an error the engine is about to move the instance, and its organisation need not hear of it.
-            guard launch.isInError, affected[holding.node]?.last?.assembly != launch.name else { continue }
+            dependants[holding.node, default: []].insert(launch.name)
+            // The engine is about to move any other instance, and its organisation need not hear of it.
+            guard launch.isInError || holding.component.hasVolumes else { continue }
             let blocker = launch.record.blockers?["\(holding.instance)"] ?? Cause.cutOff(of: holding)
             let cause = holding.component.hasVolumes ? Cause.waitsForVolumes(of: holding) : blocker.withoutForeignText
             let isSaved = launch.specification.saver(of: holding.component) != nil
             let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []
             affect(holding.node, launch, cause, steps: restore + cause.nextSteps)
         }
-        return !left.isEmpty
+        return left
     }
 
     private mutating func affect(_ node: String, _ launch: Launch, _ cause: Cause, steps: [NextStep]) {
+        dependants[node, default: []].insert(launch.name)
+        guard affected[node]?.last?.assembly != launch.name else { return }
         affected[node, default: []].append(
             Incident.Affected(assembly: launch.name, organisation: launch.view.organisation, cause: cause, steps: steps)
         )
@@ -74,7 +77,7 @@ extension Examination {
     // MARK: Runs
 
     /// An assembly has one incident for its runs, however many of them fail.
-    private mutating func examineRuns(of launch: Launch, isStranded: Bool) {
+    private mutating func examineRuns(of launch: Launch, stranded: [Holding]) {
         guard var (finding, patience) = crashLoop(in: launch) ?? failure(of: launch) ?? darkRoute(of: launch) else {
             return
         }
@@ -82,8 +85,12 @@ extension Examination {
             launch.holdings.first { $0.instance == cause.instance && $0.node == cause.node }?.latest
         }.first
         finding.lastLines = report?.lastEnd?.lastLines
-        if isStranded {
-            // The others may fail only because they cannot reach the lost one.
+        let up = Set(launch.holdings.filter(\.isUp).map(\.instance.component))
+        // If a whole component is lost, the others may fail only because they cannot reach it.
+        let isOfLostNode =
+            stranded.contains { !up.contains($0.instance.component) }
+            || (!stranded.isEmpty && finding.kind != .crashLoop && !launch.holdings.contains { $0.fault != nil })
+        if isOfLostNode {
             patience = .endless
         } else if isUnderWay(launch) {
             patience = max(patience, .planned)
@@ -118,11 +125,13 @@ extension Examination {
         guard record.state != .running else { return nil }
         let up = Set(launch.holdings.filter(\.isUp).map(\.instance.component))
         let isDown = launch.specification.components.contains {
-            $0.count > 0 && $0.schedule == nil && !up.contains($0.name)
+            $0.count > 0 && $0.schedule == nil && $0.isJob != true && !up.contains($0.name)
         }
         let kind: Incident.Kind = isDown ? .down : .degraded
         if launch.isInError, let cause = Cause.of(record.reason, stored: record.cause) {
-            return (launch.finding(kind, cause), .brief)
+            let faulty = launch.holdings.first { $0.fault != nil }
+            guard let faulty, let fault = faulty.fault else { return (launch.finding(kind, cause), .brief) }
+            return (launch.finding(faulty.component.isJob == true ? .jobFailed : kind, fault), .brief)
         }
         let late = launch.holdings.first { $0.assignment.run && !$0.isUp }
         let cause =
@@ -130,9 +139,12 @@ extension Examination {
                 Cause.starting(of: $0, time: $0.latest?.since ?? record.since, detail: $0.latest?.reason, because: nil)
             }
             ?? Cause.inState(name: record.state.rawValue, names: [launch.name], time: record.since, because: nil)
-        // A copy of volumes and a job take as long as they take. A first start loads images.
+        // A copy of volumes and a job may take any time while the rest runs. A first start loads images.
         let isAtWork = late.map { $0.assignment.seed != nil || $0.component.isJob == true } ?? false
-        return (launch.finding(kind, cause), isAtWork ? .endless : record.lastRevisionThatRan == nil ? .planned : .slow)
+        return (
+            launch.finding(kind, cause),
+            isAtWork && !isDown ? .endless : isAtWork || record.lastRevisionThatRan == nil ? .planned : .slow
+        )
     }
 
     private func darkRoute(of launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
@@ -168,7 +180,7 @@ extension Examination {
             var patience = Symptom.Patience.immediate
             if run.state == .lost, let node = run.node {
                 let isOfNode = !isAlive(node) && view.nodes[node] != nil
-                if isOfNode, affected[node]?.last?.assembly != launch.name {
+                if isOfNode {
                     affect(node, launch, cause, steps: [NextStep(.explain, assembly: launch.name)])
                 }
                 if isOfNode || wasLost(node, at: run.endedAt ?? run.due) { patience = .endless }
@@ -184,25 +196,39 @@ extension Examination {
     }
 
     private mutating func examineBackups(of launch: Launch) {
+        let subject = launch.subject("backup")
+        var proven: Set<InstanceID> = []
         for holding in launch.holdings {
             let component = holding.component
             guard let backup = component.backup, let volume = component.backedUpVolumes(of: holding.instance).first,
                 let status = launch.view.volumes[component.volumeID(volume.name, of: holding.instance)]?[holding.node]?
                     .value?.backups, status.repository == backup.to
             else { continue }
-            let isOfLostNode = [holding.node, backup.holder].contains {
-                $0.map { !isAlive($0) && view.nodes[$0] != nil } == true
-            }
-            let subject = launch.subject("backup")
+            if status.attemptedAt != nil, !status.isRunning { proven.insert(holding.instance) }
+
             if let failure = status.failure {
-                let cause = Cause.backupFailed(of: holding, name: failure.step, detail: failure.detail)
-                let patience: Symptom.Patience = isOfLostNode ? .endless : maintainedNode == nil ? .brief : .planned
+                let cause = Cause.backupFailed(
+                    of: holding, name: String(failure.step.prefix(40)), detail: failure.detail)
+                var patience: Symptom.Patience =
+                    !isAlive(holding.node) ? .endless : maintainedNode == nil ? .brief : .planned
+                if let holder = backup.holder, !isAlive(holder), view.nodes[holder] != nil {
+                    // A drained machine that is off has no incident, so the backups need their own.
+                    patience = self.patience(withLossOf: holder) == .brief ? .endless : .planned
+                    affect(holder, launch, cause.withoutForeignText, steps: cause.nextSteps)
+                }
                 add(subject, launch.finding(.backupFailed, cause), patience, assembly: launch.name)
             } else if let due = missedTime(of: backup, status) {
                 let finding = launch.finding(.backupOverdue, Cause.backupOverdue(instance: holding.instance, time: due))
-                add(subject, finding, isOfLostNode ? .endless : .slow, assembly: launch.name)
+                add(subject, finding, !isAlive(holding.node) ? .endless : .slow, assembly: launch.name)
             }
         }
+        // A restore or a move gives the volume a new record, without the failure. Only a backup shows that it has ended.
+        guard let finding = openFindings[subject], let instance = finding.cause.instance, !proven.contains(instance),
+            let component = launch.specification.component(instance.component), component.backup != nil,
+            instance.index < component.count
+        else { return }
+        add(subject, finding, .endless, assembly: launch.name)
+
     }
 
     /// Returns the due time of a backup that has not begun, or the start of one that has passed all its limits.

@@ -26,14 +26,18 @@ extension Examination {
             var finding = Incident.Finding(.nodeLost, node, Cause.nodeDown(node: node, count: stranded[node] ?? 0))
             finding.affected = affected[node] ?? []
             add(Self.subject(ofNode: node), finding, deaths.contains(node) ? .immediate : patience(withLossOf: node))
+            found[Self.subject(ofNode: node)]?.dependants = dependants[node] ?? []
+            // Nobody has repaired the door of a node that is lost.
+            if view.nodes[node]?.value?.isDoor == true { add("door/\(node)", finding, .endless) }
         }
-        for (node, stored) in view.nodes where isAlive(node) {
+        for (node, stored) in view.nodes {
             guard let record = stored.value,
                 let cause = record.fullDisk?.cause(on: node)
                     ?? record.fillingDisk.map({ Cause.diskFilling(node: node, $0) })
             else { continue }
             // A build or a pull fills a disk for a moment.
-            add("disk/\(node)", Incident.Finding(.diskFilling, node, cause), record.fullDisk == nil ? .slow : .brief)
+            let patience: Symptom.Patience = !isAlive(node) ? .endless : record.fullDisk == nil ? .slow : .brief
+            add("disk/\(node)", Incident.Finding(.diskFilling, node, cause), patience)
         }
         for node in view.doorNodes {
             guard var cause = view.doors[node]?.value?.problems?.first(where: { $0.kind == .doorFailed }) else {
@@ -47,7 +51,7 @@ extension Examination {
         }
     }
 
-    private func patience(withLossOf node: String) -> Symptom.Patience {
+    func patience(withLossOf node: String) -> Symptom.Patience {
         let machine = around.clouds.machines[node]
         // A pool drains a machine that has failed, too.
         if machine?.failure != nil { return .brief }
@@ -81,7 +85,11 @@ extension Examination {
             let finding = Incident.Finding(.backupFailed, nil, Cause.offsiteFailed(node: status.node, detail: failure))
             return add("offsite", finding, maintainedNode == nil ? .brief : .planned)
         }
-        guard let last = status.time else { return }
+        guard let last = status.time else {
+            return add(
+                "offsite", Incident.Finding(.backupOverdue, nil, Cause.backupOverdue(instance: nil, time: now)),
+                .planned)
+        }
         let due = last.adding(seconds: Int64(Int32(clamping: status.everySeconds)))
         guard age(of: due) > Self.backupGraceUnits * unit else { return }
         add("offsite", Incident.Finding(.backupOverdue, nil, Cause.backupOverdue(instance: nil, time: due)), .slow)

@@ -23,6 +23,8 @@ package struct Symptom: Sendable {
     package var patience: Patience
     /// The assembly whose secrets the finding may quote.
     package var assembly: String?
+    /// For a lost node: all assemblies that still depend on it, also those that the engine is about to move.
+    var dependants: Set<String> = []
 }
 
 /// The facts about a cluster that the engine's view lacks.

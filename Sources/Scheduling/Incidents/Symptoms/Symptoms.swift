@@ -14,6 +14,9 @@ package struct Symptoms: Sendable {
         zones: @escaping (String) -> ZoneRules?
     ) {
         var examination = Examination(view: view, around: around, book: book, now: now, unit: unit, zones: zones)
+        for entry in book.incidents.values where entry.incident.isOpen {
+            examination.openFindings[entry.incident.subject] = entry.incident.finding
+        }
         for name in view.assemblies.keys.sorted() { examination.examineAssembly(name) }
         examination.examineCluster()
         all = examination.found
@@ -28,10 +31,13 @@ struct Examination {
     let now: Timestamp
     let unit: Int64
     let zones: (String) -> ZoneRules?
+    /// The findings of the open incidents, by subject.
+    var openFindings: [String: Incident.Finding] = [:]
     var found: [String: Symptom] = [:]
     /// The number of instances that have no other place than a lost node, by node.
     var stranded: [String: Int] = [:]
     var affected: [String: [Incident.Affected]] = [:]
+    var dependants: [String: Set<String>] = [:]
 
     /// The node on which an upgrade or a round of reboots works.
     var maintainedNode: String? { view.rollout?.value.flatMap { $0.state == .running ? $0.step?.node : nil } }

@@ -49,18 +49,23 @@ function askChannel(organisations) {
 
 /** @param {List<Channel>} list */
 function channelTable({ items }) {
-  const address = (/** @type {Channel} */ { name, organisation }, action = "") => withQuery(path`channels/${name}` + action, { organisation });
+  const address = (/** @type {Channel} */ { name, organisation }, action = "") =>
+    withQuery(path`channels/${name}` + action, { organisation });
   const remove = (/** @type {Channel} */ each) =>
     confirmLoss("Remove", `the channel ${each.name}`, "The messages that wait for it are deleted.", () => change("DELETE", address(each)));
   return table(items, each => `${each.organisation} ${each.name}`, {
     "Channel.roomy": each => [each.name, aside(`${each.kind} to ${each.to?.join(", ") ?? each.host}`)],
-    "Hears of.wide": each => each.everySeconds ? `– (every ${each.everySeconds} s)` : each.organisation ?? (each.clusterOnly ? "the cluster" : "everything"),
+    "Hears of.wide": each =>
+      each.everySeconds ? `– (every ${each.everySeconds} s)` : each.organisation ?? (each.clusterOnly ? "the cluster" : "everything"),
     Deliveries: ({ status, waiting }) => [
-      status.failure ? state("bad", status.failure) : status.deliveredAt ? state("good", `Last message ${ago(status.deliveredAt)}`) : state("idle", "None yet"),
-      waiting > 0 && aside(`${count(waiting, "message")} waiting`), status.dropped > 0 && aside(`${count(status.dropped, "message")} given up`),
+      status.failure ? state("bad", status.failure)
+        : status.deliveredAt ? state("good", `Last message ${ago(status.deliveredAt)}`) : state("idle", "None yet"),
+      waiting > 0 && aside(`${count(waiting, "message")} waiting`),
+      status.dropped > 0 && aside(`${count(status.dropped, "message")} given up`),
     ],
     ".actions": each => (each.organisation ? may("operator", each.organisation) : isAdmin()) && [
-      rowButton("Test", each.name, () => report(change("POST", address(each, "/test")), sent)), rowButton("Remove…", each.name, () => remove(each)),
+      rowButton("Test", each.name, () => report(change("POST", address(each, "/test")), sent)),
+      rowButton("Remove…", each.name, () => remove(each)),
     ],
   }, "No channels, so nobody is told of an incident.");
 }
@@ -72,5 +77,6 @@ export function channelSection({ signal }) {
   /** @type {Loaded<List<Organisation>>} */
   const organisations = new Resource(signal, () => getList("organisations"), 0);
   const add = () => askChannel((organisations.value?.items ?? []).map(each => each.name).filter(name => may("operator", name)));
-  return () => section("Channels", loaded(channels, "the channels", channelTable), may("operator") && button("Add a channel…", add, { class: "slim" }));
+  return () => section("Channels", loaded(channels, "the channels", channelTable),
+    may("operator") && button("Add a channel…", add, { class: "slim" }));
 }

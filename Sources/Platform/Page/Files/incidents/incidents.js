@@ -41,15 +41,18 @@ function subjectButton({ kind, name = "", organisation }) {
 
 /** @param {Incident} incident */
 function card(incident) {
-  const { id, title, text, next, lastLines, affected, openedAt, closedAt, relapses, silencedUntil, silencedBy, organisation } = incident;
+  const { id, title, text, next, lastLines, affected, openedAt, recoveredAt,
+    closedAt, relapses, silencedUntil, silencedBy, organisation } = incident;
   const maySilence = !closedAt && (organisation ? may("operator", organisation) : isAdmin());
-  return h("div.need", { key: id, class: closedAt || silencedUntil ? "busy" : "bad" },
+  return h("div.need", { key: id, class: closedAt || recoveredAt || silencedUntil ? "busy" : "bad" },
     h("div", {},
       link(path`#/incidents/${id}`, title), h("div", {}, plain(text)),
       lastLines.length > 0 && h("pre", {}, lastLines.join("\n")),
       next && aside(`Next: ${next}`),
-      affected.map(each => h("div", { key: each.assembly }, link(assemblyLink(each.assembly), each.assembly), ` · ${each.text}`, aside(`Next: ${each.next}`))),
-      aside(`Incident ${id}, opened ${when(openedAt)}`, relapses > 0 && `, came back ${count(relapses, "time")}`, closedAt && `, closed ${when(closedAt)}`,
+      affected.map(each =>
+        h("div", { key: each.assembly }, link(assemblyLink(each.assembly), each.assembly), ` · ${each.text}`, aside(`Next: ${each.next}`))),
+      aside(`Incident ${id}, opened ${when(openedAt)}`, relapses > 0 && `, came back ${count(relapses, "time")}`, 
+        recoveredAt && `, recovered ${when(recoveredAt)}`, closedAt && `, closed ${when(closedAt)}`,
         silencedUntil && `, silenced until ${when(silencedUntil)} by ${silencedBy ?? "somebody"}`)),
     row(subjectButton(incident), maySilence && (silencedUntil
       ? button("End silence", () => report(silence(id, 0), "The silence has ended."))
@@ -72,7 +75,8 @@ export function incidentsView(visit) {
   const drawChannels = channelSection(visit);
   return () => [
     head("Incidents", ["A fault that lasts opens an incident, and its end closes it. ", help("incidents", "", "Read more")]),
-    section("Open", loaded(open, "the incidents", ({ items }) => items.length ? h("div.needs", {}, items.map(card)) : empty("No incident is open."))),
+    section("Open", loaded(open, "the incidents", ({ items }) =>
+      items.length ? h("div.needs", {}, items.map(card)) : empty("No incident is open."))),
     drawChannels(),
     section("Closed", loaded(all, "the closed incidents", ({ items }) => table(items.filter(each => each.closedAt), each => each.id, {
       "Incident.roomy": each => link(path`#/incidents/${each.id}`, each.title),

@@ -11,15 +11,18 @@ const shownRows = 3;
 /** @param {Content[]} rows @param {Content} ifNone */
 function first(rows, ifNone) {
   if (!rows.length) return ifNone;
-  return [rows.slice(0, shownRows).map(each => h("div", {}, each)), rows.length > shownRows && aside(`and ${rows.length - shownRows} more`)];
+  return [rows.slice(0, shownRows).map(each => h("div", {}, each)),
+    rows.length > shownRows && aside(`and ${rows.length - shownRows} more`)];
 }
 
 /** @param {ClusterStatus} status */
 function drawStatus({ incidents, channels, failingChannels, addresses, domain, backups, outlook }) {
   const fact = (/** @type {string} */ title, /** @type {Content} */ content) => h("div", {}, h("dt", {}, title), h("dd", {}, content));
-  const open = incidents.map(each => state(each.silencedUntil ? "idle" : "bad", link(path`#/incidents/${each.id}`, each.title)));
+  const open = incidents.map(each =>
+    state(each.silencedUntil || each.recoveredAt ? "idle" : "bad", link(path`#/incidents/${each.id}`, each.title)));
   const saved = backups.map(({ instance, time, hasFailed }) =>
-    state(hasFailed ? "bad" : time ? "good" : "warn", `${instance ?? "The cluster"}: ${time ? ago(time) : "none yet"}${hasFailed ? ", then failed" : ""}`));
+    state(hasFailed ? "bad" : time ? "good" : "warn",
+      `${instance ?? "The cluster"}: ${time ? ago(time) : "none yet"}${hasFailed ? ", then failed" : ""}`));
   return h("dl.sheet.padded.status", { "aria-label": "The cluster's status" },
     fact("Incidents", [
       first(open, state("good", "None open")),
@@ -28,7 +31,8 @@ function drawStatus({ incidents, channels, failingChannels, addresses, domain, b
     ]),
     fact("Address", [first(addresses, "No node is a door"), domain && aside(`*.${domain}`)]),
     fact("Last backups", first(saved, "None are set up")),
-    fact("If a machine is lost", outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
+    fact("If a machine is lost",
+      outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
 }
 
 /** @param {AbortSignal} signal @returns {Draw} */
@@ -40,10 +44,12 @@ export function statusStrip(signal) {
 }
 
 /** @param {LossForecast} forecast */
-function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor, deadAddresses, moves, stranded, machines, routes, volumes, backups }) {
+function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor, deadAddresses, moves,
+  stranded, machines, routes, volumes, backups }) {
   const fact = (/** @type {string} */ title, /** @type {(string | false)[]} */ lines, none = "") => {
     const shown = lines.filter(Boolean);
-    return (shown.length > 0 || none) && [h("dt.quiet", {}, title), h("dd", {}, shown.length ? shown.map(line => h("div", {}, line)) : none)];
+    return (shown.length > 0 || none) && [h("dt.quiet", {}, title),
+      h("dd", {}, shown.length ? shown.map(line => h("div", {}, line)) : none)];
   };
   return h("dl.sheet.padded.facts", {},
     fact("Store", [`${keepsQuorum ? "Keeps" : "Loses"} its quorum, with ${votersLeft} of ${count(voters, "voter")}`]),
@@ -56,7 +62,8 @@ function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor,
       ...routes.map(each => `${each.address} ${each.staysDark ? "stays dark" : "is dark until its instances have moved"}`),
     ], "None goes dark"),
     fact("Data", [
-      ...volumes.map(each => `${each.volume} loses ${each.lastBackup ? `${each.hours} hours` : "everything: it has no backup elsewhere"}`),
+      ...volumes.map(({ volume, lastBackup }) =>
+        `${volume} loses ${lastBackup ? `all since its backup ${ago(lastBackup)}` : "everything: it has no backup elsewhere"}`),
       ...backups.map(each => `${each} loses its backups`),
     ], "None is lost"));
 }
