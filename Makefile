@@ -12,7 +12,7 @@ OPTIMISED = cluster/build/swiftpm optimised build
 MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
-.PHONY: run check test test-long release optimised deb chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
+.PHONY: run check test test-long release optimised deb dist chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
 run: deps-run
@@ -47,6 +47,10 @@ optimised: deps-run
 # Debian packages of the optimised build, in .build/packages: see docs/operate/operating.md.
 deb: optimised deps-deb
 	@PROGRAMS=$(MEASURED) bash cluster/debian/build.sh
+
+# The packages, an archive of megam alone, an install script and their sums, in .build/dist: see docs/start/install.md.
+dist: deb
+	@bash cluster/debian/dist.sh
 
 # Real processes under faults, judged by what their clients saw: see docs/internals/chaos.md. Needs root.
 chaos: release deps-test

@@ -78,6 +78,9 @@ let staticSwift: [LinkerSetting] = [
         .when(configuration: .release))
 ]
 
+/// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/107-one-set-of-packages.md).
+let rocksDB: [LinkerSetting] = [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) }
+
 let package = Package(
     name: "gulp",
     products: [
@@ -136,9 +139,11 @@ addWing(
         .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
         .systemLibrary(name: "CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
         .systemLibrary(name: "CResolver"),
-        .systemLibrary(name: "CRocksDB", pkgConfig: "rocksdb", providers: [.apt(["librocksdb-dev"])]),
-        .target(name: "CRocksDBChecksum", dependencies: ["CChecksum"]),
-        .target(name: "CRocksDBHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
+        .systemLibrary(name: "CRocksDB"),
+        .target(
+            name: "CRocksDBChecksum", dependencies: ["CChecksum"],
+            linkerSettings: [.unsafeFlags(["-Xlinker", "--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm"])]),
+        .target(name: "CRocksDBHooks", linkerSettings: rocksDB),
         .systemLibrary(name: "CSpawn"),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
         .systemLibrary(name: "CXattr"),
@@ -246,8 +251,8 @@ addWing(
         .tests(
             "MemberLogicTests",
             imports: """
-                ByteCoding EtcdAPI FuzzTargets GRPC GulpdFlags HostPort Logins MemberIdentity MemberRuntime NIOCore
-                Raft Replica SeededRandom StandardLog Storage Store TLS
+                ByteCoding CRocksDBChecksum EtcdAPI FuzzTargets GRPC GulpdFlags HostPort Logins MemberIdentity MemberRuntime
+                NIOCore Raft Replica SeededRandom StandardLog Storage Store TLS
                 """, links: ["storage-reader"]),
         .tests(
             "MemberTests",
@@ -425,10 +430,10 @@ addWing(
         .library(
             "ClusterBuilding",
             imports: """
-                AtomicFiles ChildProcess CloudModel ClusterPlanning Digests EtcdClient GatewayClient LaunchModel
-                Logging MachineBoot Offsite Provisioners
+                AtomicFiles ChildProcess CloudModel ClusterPlanning Digests EtcdClient GatewayClient HostPort
+                LaunchModel Logging MachineBoot Offsite Provisioners
                 """),
-        .library("ClusterPlanning", imports: "CloudModel HostModel LaunchRecords"),
+        .library("ClusterPlanning", imports: "CloudModel HostModel HostPort LaunchRecords"),
         .library(
             "MachineBoot",
             imports: """

@@ -1,5 +1,5 @@
 #cloud-config
-# User data for any number of Debian 12 VMs that reach each other. Fill in the three values; all VMs get the same file.
+# User data for any number of Debian 12 or 13 VMs that reach each other. Fill in the three values; all VMs get the same file.
 package_update: true
 packages: [ca-certificates, curl]
 runcmd:

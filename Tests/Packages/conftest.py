@@ -7,8 +7,10 @@
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
+import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -18,8 +20,10 @@ sys.path.insert(0, str(Path(__file__).parent))
 # The end-to-end tests lend their images, registry and ACME service. They come last, because they have a `hosts` too.
 sys.path.append(str(Path(__file__).parents[1] / "EndToEnd"))
 
-from hosts import Host, Network
-from laptop import Laptop
+from cloud_drivers import installed
+from hosts import Host, Network, spawn, wait_until
+from internet import ADDRESS
+from laptop import PATIENCE, Laptop
 from local_cloud import PROGRAM, LocalCloud, own_network
 
 ROOT = Path(__file__).parents[2]
@@ -167,3 +171,24 @@ def laptop(packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> Itera
     # pytest shows this if a test has failed.
     for machine in local_cloud.machines().values():
         print(machine.run("journalctl", "--no-pager", "--lines=60", "--unit=gulpd*", "--unit=megam*", check=False).stdout)
+
+
+@pytest.fixture
+def bucket(laptop: Laptop) -> Iterator[str]:
+    """An S3 bucket that the machines reach."""
+    subprocess.run(["ip", "address", "add", ADDRESS, "dev", "lo"], check=True)
+    variables = {"PATH": "/usr/bin", "HOME": str(laptop.folder), "AWS_EC2_METADATA_DISABLED": "true"}
+    moto = spawn(installed("moto") / "bin/python", "-m", "moto.server", "-H", ADDRESS, "-p", "9000", env=variables, stderr=subprocess.DEVNULL)
+
+    def listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex((ADDRESS, 9000)) == 0
+
+    try:
+        wait_until(listens, "moto does not listen", PATIENCE)
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        opener.open(urllib.request.Request(f"http://{ADDRESS}:9000/backups", method="PUT")).close()
+        yield f"s3:http://{ADDRESS}:9000/backups/shop"
+    finally:
+        moto.kill()
+        moto.wait()

@@ -1,4 +1,4 @@
-"""A mirror with the packages that the bare image of `local` lacks. As a program, it prepares both images and the mirror."""
+"""A mirror with the packages that a bare image of `local` lacks. As a program, it prepares the images and the mirror that the gate needs."""
 
 import re
 import shutil
@@ -8,6 +8,8 @@ from pathlib import Path
 from local_cloud import PROGRAM
 
 PREPARED = Path(__file__).resolve().parents[2] / ".build-packages"
+# New machines of a cloud have this system.
+USUAL_IMAGE = "debian-13-bare"
 STATUS = "var/lib/dpkg/status"
 # Decompressing would be most of each machine's work.
 DECOMPRESS = 'ar x "$1" data.tar.xz && unxz data.tar.xz && ar d "$1" data.tar.xz && ar q "$1" data.tar && rm data.tar'
@@ -17,19 +19,29 @@ def installed(layer: Path) -> set[str]:
     return set(re.findall(r"(?m)^Package: (\S+)$", (layer / STATUS).read_text()))
 
 
-def prepare_mirror() -> Path:
+def prepare_image(image: str) -> list[Path]:
+    base = [PREPARED / "bookworm"] if image.startswith("debian-12") else []
+    return [Path(line) for line in subprocess.check_output([PROGRAM, image, PREPARED / "local", *base], text=True).splitlines()]
+
+
+def prepare_mirror(image: str) -> Path:
     """Returns its folder. Only the first call for an image needs the network."""
-    layers = subprocess.check_output([PROGRAM, "bare-image", PREPARED / "local", PREPARED / "bookworm"], text=True)
-    bare, full, _ = map(Path, layers.splitlines())
+    bare, full, base = prepare_image(image)
     mirror, draft = PREPARED / f"mirror-{bare.name}", PREPARED / "mirror.part"
     if mirror.exists():
         return mirror
     shutil.rmtree(draft, ignore_errors=True)
-    (draft / "partial").mkdir(parents=True)
-    options = ["Acquire::Retries=3", "Debug::NoLocking=true", "APT::Sandbox::User=root", "Dir::Cache::pkgcache=", "Dir::Cache::srcpkgcache="]
-    options += [f"Dir::Cache::archives={draft}", f"Dir::State::status={bare / STATUS}"]
-    download = ["apt-get", "-qq", "--download-only", "--no-install-recommends", *(f"-o{option}" for option in options), "install"]
-    subprocess.run([*download, *sorted(installed(full) - installed(bare))], check=True)
+    for folder in ("partial", "lists/partial"):
+        (draft / folder).mkdir(parents=True)
+    # The host may have another release than the image.
+    options = ["Acquire::Retries=3", "Acquire::Languages=none", "Debug::NoLocking=true", "APT::Sandbox::User=root"]
+    options += ["Dir::Cache::pkgcache=", "Dir::Cache::srcpkgcache=", f"Dir::Cache::archives={draft}"]
+    options += [f"Dir::State::status={bare / STATUS}", f"Dir::State::lists={draft / 'lists'}"]
+    options += [f"Dir::Etc::SourceList={base / 'etc/apt/sources.list'}", "Dir::Etc::SourceParts=/nonexistent"]
+    apt = ["apt-get", "-qq", *(f"-o{option}" for option in options)]
+    subprocess.run([*apt, "update"], check=True)
+    subprocess.run([*apt, "--download-only", "--no-install-recommends", "install", *sorted(installed(full) - installed(bare))], check=True)
+    shutil.rmtree(draft / "lists")
     for package in list(draft.glob("*.deb")):
         if b"data.tar.xz" in subprocess.check_output(["ar", "t", package]):
             subprocess.run(["sh", "-c", DECOMPRESS, "sh", package], cwd=draft, check=True)
@@ -41,4 +53,5 @@ def prepare_mirror() -> Path:
 
 
 if __name__ == "__main__":
-    prepare_mirror()
+    prepare_image("debian-12")
+    prepare_mirror(USUAL_IMAGE)

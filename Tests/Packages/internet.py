@@ -4,9 +4,12 @@ All of it listens on the loopback interface of the test's own network namespace.
 """
 
 import json
+import shutil
 import subprocess
 import sys
 import tarfile
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import debian_images
@@ -38,9 +41,20 @@ class Internet:
         self.machine_files.mkdir(parents=True)
         self.processes = Processes(folder)
 
-    def start(self, mirror: Path) -> None:
+    @contextmanager
+    def running(self, mirrors: dict[str, Path]) -> Iterator["Internet"]:
+        """`mirrors` has a folder of packages for each bare image."""
+        try:
+            self.start(mirrors)
+            yield self
+        finally:
+            self.processes.end_all()
+            print(self.processes.tails(10))
+            shutil.rmtree(self.folder)
+
+    def start(self, mirrors: dict[str, Path]) -> None:
         subprocess.run(["ip", "address", "add", ADDRESS, "dev", "lo"], check=True)
-        self.serve_packages(mirror)
+        self.serve_packages(mirrors)
         self.serve_images()
         # No name leads to a door yet.
         self.acme = Pebble(self.processes, ("127.0.0.1", 80), ADDRESS, dns=f"{ADDRESS}:53")
@@ -50,15 +64,19 @@ class Internet:
         (self.machine_files / path).parent.mkdir(parents=True, exist_ok=True)
         (self.machine_files / path).write_text(text)
 
-    def serve_packages(self, mirror: Path) -> None:
+    def serve_packages(self, mirrors: dict[str, Path]) -> None:
         site = self.folder / "site"
         site.mkdir()
-        (site / "debian").symlink_to(mirror)
+        for image, mirror in mirrors.items():
+            (site / image).symlink_to(mirror)
         with tarfile.open(site / "psycopg2-binary.tar", "w", dereference=True) as archive:
             for path in debian_images.with_libraries(debian_images.psycopg2_files()):
                 archive.add(path)
         self.processes.start([sys.executable, "-m", "http.server", "--bind", ADDRESS, "--directory", site, "80"], "mirror")
-        self.give_machines("etc/apt/sources.list", f"deb [trusted=yes] http://{ADDRESS}/debian ./\n")
+
+    def lead_to_mirror(self, image: str) -> None:
+        """Applies to the machines that are made from now on."""
+        self.give_machines("etc/apt/sources.list", f"deb [trusted=yes] http://{ADDRESS}/{image} ./\n")
 
     def serve_images(self) -> None:
         """The machines get the images only with the registry's LOGIN."""

@@ -1,6 +1,6 @@
 """The README's journey, by its own commands: from `clusters create` to an application at an HTTPS address, and back to nothing.
 
-The machines boot a bare image. The test never logs in to one; it only cuts one's power.
+The machines boot a bare Debian 13. The test never logs in to one; it only cuts one's power.
 """
 
 import re
@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from conftest import PROGRAMS, ROOT, Packages
 from container_harness import LOGIN
-from debian_mirror import installed, prepare_mirror
+from debian_mirror import USUAL_IMAGE, installed, prepare_mirror
 from hosts import wait_until
 from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
@@ -58,19 +58,14 @@ class Reader:
 
 @pytest.fixture(scope="session")
 def mirror() -> Path:
-    return prepare_mirror()
+    return prepare_mirror(USUAL_IMAGE)
 
 
 @pytest.fixture
 def internet(mirror: Path, local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Internet]:
-    internet = Internet(tmp_path / "internet")
-    try:
-        internet.start(mirror)
+    with Internet(tmp_path / "internet").running({USUAL_IMAGE: mirror}) as internet:
+        internet.lead_to_mirror(USUAL_IMAGE)
         yield internet
-    finally:
-        internet.processes.end_all()
-        print(internet.processes.tails(10))
-        shutil.rmtree(internet.folder)
 
 
 @pytest.fixture
@@ -87,7 +82,7 @@ def hooks(internet: Internet) -> Iterator[WebReceiver]:
 
 @pytest.fixture
 def reader(internet: Internet, laptop: Laptop, packages: Packages, mail: MailServer) -> Reader:
-    laptop.set_cloud({"default-image": "debian-12-bare", "files": str(internet.machine_files)})
+    laptop.set_cloud({"default-image": USUAL_IMAGE, "files": str(internet.machine_files)})
     checkout = laptop.folder / "checkout"
     shutil.copytree(ROOT / "cluster/samples", checkout / "cluster/samples")
     substitutes = {
@@ -97,13 +92,6 @@ def reader(internet: Internet, laptop: Laptop, packages: Packages, mail: MailSer
         "example.com": "example.test",
     }
     return Reader(laptop, checkout, substitutes)
-
-
-def expect(visitor: Visitor, host: str, beginning: str) -> None:
-    deadline = time.monotonic() + PATIENCE
-    while not (answer := visitor.ask(host)).startswith(beginning):
-        assert time.monotonic() < deadline, f"{host} answers {answer}"
-        time.sleep(0.5)
 
 
 def database_node(laptop: Laptop) -> str:
@@ -122,7 +110,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     assert len(machines) == 3
     for machine in machines.values():
         assert machine.name in listed and cloud.public_address(machine) not in (None, machine.address)
-        assert not {"podman", "restic", "haproxy", "nftables", "librocksdb7.8"} & installed(machine.layers[0])
+        assert not {"podman", "restic", "haproxy", "nftables", "libsnappy1v5"} & installed(machine.layers[0])
 
     reader.type("megam notify add")
     secret = laptop.json("notify", "add", "webhook", f"{hooks.url}/hook")["secret"]
@@ -141,10 +129,10 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     assert warnings and all("becomes the volume dir-data" in line for line in warnings)
     reader.type("migrate")
     assert f"https://{SITE}" in reader.type("megam routes add")
-    expect(visitor, SITE, "200 Guestbook\n")
+    visitor.expect(SITE, "200 Guestbook\n", PATIENCE)
     assert visitor.ask(SITE, body="Ada was here") == "200 Thank you.\n"
     before, after = "200 Guestbook\nAda was here\n", "200 Our guests\nAda was here\n"
-    expect(visitor, SITE, before)
+    visitor.expect(SITE, before, PATIENCE)
     wait_until(lambda: visitor.ask(SITE, path="/about") == "200 Sign our guestbook. Entries: 1\n", "the folder and the worker's file are not served")
 
     reader.edit("guestbook.py", '"Guestbook"', '"Our guests"')
@@ -177,10 +165,10 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     wait_until(lambda: re.search(rf"(?m)^{lost} +down\b", laptop.megam("nodes", code=None).stdout), f"{lost} is not lost", PATIENCE)
     reader.type("backups restore")
     assert database_node(laptop) != lost
-    expect(visitor, SITE, after)
+    visitor.expect(SITE, after, PATIENCE)
     assert visitor.ask(SITE, body="Ada is back") == "200 Thank you.\n"
-    expect(visitor, SITE, after + "Ada is back\n")
-    expect(visitor, PAGE, "200 ")
+    visitor.expect(SITE, after + "Ada is back\n", PATIENCE)
+    visitor.expect(PAGE, "200 ", PATIENCE)
     laptop.megam("machines", "rm", lost, "--volumes", "--yes")
     await_story(*releases, "opened node-lost", "closed node-lost")
 

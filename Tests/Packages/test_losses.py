@@ -1,71 +1,21 @@
 """A created cluster outlasts its creator's computer, and comes back from its bucket when all machines are lost."""
 
 import re
-import socket
-import subprocess
 import time
-import urllib.request
-from collections.abc import Iterator
 
 import pytest
-from cloud_drivers import installed
-from hosts import spawn, wait_until
-from internet import ADDRESS
+from hosts import wait_until
 from laptop import PATIENCE, Laptop
+from notes_assembly import BUCKET_KEYS, inside, launch_notes
 from site_assembly import SITE, create, wait_for_site
 
 pytestmark = pytest.mark.long("losses")
-
-NOTES = """
-name: notes
-components:
-  db:
-    command: [sh, -c, 'echo start >>"$MEGAM_VOLUME_DATA/starts"; exec sleep infinity']
-    files: app
-    secrets: {WORD: {secret: word}}
-    volumes: [data]
-    backup: {schedule: "30 2 * * *"}
-    requirements: {labels: {megam.pool: workers}}
-"""
-BUCKET_KEYS = {"MEGAM_S3_ACCESS_KEY": "dummy-access", "MEGAM_S3_SECRET_KEY": "dummy-secret"}
 
 
 def another(laptop: Laptop, name: str) -> Laptop:
     """A computer that has only the cloud's settings."""
     (laptop.folder / name).mkdir()
     return Laptop(laptop.folder / name, laptop.cloud, laptop.program, laptop.packages)
-
-
-@pytest.fixture
-def bucket(laptop: Laptop) -> Iterator[str]:
-    subprocess.run(["ip", "address", "add", ADDRESS, "dev", "lo"], check=True)
-    variables = {"PATH": "/usr/bin", "HOME": str(laptop.folder), "AWS_EC2_METADATA_DISABLED": "true"}
-    moto = spawn(installed("moto") / "bin/python", "-m", "moto.server", "-H", ADDRESS, "-p", "9000", env=variables, stderr=subprocess.DEVNULL)
-
-    def listens() -> bool:
-        with socket.socket() as probe:
-            return probe.connect_ex((ADDRESS, 9000)) == 0
-
-    try:
-        wait_until(listens, "moto does not listen", PATIENCE)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        opener.open(urllib.request.Request(f"http://{ADDRESS}:9000/backups", method="PUT")).close()
-        yield f"s3:http://{ADDRESS}:9000/backups/shop"
-    finally:
-        moto.kill()
-        moto.wait()
-
-
-def inside(laptop: Laptop, script: str) -> str:
-    return laptop.megam("exec", "notes.db.0", "--", "sh", "-c", script).stdout
-
-
-def launch_notes(laptop: Laptop) -> None:
-    (laptop.folder / "app").mkdir()
-    for name, text in {"notes.yaml": NOTES, "app/greeting.txt": "hello\n", "word": "open-sesame"}.items():
-        (laptop.folder / name).write_text(text)
-    laptop.megam("secrets", "set", "notes", "word", "--file", str(laptop.folder / "word"))
-    laptop.megam("launch", str(laptop.folder / "notes.yaml"), "--wait", "--wait-timeout", f"{PATIENCE}s")
 
 
 @pytest.mark.parametrize("is_voter_left", [False, True], ids=["all deleted", "a voter stopped, and interrupted"])

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from conftest import LATER, PACKAGES, ROOT, SERVICES, Packages
+from conftest import PROGRAMS as BUILT
 from hosts import Host, Network, wait_until
 from steps import DEFAULTS, launch_keeper
 
@@ -109,8 +110,14 @@ def test_programs_are_stripped_and_their_debug_information_is_found(packages, in
 
 def test_gulpd_exports_what_replaces_a_librarys_symbols_and_nothing_of_swift(installed: Host) -> None:
     symbols = output("nm", "--dynamic", "--defined-only", "--format=just-symbols", installed.path("/usr/bin/gulpd")).split()
-    assert {"malloc_conf", "_ZN7rocksdb6crc32c6ExtendEjPKcm"} <= set(symbols)
+    assert "malloc_conf" in symbols
     assert sum(symbol.startswith("$s") for symbol in symbols) == 0
+
+
+def test_rocksdb_is_linked_in_and_calls_our_checksum(packages: Packages) -> None:
+    assert "rocksdb" not in output("dpkg-deb", "--field", packages["gulpd"], "Depends")
+    caller = "--disassemble=_ZNK7rocksdb13BlobLogRecord12CheckBlobCRCEv"
+    assert set(re.findall(r"call .*<(\w*crc32c6Extend\w*)>", output("objdump", caller, BUILT / "gulpd"))) == {"__wrap__ZN7rocksdb6crc32c6ExtendEjPKcm"}
 
 
 def test_installing_starts_nothing(installed, packages):

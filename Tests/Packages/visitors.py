@@ -5,6 +5,7 @@ import socket
 import ssl
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -41,6 +42,12 @@ class Visitor:
                 return f"{answer.status} {answer.read().decode()}"
         except (OSError, http.client.HTTPException) as error:
             return repr(error)
+
+    def expect(self, host: str, beginning: str, seconds: float) -> None:
+        deadline = time.monotonic() + seconds
+        while not (answer := self.ask(host)).startswith(beginning):
+            assert time.monotonic() < deadline, f"{host} answers {answer}"
+            time.sleep(0.5)
 
     @contextmanager
     def load(self, host: str, clients: int = 3) -> Iterator[list[str]]:

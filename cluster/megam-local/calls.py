@@ -39,7 +39,7 @@ def carry_out(cloud: Cloud, request: dict) -> dict:
         case "image":
             name = request.get("image") or cloud.settings["default-image"]
             check_image(name)
-            image.prepare(cloud.image_directory, name=name)
+            image.prepare(cloud.image_directory, name)
             return {"image": name}
         case "create":
             return {"machine": create(cloud, owner, request["machine"]).describe()}
@@ -99,8 +99,8 @@ def check_host(cloud: Cloud) -> None:
 
 
 def check_image(name: str) -> None:
-    if name not in (image.NAME, image.BARE_NAME):
-        raise CloudError("unknown-image", name, advice=f"the images are {image.NAME} and {image.BARE_NAME}")
+    if name not in image.NAMES:
+        raise CloudError("unknown-image", name, advice=f"the images are {', '.join(image.NAMES)}")
 
 
 def create(cloud: Cloud, owner: str, wanted: dict) -> Machine:
@@ -113,7 +113,7 @@ def create(cloud: Cloud, owner: str, wanted: dict) -> Machine:
     checked_ports(wanted.get("publicPorts", []))
     checked_ports(wanted.get("doorPorts") or [])
     check_host(cloud)
-    layers = image.prepare(cloud.image_directory, name=wanted["image"])
+    layers = image.prepare(cloud.image_directory, wanted["image"])
     with locked(cloud.directory):
         for earlier in owned(cloud, owner):
             if earlier.record["name"] == wanted["name"]:

@@ -1,6 +1,6 @@
-"""The machines' images: a Debian 12 in the folder `base`, and over it a layer with the packages and settings that it lacks.
+"""The machines' images: a minimal Debian, and over it a layer with the packages and settings that it lacks.
 
-The bare image has one more layer, which takes gulp's dependencies away again.
+A bare image has one more layer, which takes gulp's dependencies away again.
 """
 
 import hashlib
@@ -10,15 +10,39 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import NamedTuple
+
 
 from host import CloudError, locked, need_programs, remove, run, write
 
-NAME, BARE_NAME = "debian-12", "debian-12-bare"
+
+class Release(NamedTuple):
+    suite: str
+    # The folder of its minimal system.
+    base: str
+    # With these, a machine needs no mirror.
+    dependencies: list[str]
+
+
+RELEASES = {
+    # The packages of 0.3 need RocksDB.
+    "debian-12": Release(
+        "bookworm",
+        "base",
+        """curl nftables podman runc containernetworking-plugins iptables catatonit restic haproxy
+        libarchive13 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 librocksdb7.8 libsqlite3-0 libssl3 libsystemd0""".split(),
+    ),
+    "debian-13": Release(
+        "trixie",
+        "base-13",
+        """curl nftables podman runc containernetworking-plugins iptables catatonit restic haproxy
+        libarchive13t64 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 libsnappy1v5 libsqlite3-0 libssl3t64 libsystemd0""".split(),
+    ),
+}
+BARE = "-bare"
+NAMES = [name + variant for name in RELEASES for variant in ("", BARE)]
 # A cloud's image has these.
 SYSTEM = "systemd-sysv dbus cloud-init openssh-server openssh-client sudo ca-certificates python3 adduser iproute2".split()
-# With these, a machine needs no mirror.
-DEPENDENCIES = """curl nftables podman runc containernetworking-plugins iptables catatonit restic haproxy
-    libarchive13 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 librocksdb7.8 libsqlite3-0 libssl3 libsystemd0""".split()
 # With NoCloud alone, cloud-init asks no metadata address. The host sets up the network and the disk.
 CLOUD_INIT = """\
 datasource_list: [NoCloud]
@@ -67,10 +91,11 @@ STRIP = r"""
 """
 
 
-def prepare(directory: Path, base: Path | None = None, name: str = NAME) -> list[Path]:
+def prepare(directory: Path, name: str, base: Path | None = None) -> list[Path]:
     """Builds the parts that are missing, and returns the layers, the upper one first."""
+    release = RELEASES[name.removesuffix(BARE)]
     with locked(directory):
-        link = directory / "base"
+        link = directory / release.base
         if base and link.resolve() != base:
             if not (base / "var/lib/dpkg/status").exists() or link.exists() and not link.is_symlink():
                 raise CloudError("refused", detail=f"{base} holds no Debian, or {link} holds another", advice="name other folders")
@@ -79,14 +104,14 @@ def prepare(directory: Path, base: Path | None = None, name: str = NAME) -> list
         if not link.exists():
             need_programs("debootstrap")
             with drafting(link) as draft:
-                run("unshare", "--mount", "debootstrap", "--variant=minbase", "bookworm", draft, *mirror())
+                run("unshare", "--mount", "debootstrap", "--variant=minbase", release.suite, draft, *mirror())
                 remove(link)
                 draft.rename(link)
         # Another base or another recipe gets other layers, because running machines use the old ones.
-        recipe = repr((SYSTEM, DEPENDENCIES, CLOUD_INIT, MOUNT, INSTALL, STRIP)).encode()
+        recipe = repr((SYSTEM, release.dependencies, CLOUD_INIT, MOUNT, INSTALL, STRIP)).encode()
         digest = hashlib.sha256((link / "var/lib/dpkg/status").read_bytes() + recipe).hexdigest()[:12]
-        layers = add_layer(directory / f"layer-{digest}", [link.resolve()], INSTALL, SYSTEM + DEPENDENCIES)
-        return add_layer(directory / f"bare-{digest}", layers, STRIP, DEPENDENCIES) if name == BARE_NAME else layers
+        layers = add_layer(directory / f"layer-{digest}", [link.resolve()], INSTALL, SYSTEM + release.dependencies)
+        return add_layer(directory / f"bare-{digest}", layers, STRIP, release.dependencies) if name.endswith(BARE) else layers
 
 
 def add_layer(layer: Path, lower: list[Path], recipe: str, packages: list[str]) -> list[Path]:
@@ -112,6 +137,6 @@ def drafting(target: Path) -> Iterator[Path]:
 
 
 def mirror() -> list[str]:
-    """The host's mirror of Debian 12, if it has one."""
-    listed = run("sh", "-c", "apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm'", check=False)
+    """The host's mirror of Debian, if it has one."""
+    listed = run("sh", "-c", "apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Component: main'", check=False)
     return re.findall(r"(?m)^http://\S+/debian/$", listed)[:1]

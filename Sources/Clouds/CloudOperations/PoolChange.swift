@@ -10,7 +10,7 @@ package struct PoolChange: Codable, Sendable {
 
     package var cloud: String?
     package var size: String?
-    /// A name, an id, or `default` for the newest Debian 12.
+    /// A name, an id, or `default` for the newest Debian.
     package var image: String?
     /// Such as `40GiB`, or `default`.
     package var disk: String?

@@ -98,9 +98,7 @@ package struct ClusterBuilder: Sendable {
         case .rekeying: try await founder(record).switchHostKey()
         case .installing:
             let founder = try founder(record)
-            for file in try await PackageSource(record.order.packages ?? standardPackages, shell: shell).files {
-                try await founder.upload(file)
-            }
+            try await founder.remote.upload(PackageSource(record.order.packages ?? standardPackages, shell: shell))
             let handover = try require(Handover(record, credentials: credentials))
             if let doomed = record.restoration?.doomed, !doomed.isEmpty {
                 // Their disks are all that is left if the backup does not open.

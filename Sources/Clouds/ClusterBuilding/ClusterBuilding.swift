@@ -6,4 +6,6 @@
 //   ClusterManager (the store)┘                     └─▶ Founder ─▶ ssh: packages, records, login links
 // ```
 //
+// `ServerBuilder` does the same for a person's own servers, by their own SSH and without a provisioner.
+//
 // `ClusterPlanning` decides. Credentials travel on ssh's standard input, to a machine whose host key is pinned.

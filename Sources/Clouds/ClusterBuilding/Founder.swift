@@ -65,24 +65,9 @@ package struct Founder: Sendable {
         try await remote.run("replace its host key", script)
     }
 
-    func upload(_ file: PackageSource.File) async throws(BuildProblem) {
-        let folder = MachineBoot.standardFolder
-        let target = "\(folder)/\(file.name)".quotedForShell
-        let matches = { (path: String) in "[ \"$(sha256sum <\(path))\" = '\(file.sha256)  -' ]" }
-        let probe = "if [ -f \(target) ] && \(matches(target)); then echo present; fi"
-        guard try await remote.run("look for \(file.name)", probe).isEmpty else { return }
-        let script = """
-            umask 022
-            mkdir -p \(folder)
-            cat >\(folder)/.draft
-            \(matches("\(folder)/.draft")) || { echo the file has changed on its way >&2; exit 1; }
-            mv \(folder)/.draft \(target)
-            """
-        try await remote.run("store \(file.name)", script, input: file.read(), seconds: 3_600)
-    }
-
     /// Returns the commands that put a backup's store and bundles in place. `ClusterBackup` has the names of its files.
     private func restoring(_ backup: ClusterRecord.Restoration) -> String {
+        let address = entry.servers?.first.map { " --address " + $0.address.quotedForShell } ?? ""
         let variables = [
             "RESTIC_REPOSITORY": "\(backup.bucket.to)/\(BackupLabel.repository)", "RESTIC_PASSWORD": backup.recoveryKey,
             "AWS_ACCESS_KEY_ID": backup.bucket.accessKey, "AWS_SECRET_ACCESS_KEY": backup.bucket.secretKey,
@@ -96,7 +81,7 @@ package struct Founder: Sendable {
                 mkdir -m 700 $fetched
                 said=$(\(variables) restic --no-cache --no-lock --quiet restore \(backup.snapshot.quotedForShell) --verify --target $fetched 2>&1) ||
                     fail "cannot fetch the backup: $said"
-                peer=$(gulp-join --found --name \(name) --print | sed -n 's/^GULPD_INITIAL_ADVERTISE_PEER_URLS=//p')
+                peer=$(gulp-join --found --name \(name)\(address) --print | sed -n 's/^GULPD_INITIAL_ADVERTISE_PEER_URLS=//p')
                 said=$(gulpctl snapshot restore $fetched/data/store.db --sealing-key $fetched/data/sealing-key.json --data-dir $data \\
                     --name \(name) --initial-advertise-peer-urls "$peer" --initial-cluster \(name)="$peer" --initial-cluster-token \(name) \\
                     --bump-revision 1000000000 --mark-compacted 2>&1) || fail "cannot restore the store: $said"
@@ -118,21 +103,43 @@ package struct Founder: Sendable {
         """
     }
 
-    /// Installs the packages, founds or restores the store, and starts the engine, the gateway and the analytics.
-    ///
-    /// - Parameter onlyFetches: it ends when the backup is in place, before gulpd starts.
-    func found(_ record: ClusterRecord, _ handover: Handover, onlyFetches: Bool = false) async throws(BuildProblem) {
+    /// Returns the commands that set up the first gateway.
+    private func gatewaySettings(behindDoors: Bool) -> String {
         let alone = [
             "LISTEN=\(entry.host.contains(":") ? "[::]" : "0.0.0.0"):443", "CLUSTER_CERTIFICATE=\(entry.host)",
         ]
         let lines =
             (["PUBLIC_URL=\(entry.url)"]
-            + (record.plan?.hasDoors == true ? ["BEHIND_DOORS=true", "SHARE_DATABASE=start"] : alone))
+            + (behindDoors ? ["BEHIND_DOORS=true", "SHARE_DATABASE=start"] : alone))
             .map { "MEGAM_GATEWAY_\($0)".quotedForShell }
-        let settings = """
+        return """
             grep -q ^MEGAM_GATEWAY_PUBLIC_URL= \(Self.gatewaySettings) ||
                 printf '%s\\n' '' \(lines.joined(separator: " ")) >>\(Self.gatewaySettings)
             """
+    }
+
+    /// Does for a person's own server what ``found(_:_:onlyFetches:)`` does for a cloud's machine.
+    func found(_ record: ClusterRecord, on server: Server) async throws(BuildProblem) {
+        let handover = String(decoding: ServerHandover(record, advertising: server).json, as: UTF8.self)
+        let steps = [
+            gatewaySettings(behindDoors: true),
+            record.restoration == nil ? "" : reviving(voters: record.order.voterCount),
+            #"said=$(printf %s \#(handover.quotedForShell) | \#(RemoteShell.megam) advertise 2>&1) || fail "cannot store the settings: $said""#,
+        ]
+        let script: String
+        do {
+            script = try ServerBoot(server, in: record).founding(
+                voters: record.order.voterCount, restoring: record.restoration.map(restoring),
+                beforeServices: steps.joined(separator: "\n"))
+        } catch { throw BuildProblem(.creator, detail: "\(error)") }
+        try await remote.boot(script)
+    }
+
+    /// Installs the packages, founds or restores the store, and starts the engine, the gateway and the analytics.
+    ///
+    /// - Parameter onlyFetches: it ends when the backup is in place, before gulpd starts.
+    func found(_ record: ClusterRecord, _ handover: Handover, onlyFetches: Bool = false) async throws(BuildProblem) {
+        let settings = gatewaySettings(behindDoors: record.plan?.hasDoors == true)
         var template = handover.founder.template
         template.services = [.engine, .gateway, .analytics]
         let script: String
@@ -144,6 +151,6 @@ package struct Founder: Sendable {
                 beforeServices: settings
                     + (record.restoration == nil ? "" : "\n" + reviving(voters: record.order.voterCount)))
         } catch { throw BuildProblem(.creator, detail: "\(error)") }
-        try await remote.run("install and start the packages", "sh -s 2>&1", input: Array(script.utf8), seconds: 1_800)
+        try await remote.boot(script)
     }
 }

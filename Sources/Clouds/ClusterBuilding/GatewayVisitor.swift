@@ -51,13 +51,18 @@ package struct GatewayVisitor: Sendable {
         guard parts.count == 3, tokens.count == 2 else {
             throw BuildProblem(.creator, detail: "the gateway of \(target.machine) gives no link; use megam login URL")
         }
-        let authority = target.hostKeys.isEmpty ? known ?? entry.authority ?? "" : parts[2]
+        let authority = !target.isVerified ? known ?? entry.authority ?? "" : parts[2]
         var present = entry
-        if target.hostKeys.isEmpty {
+        if !target.isVerified {
             // Nothing that this machine says counts until the known authority has vouched for the gateway.
             present.url = ClusterRecord.url(of: entry.host)
         } else if entry.addresses != nil, let report = try? await remote.report() {
             present.follow(report)
+            // The first address may be that of a server which is down.
+            if let own = entry.servers?.first(where: { $0.name == target.machine })?.publicAddress {
+                present.url = ClusterRecord.url(of: own)
+            }
+
         }
         let start = present.url + Self.linkPath
         guard entry.addresses != nil || parts[0].hasPrefix(start), let address = GatewayAddress(present.url) else {
@@ -67,7 +72,7 @@ package struct GatewayVisitor: Sendable {
         return Visit(entry: present, session: session, link: start + tokens[1], authority: authority)
     }
 
-    /// A jump host carries only SSH, so behind one the cluster is good without a session.
+    /// A jump host carries only SSH, so behind one the cluster is good without a session. Any server may be behind one.
     private func logIn(at address: GatewayAddress, by token: String, trusting authority: String)
         async throws(BuildProblem) -> String?
     {
@@ -80,14 +85,16 @@ package struct GatewayVisitor: Sendable {
                 let session: Session = try await gateway.send(.post, ["session"], body: ["token": token])
                 return session.token
             } catch {
-                guard !target.hostKeys.isEmpty else {
+                guard target.isVerified else {
                     throw BuildProblem(
                         .gateway,
                         detail:
                             "\(error); if the authority was rotated, run megam clusters recover \(entry.url)"
                     )
                 }
-                guard entry.jump != nil else { throw BuildProblem(.gateway, detail: "\(error)") }
+                guard entry.jump != nil || entry.servers != nil else {
+                    throw BuildProblem(.gateway, detail: "\(error)")
+                }
             }
         } while (try? await Task.sleep(for: .seconds(1))) != nil && ContinuousClock.now < deadline
         return nil

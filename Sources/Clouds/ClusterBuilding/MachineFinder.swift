@@ -16,6 +16,7 @@ package struct MachineFinder {
         self.entry = entry
         self.shell = shell
         self.listMachines = listMachines
+        guard entry.servers == nil else { return }
         if try await shell.reaches(entry.host, for: ShellTarget(entry)) { return }
         // Without a quorum the address stays on a dead machine, just when a person must get in.
         let voters = ((try? await listMachines()) ?? []).filter { $0.pool == Handover.voters }
@@ -33,6 +34,7 @@ package struct MachineFinder {
 
     /// Returns the way to a machine; for nil, to the first one, or else to another voter that answers.
     package func target(_ name: String?) async throws -> ShellTarget {
+        if let servers = entry.servers { return try await target(name, among: servers) }
         guard let name else { return await answeringVoter() ?? ShellTarget(entry) }
         if let voter = knownVoters.first(where: { $0.machine == name }) { return voter }
         let machines = try await presentMachines()
@@ -41,6 +43,31 @@ package struct MachineFinder {
             throw BuildProblem(.creator, detail: "--machine: \(entry.name) has no machine \(name); it has \(names)")
         }
         return ShellTarget(machine, in: entry)
+    }
+
+    private func target(_ name: String?, among servers: [Server]) async throws -> ShellTarget {
+        func target(_ server: Server) -> ShellTarget {
+            var target = ShellTarget(entry)
+            (target.machine, target.address) = (server.name, server.destination)
+            return target
+        }
+        if let name {
+            if let server = servers.first(where: { $0.name == name || $0.destination == name }) {
+                return target(server)
+            }
+            throw BuildProblem(
+                .creator,
+                detail:
+                    "--machine: \(entry.name) has no server \(name); it has \(servers.map(\.name).joined(separator: ", "))"
+            )
+        }
+        let voters = servers.filter(\.isVoter)
+        let ordered = (voters.filter { $0.publicAddress != nil } + voters.filter { $0.publicAddress == nil }).map(
+            target)
+        // A retired server still answers SSH, but cannot ask the store. Without a quorum none can.
+        for voter in ordered where (try? await RemoteShell(voter, shell).report()) != nil { return voter }
+        for voter in ordered where (try? await RemoteShell(voter, shell).run("answer", "true")) != nil { return voter }
+        return ShellTarget(entry)
     }
 
     /// The voters of the creation, the first machine first.

@@ -4,7 +4,7 @@ import ClusterPlanning
 import Foundation
 import MachineBoot
 
-/// OpenSSH's programs, with a private folder for their files. Only a jump host gets the user's settings and agent.
+/// OpenSSH's programs, with a private folder for their files. Only a jump host and a person's own servers get the user's settings and agent.
 package struct SecureShell: Sendable {
     private static let options = [
         "BatchMode=yes", "IdentitiesOnly=yes", "IdentityAgent=none", "UpdateHostKeys=no",
@@ -15,7 +15,11 @@ package struct SecureShell: Sendable {
     /// ssh runs a ProxyCommand by `$SHELL`. The engine's user has none, and a person's may quote differently.
     package static let commandShell = "/bin/sh"
 
+    /// The exit status on a server whose user cannot become root.
+    static let statusWithoutRoot: Int32 = 77
+
     let folder: String
+
     let environment: [String: String]
 
     package init(folder: String, environment: [String: String]) {
@@ -57,8 +61,42 @@ package struct SecureShell: Sendable {
         return words.joined(separator: " ")
     }
 
-    /// Writes the key files, and returns the arguments of `ssh` that log in as root. A command may follow them.
-    package func arguments(for target: ShellTarget) throws(BuildProblem) -> [String] {
+    /// Writes the key files, and returns the arguments of `ssh` that run a command as root, or a shell for nil.
+    package func arguments(for target: ShellTarget, running command: String?) throws(BuildProblem) -> [String] {
+        guard target.clientKey == nil else { return try arguments(for: target) + (command.map { [$0] } ?? []) }
+        // A person at a shell may type sudo's password, but a script must not wait for one.
+        let asRoot =
+            command == nil
+            ? #"[ "$(id -u)" = 0 ] || exec sudo -i; exec "$SHELL" -l"#
+            : #"[ "$(id -u)" != 0 ] || exec sh -c "$1"; sudo -n true || exit \#(Self.statusWithoutRoot); exec sudo -n sh -c "$1""#
+        let words = ["sh", "-c", asRoot, "sh"] + (command.map { [$0] } ?? [])
+        return try (command == nil ? ["-t"] : ["-T", "-o", "BatchMode=yes"]) + arguments(ofServer: target) + [
+            words.map(\.quotedForShell).joined(separator: " ")
+        ]
+    }
+
+    /// The person's configuration has the user, the key, the port and jump hosts. It cannot switch the check of the host key off.
+    func arguments(ofServer target: ShellTarget) throws(BuildProblem) -> [String] {
+        guard ShellTarget.isJump(target.address), target.jump.map(ShellTarget.isJump) != false else {
+            throw BuildProblem(.creator, detail: "\(target.address) is no destination of SSH; write [USER@]HOST[:PORT]")
+        }
+        let options = [
+            "StrictHostKeyChecking=yes", "ConnectTimeout=10", "ServerAliveInterval=15", "ServerAliveCountMax=8",
+            "LogLevel=ERROR",
+            "ForwardAgent=no", "ClearAllForwardings=yes", "RemoteCommand=none",
+        ]
+        return (target.jump.map { ["-J", $0] } ?? []) + options.flatMap { ["-o", $0] } + [
+            "--", Self.destination(target.address),
+        ]
+    }
+
+    /// ssh takes a port only in a URL, and an IPv6 address without a port only outside one.
+    private static func destination(_ text: String) -> String {
+        text.contains("[") || text.count(where: { $0 == ":" }) == 1 ? "ssh://" + text : text
+    }
+
+    private func arguments(for target: ShellTarget) throws(BuildProblem) -> [String] {
+
         guard ShellTarget.isWord(target.machine, with: "._-") else { throw BuildProblem(.neverStarted) }
         let file = "known_hosts.\(target.machine)"
         if !target.hostKeys.isEmpty { try write(target.hostKeys.map { "machine \($0)\n" }.joined(), as: file) }
@@ -73,17 +111,17 @@ package struct SecureShell: Sendable {
 
     /// Returns whether a machine at this public address accepts the cluster's key.
     func reaches(_ address: String, for target: ShellTarget) async throws(BuildProblem) -> Bool {
-        await logsIn(with: try arguments(ofRelay: address, for: target))
+        await logsIn(with: try arguments(ofRelay: address, for: target) + ["true"])
     }
 
     /// Returns whether the machine itself answers, with its host key.
     func reaches(_ target: ShellTarget) async -> Bool {
-        guard let arguments = try? arguments(for: target) else { return false }
+        guard let arguments = try? arguments(for: target, running: "true") else { return false }
         return await logsIn(with: arguments)
     }
 
     private func logsIn(with arguments: [String]) async -> Bool {
-        var process = ChildProcess("ssh", arguments + ["true"], environment: environment)
+        var process = ChildProcess("ssh", arguments, environment: environment)
         process.timeout = .seconds(30)
         return await process.run().ending == .exited(0)
     }
@@ -96,18 +134,18 @@ package struct SecureShell: Sendable {
     }
 
     private static func arguments(ofJump jump: String?) -> [String]? {
-        jump.map { ["-o", "BatchMode=yes", "--", $0.contains(":") ? "ssh://" + $0 : $0] }
+        jump.map { ["-o", "BatchMode=yes", "--", destination($0)] }
     }
 
     private func login(at address: String, through before: [String]?, _ checks: [String], for target: ShellTarget)
         throws(BuildProblem) -> [String]
     {
         // The address comes from the cloud, and goes into a command line, a URL and a file of settings.
-        guard ShellTarget.isWord(address, with: ".:-") else {
+        guard ShellTarget.isWord(address, with: ".:-"), let key = target.clientKey else {
             throw BuildProblem(.neverStarted, machine: target.machine)
         }
         var options =
-            Self.options + checks + [Self.option("IdentityFile", path: try write(target.clientKey.secret, as: "key"))]
+            Self.options + checks + [Self.option("IdentityFile", path: try write(key.secret, as: "key"))]
         if let before {
             let command = (["-W", "[\(address)]:22"] + before).map(\.quotedForShell).joined(separator: " ")
             options.append("ProxyCommand=ssh " + command.replacing("%", with: "%%"))

@@ -10,16 +10,36 @@ package struct ShellTarget: Sendable {
     var relay: String?
     /// The user's own host, which comes before all others.
     var jump: String?
-    var clientKey: ShellKeys.Pair
+    /// Nil for a person's own server. Their SSH configuration then reaches ``address``, and knows its host key.
+    var clientKey: ShellKeys.Pair?
+
+    /// Commands run only if the server has this mark. It may have been given to another cluster since the record was written.
+    var mark: String?
+
+    /// Whether SSH checks the machine's host key against one that was known before.
+    package var isVerified: Bool { clientKey == nil || !hostKeys.isEmpty }
+
+    /// - Parameter destination: as ``Server/destination``.
+    init(server name: String, at destination: String, jump: String?) {
+        machine = name
+        address = destination
+        hostKeys = []
+        self.jump = jump
+    }
 
     /// Aims at the first machine.
     package init(_ entry: ClusterEntry) {
-        machine = entry.machine
-        address = entry.innerAddress ?? entry.host
-        hostKeys = entry.keys.trustedHosts
+        guard let keys = entry.keys else {
+            self.init(server: entry.machine, at: entry.servers?.first?.destination ?? "", jump: entry.jump)
+            mark = entry.serverMark
+
+            return
+        }
+        self.init(server: entry.machine, at: entry.innerAddress ?? entry.host, jump: entry.jump)
+
+        hostKeys = keys.trustedHosts
         relay = entry.innerAddress == nil ? nil : entry.host
-        jump = entry.jump
-        clientKey = entry.keys.client
+        clientKey = keys.client
     }
 
     init(_ known: KnownMachine, in entry: ClusterEntry) {

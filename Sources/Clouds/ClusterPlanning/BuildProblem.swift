@@ -90,7 +90,8 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
         case .unreachable:
             "\(subject) cannot be reached by SSH\(said); check that its image has cloud-init and sshd, "
                 + "and that routes and firewalls let you reach its port 22, or name a jump host by --jump"
-        case .command: "\(subject) has failed to \(detail); check that its image is Debian 12 and reaches a mirror"
+        case .command:
+            "\(subject) has failed to \(detail); check that its image is Debian 12 or 13 and reaches a mirror"
         case .neverJoined:
             "\(subject) has not joined the cluster; check that the machines reach each other at every port, "
                 + "and that they reach a Debian mirror"

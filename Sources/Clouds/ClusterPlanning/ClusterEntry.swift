@@ -7,7 +7,10 @@ package struct ClusterEntry: Record {
     package var machine: String
     package var host: String
     package var url: String
-    package var keys: ShellKeys
+    /// Nil in a cluster of ``servers``, which the person's own SSH reaches.
+    package var keys: ShellKeys?
+    package var servers: [Server]?
+    package var serverMark: String?
     /// The certificates of the cluster's authority at its creation, as PEM.
     package var authority: String?
     /// The link of the first login. It works once, within a day of the creation.
@@ -25,12 +28,17 @@ package struct ClusterEntry: Record {
 
     /// Returns nil while the cluster has no machine with an address.
     package init?(_ record: ClusterRecord) {
-        guard let host = record.host, let url = record.url, let keys = record.keys else { return nil }
+        guard let host = record.host, let url = record.url, record.keys != nil || record.servers != nil else {
+            return nil
+        }
         name = record.name
         machine = record.founderName
         self.host = host
         self.url = url
-        self.keys = keys
+        keys = record.keys
+        servers = record.servers
+        serverMark = servers == nil ? nil : record.serverMark
+
         authority = record.authority
         link = record.link
         // Before the handover no engine moves the address.
@@ -38,7 +46,9 @@ package struct ClusterEntry: Record {
         innerAddress = mayHaveMoved ? record.founder?.address : nil
         jump = record.jump
         voters = record.voters
-        if record.plan?.hasDoors == true { addresses = record.address.map { [$0] } ?? record.doorAddresses ?? [host] }
+        if record.plan?.hasDoors == true || servers != nil {
+            addresses = record.address.map { [$0] } ?? record.doorAddresses ?? [host]
+        }
         domain = record.order.domain
         hasAcme = record.order.agree
     }

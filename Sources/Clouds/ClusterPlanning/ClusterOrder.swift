@@ -42,8 +42,12 @@ package struct ClusterOrder: Record {
     package var mostWorkers: Int { maximum ?? 10 }
     package var patienceSeconds: Int { joinSeconds ?? 900 }
 
+    package var voterCount: Int { Self.seats(among: machineCount) }
+
     /// The seats in the store. An even number would survive no more losses, and more than five only slow it down.
-    package var voterCount: Int { min(5, machineCount.isMultiple(of: 2) ? machineCount - 1 : machineCount) }
+    package static func seats(among machines: Int) -> Int {
+        min(5, machines.isMultiple(of: 2) ? machines - 1 : machines)
+    }
 
     /// The flags of `megam clusters create` that say what the cluster is.
     package var flags: String {

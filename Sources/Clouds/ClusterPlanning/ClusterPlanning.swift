@@ -12,6 +12,9 @@
 // its record. `ClusterProgress` decides the next step from the finding of the last one, and does no I/O. The module
 // `ClusterBuilding` performs the steps, for `megam` on a laptop and for a platform's engine alike.
 //
+// A cluster of a person's own servers has the same record, but needs no cloud and fewer steps: `ServerSurvey` judges the
+// servers, and the creator installs each of them itself (installing ─▶ growing ─▶ logging-in ─▶ ready ─▶ deleting).
+//
 // docs/operate/clusters.md is the manual.
 import CloudModel
 import LaunchRecords

@@ -122,6 +122,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package var founderSuffix: String?
     /// The id under which the cluster's store makes machines, if a restore by hand has made that another one.
     package var otherOwner: CloudOwner?
+    /// Set in a cluster of a person's own servers, which has no plan, keys or founder. The first one founds the store.
+    package var servers: [Server]?
 
     package init(_ order: ClusterOrder, in cloud: Cloud, caller: String?, at time: Timestamp, random: (UInt64, UInt64))
     {
@@ -137,11 +139,17 @@ package struct ClusterRecord: Record, CustomStringConvertible {
 
     /// Each attempt has a name of its own, because a cloud may take the name for a token.
     package var founderName: String {
-        "\(name)-\(founderSuffix ?? String(owner.id.suffix(6)))" + (fullZones == 0 ? "" : "-\(fullZones)")
+        if let first = servers?.first { return first.name }
+        return "\(name)-\(founderSuffix ?? String(owner.id.suffix(6)))" + (fullZones == 0 ? "" : "-\(fullZones)")
     }
     package var founderZone: String? { plan?.zones.dropFirst(fullZones).first }
     /// The address at which people reach the cluster; nil until its first machine has one.
-    package var host: String? { (founder?.publicAddress ?? founder?.address).map { address ?? $0 } }
+    package var host: String? {
+        if let servers {
+            return doorAddresses?.first ?? servers.compactMap(\.publicAddress).first ?? servers.first?.address
+        }
+        return (founder?.publicAddress ?? founder?.address).map { address ?? $0 }
+    }
     package var url: String? { host.map(Self.url) }
     /// Sentences for the creator.
     package var warnings: [String] {
@@ -156,8 +164,11 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     /// Returns why an order of the same name cannot go on with this record; nil if it can.
     package func refusal(of other: ClusterOrder) -> String? {
         if step.isEnding { return "\(self) is being deleted; wait until it is gone" }
-        if order.flags == other.flags { return nil }
-        return "\(self) exists with \(order.flags); repeat those flags, choose another name, or destroy it"
+        return flags == other.flags ? nil : refusalOfOtherFlags
+    }
+
+    package var refusalOfOtherFlags: String {
+        "\(self) exists with \(flags); repeat those flags, choose another name, or destroy it"
     }
 
     /// Takes the flags of a repeated command. The ACME service stays if they name none, or if the cluster has it by now.

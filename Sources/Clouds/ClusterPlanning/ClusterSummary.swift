@@ -37,7 +37,7 @@ package struct ClusterSummary: Record {
             default: record.step.isEnding ? .destroying : .creating
             }
         doing = Self.sentence(for: record)
-        machines = record.order.machineCount
+        machines = record.servers?.count ?? record.order.machineCount
         let entry = record.step == .ready ? ClusterEntry(record) : nil
         url = entry?.url
         addresses = entry?.addresses
@@ -51,8 +51,19 @@ package struct ClusterSummary: Record {
         message = (blocker ?? failure)?.description
     }
 
+    private static func sentence(forServersAt step: ClusterRecord.Step, founder: String) -> String? {
+        switch step {
+        case .installing: "installing the packages on \(founder), and founding the cluster"
+        case .growing: "installing the packages on the other servers, and letting them join"
+        case .deleting: "removing the packages from the servers"
+        default: nil
+        }
+    }
+
     private static func sentence(for record: ClusterRecord) -> String {
         let founder = record.founderName
+        if record.servers != nil, let own = sentence(forServersAt: record.step, founder: founder) { return own }
+
         return switch record.step {
         case .checking: "checking the credentials, the size, the image, the quota and the packages"
         case .creating where record.plan?.isUnprepared == true:

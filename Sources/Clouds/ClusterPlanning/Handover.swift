@@ -73,7 +73,7 @@ package struct GrowthReport: Record {
     package var hasAssemblies = false
     /// The status of the voters' pool.
     package var status = PoolStatus()
-    /// The machines that have an address. A cluster of 0.3 names none.
+    /// The machines that have an address; in a cluster of servers, the live nodes. A cluster of 0.3 names none.
     package var machines: [KnownMachine]?
     /// The addresses for DNS.
     package var addresses: [String]?

@@ -27,6 +27,8 @@ struct BootScript {
     /// Whether its gateway serves the page through the doors, with the accounts from the store.
     var joinsGateways = false
     var cloud: Cloud.Kind?
+    /// Set on a person's own server: the address at which the others reach it. Such a machine may have other work.
+    var serverAddress: String?
 
     /// - Parameter cluster: a join URL, or the addresses of an open cluster's members.
     func joining(_ cluster: String, packages: [PackageFile], from sources: PackageSources) throws(CloudError) -> String
@@ -48,22 +50,39 @@ struct BootScript {
             sources=\(urls.joined(separator: " ").quotedForShell)
             cluster=\(cluster.quotedForShell)
             \(installation)
-            # As an argument, the URL's secret would show in the list of processes.
-            said=$(printf '%s\\n' "$cluster" | gulp-join \(try joinOptions()) $engine - 2>&1) || fail "$said"
-            await test -e /var/lib/gulpd/cluster.json -- \\
-                "cannot join the cluster at ${cluster%%#*}" "let this machine reach those ports, and check its clock"
-            say "joined the cluster"
+            \(try joinSteps())
             \(services.contains(.engine) ? keeping : "rm -f $files")
             """)
     }
+
+    /// Joins with the packages that are in the folder already.
+    func joining(_ cluster: String) throws(CloudError) -> String {
+        text(
+            [Self.presentPackages, "cluster=\(cluster.quotedForShell)", installation, try joinSteps()].joined(
+                separator: "\n"))
+    }
+
+    private func joinSteps() throws(CloudError) -> String {
+        """
+        # As an argument, the URL's secret would show in the list of processes.
+        said=$(printf '%s\\n' "$cluster" | gulp-join \(try joinOptions()) $engine - 2>&1) || fail "$said"
+        await test -e /var/lib/gulpd/cluster.json -- \\
+            "cannot join the cluster at ${cluster%%#*}" "let this machine reach those ports, and check its clock"
+        say "joined the cluster"
+        """
+    }
+
+    private static let presentPackages = #"""
+        sources=$(cat URL 2>/dev/null || true)
+        if [ -n "$sources" ]; then sources=${sources%/}/ sums=$(tr '*' ' ' <SHA256SUMS); else sums=$(find . -name '*.deb' -printf '%P\n' | xargs -r sha256sum); fi
+        """#
 
     /// - Parameter restoring: commands that fill gulpd's data directory; nil to found a new store.
     func founding(voters: Int, restoring: String? = nil, beforeServices: String) throws(CloudError) -> String {
         let founding = restoring == nil ? "--found --size \(voters)" : ""
         return text(
             """
-            sources=$(cat URL 2>/dev/null || true)
-            if [ -n "$sources" ]; then sources=${sources%/}/ sums=$(tr '*' ' ' <SHA256SUMS); else sums=$(find . -name '*.deb' -printf '%P\\n' | xargs -r sha256sum); fi
+            \(Self.presentPackages)
             \(installation)
             \(restoring.map { $0 + "\n" } ?? "")said=$(gulp-join \(founding) \(try joinOptions()) $engine 2>&1) || fail "$said"
             await gulpctl join-url -- "the store does not start" "read journalctl -u gulpd on this machine"
@@ -75,13 +94,23 @@ struct BootScript {
     /// The steps before `gulp-join`. They leave its option for containers in `$engine`.
     private var installation: String {
         let callsLibvirt = cloud == .libvirt && (services.contains(.engine) || services.contains(.gateway))
-        let steps = ["install_packages", MachineTools.installation(callsLibvirt: callsLibvirt)]
+        var steps = [
+            // dpkg would leave a person's own server with broken dependencies if its mirror fails.
+            "install_packages" + (serverAddress == nil ? "" : " by-apt"),
+            MachineTools.installation(callsLibvirt: callsLibvirt, isServer: serverAddress != nil),
+        ]
+        // A server's image need not have cloud-init, and so may lack Python.
+        if serverAddress != nil {
+            steps.insert(
+                #"[ -z "$sources" ] || command -v python3 >/dev/null || { update_lists; apt_get install python3 ca-certificates; }"#,
+                at: 0)
+        }
         return (steps + (mayVote ? [Self.backupSettings] : [])).joined(separator: "\n")
     }
 
     private func joinOptions() throws(CloudError) -> String {
         try MachineBoot.check(labels: labels)
-        var options = ["--name", name]
+        var options = ["--name", name] + (serverAddress.map { ["--address", $0] } ?? [])
         // gulp-join refuses any other zone. The node then has it from its join URL, or not at all.
         if let zone, zone.hasOnlyLettersDigits(and: "._-"), zone.first?.isPunctuation == false {
             options += ["--zone", zone]
@@ -201,10 +230,10 @@ struct BootScript {
                 files="$files ./$file"
             done
             # An image that has all dependencies needs no mirror.
-            if dpkg --install $files; then return; fi
+            if [ "${1:-}" != by-apt ] && dpkg --install $files; then return; fi
             update_lists
             apt_get --fix-broken --no-remove install $files ||
-                fail "cannot install the packages' dependencies; use an image of Debian 12, and let it reach a mirror"
+                fail "cannot install the packages' dependencies; use an image of Debian 12 or 13, and let it reach a mirror"
             apt_get install ansible-core || say "cannot install ansible-core, which only TOSCA's playbooks need"
         }
         start_units() { systemctl --quiet enable --now "$@" || fail "cannot start $*; read journalctl on this machine"; }

@@ -59,7 +59,8 @@ package struct CloudError: Error, Record, CustomStringConvertible {
         case .setting: ("the setting\(named) is missing or wrong", "give it by --set NAME=VALUE")
         case .credentials: ("the cloud does not accept the credentials", "correct them, and add the cloud again")
         case .forbidden: ("the credentials do not permit the call\(named)", "grant it in the cloud's console")
-        case .unknownImage: ("the cloud has no image\(named)", "name a Debian 12 image with cloud-init by --image")
+        case .unknownImage:
+            ("the cloud has no image\(named)", "name a Debian 12 or 13 image with cloud-init by --image")
         case .unknownSize: ("the cloud has no size\(named)", "name one of its machine types by --size")
         case .unknownZone: ("the cloud has no zone\(named)", "megam clouds check lists the zones")
         case .quota: ("the account's quota is used up", "raise it at the cloud, or ask for fewer or smaller machines")

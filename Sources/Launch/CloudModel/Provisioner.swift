@@ -12,7 +12,7 @@ package protocol Provisioner: Sendable {
     func check() async throws(CloudError) -> CloudFacts
     /// Returns the cores and memory of a type of machine.
     func capacity(ofSize size: String) async throws(CloudError) -> Resources
-    /// Returns the id of the image with this name or id; for nil, that of the newest Debian 12 that suits the size.
+    /// Returns the id of the image with this name or id; for nil, that of the newest Debian that suits the size.
     func image(named name: String?, forSize size: String) async throws(CloudError) -> String
 
     /// Makes a machine and its tags at once, and first whatever the cluster's machines share, such as firewall rules.

@@ -1,6 +1,6 @@
 import LaunchRecords
 
-/// Where the outside reaches a cluster's doors. The leading engine writes it while the cluster has public doors in a cloud.
+/// Where the outside reaches a cluster's doors. The leading engine writes it while the cluster has public doors in a cloud, and `megam` for a cluster of servers.
 public struct Entrance: Record {
     /// The IP addresses to put into DNS: the cluster's own, or else one for each public door, the oldest first.
     public var addresses: [String]
@@ -16,6 +16,8 @@ public struct Entrance: Record {
     public var closedPorts: [Int]?
     /// The cloud's refusal to move the address or to change the firewall, as a sentence for admins.
     public var cloudFailure: String?
+    /// Set in a cluster of a person's own servers: the ``addresses`` by node. The engine leaves such a record alone.
+    public var servers: [String: String]?
 
     public init(addresses: [String], isLasting: Bool) {
         self.addresses = addresses

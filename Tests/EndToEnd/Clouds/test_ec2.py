@@ -27,10 +27,10 @@ pytestmark = [pytest.mark.long("clouds"), pytest.mark.gulpd_only("the drivers do
 
 REGION = "eu-west-1"
 IMAGES = [
-    ("ami-00000001", "debian-12-amd64-20240101-1", "x86_64", "136693071363"),
-    ("ami-00000002", "debian-12-amd64-20250101-1", "x86_64", "136693071363"),
+    ("ami-00000001", "debian-12-amd64-20260101-1", "x86_64", "136693071363"),
+    ("ami-00000002", "debian-13-amd64-20250101-1", "x86_64", "136693071363"),
     ("ami-00000003", "debian-12-arm64-20250101-1", "arm64", "136693071363"),
-    ("ami-00000004", "debian-12-amd64-20260101-1", "x86_64", "666666666666"),
+    ("ami-00000004", "debian-13-amd64-20260101-1", "x86_64", "666666666666"),
 ]
 FORMER_RIGHTS = """DescribeImages DescribeInstances DescribeInstanceTypes DescribeSecurityGroups DescribeSubnets RunInstances CreateTags
 TerminateInstances GetConsoleOutput CreateSecurityGroup AuthorizeSecurityGroupIngress DeleteSecurityGroup"""

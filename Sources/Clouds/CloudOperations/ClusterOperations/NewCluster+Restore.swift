@@ -14,6 +14,8 @@ extension NewCluster {
     package func revive(on machine: String) async throws {
         guard try await client.get(.key(CloudKeys.machine(machine))).first == nil else { return }
         let store = LaunchStore(client: client, caller: "the restore")
+        // A server has no such record, but it is advertised once this is done.
+        guard try await entrance()?.servers?[machine] == nil else { return }
         let admitted = try await client.get(.prefix(TrustKeys.machines)).kvs.map {
             $0.keyText.dropFirst(TrustKeys.machines.count)
         }
@@ -103,7 +105,13 @@ extension NewCluster {
         (record.step, record.restoration, record.link, record.jump) = (.ready, nil, nil, nil)
         record.awaitsVolumes = nil
         let clouds = CloudStore(LaunchStore(client: client), environment: [:])
-        return try await clouds.changeKit { $0.creation = String(decoding: record.json, as: UTF8.self) }.recoveryKey
+        return try await clouds.changeKit { [record] kit in
+            var merged = record
+            if let former = kit.creation.flatMap({ try? ClusterRecord(json: Array($0.utf8)) }) {
+                merged.learnServers(from: former)
+            }
+            kit.creation = String(decoding: merged.json, as: UTF8.self)
+        }.recoveryKey
     }
 
     private func stored<Value: Record>(_ type: Value.Type, at key: String) async throws -> Value? {

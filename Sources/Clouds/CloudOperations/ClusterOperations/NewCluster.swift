@@ -38,7 +38,9 @@ package struct NewCluster: Sendable {
             .then(.put(CloudKeys.credentials(cloud), handover.credentials.json))
             .then(.put(CloudKeys.machine(founder.name), founder.json))
             .then(pools.map { .put(CloudKeys.pool($0.name), $0.json) })
-            .then(try Self.settings(in: handover))
+            .then(try Self.settings(of: handover.order, by: handover.caller, isRestore: isRestore))
+            .then(handover.address.map { [.put(CloudKeys.address, $0.json)] } ?? [])
+            .then(handover.creatorKey.map { [.put(CloudKeys.creatorKey, AuthorizedKeys(lines: [$0]).json)] } ?? [])
             .else(.get(.key(CloudKeys.owner)))
         let answer = try await client.commit(change)
         if !answer.succeeded, try answer.get(0)?.first.map({ try CloudOwner(json: $0.value) }) != handover.owner {
@@ -47,15 +49,14 @@ package struct NewCluster: Sendable {
         return try await report()
     }
 
-    private static func settings(in handover: Handover) throws -> [Transaction.Operation] {
+    static func settings(of order: ClusterOrder?, by caller: String?, isRestore: Bool) throws -> [Transaction.Operation]
+    {
         // The creator is root on every machine anyway. Without `metadata`, no application reaches the cloud's role.
         let rules = (Keys.rules(of: Ownership.standard), OrganisationRules(permissions: [.containerEngine]).json)
-        var values = handover.isRestore == true ? [] : [rules]
-        if let address = handover.address { values.append((CloudKeys.address, address.json)) }
-        if let key = handover.creatorKey { values.append((CloudKeys.creatorKey, AuthorizedKeys(lines: [key]).json)) }
-        if let domain = handover.order?.domain { values.append((HostKeys.domain, DomainSettings(domain: domain).json)) }
-        if var acme = try handover.order?.acmeSettings() {
-            acme.agreedBy = handover.caller
+        var values = isRestore ? [] : [rules]
+        if let domain = order?.domain { values.append((HostKeys.domain, DomainSettings(domain: domain).json)) }
+        if var acme = try order?.acmeSettings() {
+            acme.agreedBy = caller
             values.append((HostKeys.acme, acme.json))
         }
         return values.map { .put($0, $1) }
@@ -76,10 +77,9 @@ package struct NewCluster: Sendable {
             try DomainSettings(json: $0.value).domain
         }
         report.hasAcme = try await client.get(.key(HostKeys.acme)).first != nil
-        report.machines = try await describe(machines)
-        report.addresses = try await client.get(.key(HostKeys.entrance)).first.map {
-            try Entrance(json: $0.value).addresses
-        }
+        let entrance = try await entrance()
+        report.machines = entrance?.servers == nil ? try await describe(machines) : try await liveServers()
+        report.addresses = entrance?.addresses
         return report
     }
 

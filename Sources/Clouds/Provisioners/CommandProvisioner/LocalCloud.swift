@@ -7,7 +7,7 @@ package enum LocalCloud: ProvisionerKind {
     package static let settings = [
         CloudSetting("directory", "The folder of the machines' disks. Default: /var/lib/megam-local."),
         CloudSetting("image-directory", "The folder in which the image is built. Default: /var/cache/megam-local."),
-        CloudSetting("default-image", "debian-12-bare lacks gulp's dependencies. Default: debian-12."),
+        CloudSetting("default-image", "debian-12 (the default) or debian-13; with -bare it lacks gulp's dependencies."),
         CloudSetting("files", "A folder whose files are copied into the root of each new machine."),
         CloudSetting("allow-from", "The IPv4 ranges that reach SSH and the page. Default: all."),
         CloudSetting("routes-from", "The IPv4 ranges that reach the doors. Default: all."),

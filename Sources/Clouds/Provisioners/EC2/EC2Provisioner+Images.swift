@@ -25,17 +25,21 @@ extension EC2Provisioner {
 
     func image(named name: String?, forSize size: String) async throws(CloudError) -> String {
         let architectures = try await instanceType(size).items("processorInfo", "supportedArchitectures").map(\.text)
-        let standard = "debian-12-\(architectures.contains("arm64") ? "arm64" : "amd64")-20"
-        var images: [XMLTree]
+        let standards = DebianRelease.allCases.map {
+            "\($0.imagePrefix)-\(architectures.contains("arm64") ? "arm64" : "amd64")-20*"
+        }
+        var images: [XMLTree] = []
         if let name, name.hasPrefix("ami-") {
             images = [try await image(withID: name)]
         } else {
             // Anybody can publish an image under any name, so a name is sought only among Debian's and the account's.
             var fields = ["Owner.1": Self.debian, "IncludeDeprecated": "true", "MaxResults": "500"]
             fields["Owner.2"] = name == nil ? nil : "self"
-            images = try await client.describe(
-                "DescribeImages", "imagesSet", fields, filters: ["name": name ?? "\(standard)*", "state": "available"])
-            images.removeAll { name == nil ? $0["imageOwnerId"] != Self.debian : $0["name"] != name }
+            for pattern in name.map({ [$0] }) ?? standards where images.isEmpty {
+                images = try await client.describe(
+                    "DescribeImages", "imagesSet", fields, filters: ["name": pattern, "state": "available"])
+                images.removeAll { name == nil ? $0["imageOwnerId"] != Self.debian : $0["name"] != name }
+            }
         }
         let suitable = images.filter { architectures.contains($0["architecture"] ?? "") }
         let newest = suitable.max { ($0["creationDate"] ?? "") < ($1["creationDate"] ?? "") }
@@ -44,7 +48,7 @@ extension EC2Provisioner {
             images.isEmpty
             ? "neither Debian nor this account has it in \(region)"
             : "it is not for \(architectures.joined(separator: " or ")), as \(size) needs"
-        throw CloudError(.unknownImage, name ?? "\(standard)*", detail: detail)
+        throw CloudError(.unknownImage, name ?? standards.joined(separator: " or "), detail: detail)
     }
 
     func image(withID id: String) async throws(CloudError) -> XMLTree {

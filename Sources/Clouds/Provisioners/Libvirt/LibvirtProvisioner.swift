@@ -69,7 +69,7 @@ struct LibvirtProvisioner: Provisioner {
         let volumes = try await volumes(in: storage)
         var chosen = name
         if chosen == nil { chosen = DefaultImage.choose(among: volumes, for: try await architecture(ofSize: size)) }
-        let name = chosen ?? "debian-12-genericcloud-*.qcow2 for its CPU"
+        let name = chosen ?? "debian-13-genericcloud-*.qcow2 for its CPU"
         _ = try await base(name, among: volumes)
         return name
     }
@@ -266,7 +266,8 @@ struct LibvirtProvisioner: Provisioner {
         else {
             throw CloudError(
                 .unknownImage, name,
-                advice: "put a Debian 12 image with cloud-init, as qcow2 or raw, into the storage pool \(storage)")
+                advice: "put a Debian 12 or 13 image with cloud-init, as qcow2 or raw, into the storage pool \(storage)"
+            )
         }
         return image
     }

@@ -4,7 +4,8 @@ import LaunchRecords
 extension OpenStackProvisioner {
     /// The words of a plain image's name. Any other word, such as `docker` or `gpu`, marks a variant.
     private static let plainWords: Set = [
-        "debian", "bookworm", "gnu", "linux", "generic", "genericcloud", "cloud", "image", "server", "latest", "amd",
+        "debian", "bookworm", "trixie", "gnu", "linux", "generic", "genericcloud", "cloud", "image", "server", "latest",
+        "amd",
         "arm", "aarch", "x", "bit", "qcow", "raw",
     ]
 
@@ -30,10 +31,12 @@ extension OpenStackProvisioner {
             return image.id
         }
         let wanted = try await statedArchitecture(of: flavor) ?? "amd64"
-        let candidates = images.filter { Self.isDebian12($0) && (Self.architecture(of: $0) ?? "amd64") == wanted }
+        let candidates = images.filter {
+            Self.release(of: $0) != nil && (Self.architecture(of: $0) ?? "amd64") == wanted
+        }
         guard let best = candidates.max(by: { Self.merit(of: $0) < Self.merit(of: $1) }) else {
             throw CloudError(
-                .unknownImage, "of Debian 12", detail: "for \(wanted), by os_distro or by name",
+                .unknownImage, "of Debian 12 or 13", detail: "for \(wanted), by os_distro or by name",
                 advice: "upload Debian's genericcloud image to Glance, or name an image by --image")
         }
         return best.id
@@ -91,17 +94,18 @@ extension OpenStackProvisioner {
         return Self.architecture(namedIn: specs.map { "\($0.name) \($0.value.text ?? "")" }.joined(separator: " "))
     }
 
-    private static func isDebian12(_ image: JSON) -> Bool {
+    private static func release(of image: JSON) -> DebianRelease? {
         let words = words(in: image.name)
         // A snapshot inherits its image's properties, and Debian's nocloud image has no cloud-init.
         guard !["snapshot", "backup"].contains(image["image_type"].text), !words.contains("nocloud") else {
-            return false
+            return nil
         }
         if let distribution = image["os_distro"].text?.lowercased(), let version = image["os_version"].text {
-            return distribution == "debian" && ["12", "bookworm"].contains(Self.words(in: version).first)
+            return distribution == "debian" ? Self.words(in: version).first.flatMap(DebianRelease.init(named:)) : nil
         }
         let version = words.drop { $0 != "debian" }.first { $0.first?.isNumber == true }
-        return version == "12" || (words.contains("debian") && words.contains("bookworm"))
+        let codeNames = words.contains("debian") ? words.filter { $0.first?.isLetter == true } : []
+        return version.flatMap(DebianRelease.init(named:)) ?? codeNames.compactMap(DebianRelease.init(named:)).first
     }
 
     private static func architecture(of image: JSON) -> String? {
@@ -115,10 +119,13 @@ extension OpenStackProvisioner {
         return before64.contains("amd") || before64.contains("86") ? "amd64" : nil
     }
 
-    /// The operator's images come first, then the plainest, then the newest.
-    private static func merit(of image: JSON) -> (Int, Int, String) {
+    /// The operator's images come first, then the plainest, then the latest release, then the newest.
+    private static func merit(of image: JSON) -> (Int, Int, Int, String) {
         let oddWords = words(in: image.name).count { $0.first?.isLetter == true && !plainWords.contains($0) }
-        return (image["visibility"].text == "public" ? 1 : 0, -oddWords, image["created_at"].text ?? "")
+        return (
+            image["visibility"].text == "public" ? 1 : 0, -oddWords, release(of: image)?.rawValue ?? 0,
+            image["created_at"].text ?? ""
+        )
     }
 
     /// Splits `Debian12-amd64` into debian, 12, amd and 64.

@@ -126,6 +126,7 @@ package struct EntrancePlanner: Sendable {
 
     /// Returns the record that should replace the stored one; nil if the outside has no way in.
     package func entrance(for situation: PublicDoors, stored: Entrance?) -> Entrance? {
+        guard stored?.servers == nil else { return stored }
         let advertised = situation.advertised.map(\.machine)
         guard let cloudName = situation.address?.cloud ?? advertised.first?.cloud else {
             return situation.doors.isEmpty ? nil : stored

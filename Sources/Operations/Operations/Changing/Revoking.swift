@@ -19,6 +19,9 @@ extension LaunchStore {
 
     /// Does nothing in an open cluster, or if the machine is revoked already.
     package func revoke(_ node: String) async throws {
+        // This comes first, because the caller may run on that machine.
+        try await advertise(nil, of: node)
+
         do {
             _ = try await client.ask(RevokeCall.machine(name: node))
         } catch TrustRefusal.notSecure {

@@ -52,7 +52,7 @@ struct PoolsCommand: ParsableCommand {
         @Option(help: "The zones to spread over, with commas between; none: the cloud chooses.") var zones: String?
         @Option(help: "The nodes' labels, as NAME=VALUE with commas between, or none.") var labels: String?
         @Option(help: "The disk's size, such as 40GiB; default: 30GiB.") var disk: String?
-        @Option(help: "The image's name or id; default: the newest Debian 12.") var image: String?
+        @Option(help: "The image's name or id; default: the newest Debian 13, else 12.") var image: String?
         @Flag(inversion: .prefixedNo, help: "Admit the machines as possible voters of the store.") var voters: Bool?
         @Flag(
             name: .customLong("public"), inversion: .prefixedNo,

@@ -19,10 +19,8 @@ struct ClusterRestorer {
     func restore(_ order: ClusterOrder) async throws {
         try await laptop.locking(order.name) {
             let start = try await record(for: order)
-            try laptop.save(start)
-            var (record, builder) = try await laptop.carryOut(start)
-            // A person may want to look at the cluster while large volumes are filled.
-            try await laptop.welcome(to: order.name, after: builder, recoveryKey: nil)
+            var record = try await build(start)
+
             let report = try await refill(order)
             if report.pending.isEmpty {
                 record.awaitsVolumes = nil
@@ -32,13 +30,31 @@ struct ClusterRestorer {
         }
     }
 
+    /// Ends with the welcome, because a person may want to look at the cluster while large volumes are filled.
+    private func build(_ start: ClusterRecord) async throws -> ClusterRecord {
+        if let servers = try command.wishes.servers() {
+            return try await ServerCreator(laptop).build(start, on: servers)
+        }
+        try laptop.save(start)
+        let (record, builder) = try await laptop.carryOut(start)
+        try await laptop.welcome(to: start.name, after: builder, recoveryKey: nil)
+        return record
+    }
+
     /// Returns the record of an interrupted restore, or else a new one.
     private func record(for given: ClusterOrder) async throws -> ClusterRecord {
         let former = try desk.files.read(given.name)
         // A restore that has failed before its store was in use begins again, and its first machine counts as an old voter.
         if var former, former.awaitsVolumes == true, former.step != .checking, former.blocker == nil || former.hasStore
         {
-            former.resume(with: given, jump: desk.jump)
+            guard try former.servers?.map(\.destination) == command.wishes.servers()?.destinations else {
+                throw CommandFailure(.failed, former.refusalOfOtherFlags)
+            }
+            // The backup has filled in what the flags left open.
+            var repeated = given
+            repeated.agree = nil
+            former.resume(with: repeated, jump: desk.jump)
+
             return former
         }
         let key = try desk.askForRecoveryKey()
@@ -49,7 +65,12 @@ struct ClusterRestorer {
         if let former, former.owner != label.owner, former.awaitsVolumes == nil {
             throw CommandFailure(.failed, "this computer has another cluster called \(given.name); choose another name")
         }
-        let cloud = try laptop.findCloud(given.cloud).cloud
+        let isOnServers = try command.wishes.servers() != nil
+        guard !isOnServers || label.voters == nil else {
+            throw CommandFailure(.failed, "--ssh: this cluster's pools need a cloud; restore it with --cloud")
+        }
+        let cloud = isOnServers ? Cloud.ofServers : try laptop.findCloud(given.cloud).cloud
+
         var order = given
         order.packages = LaptopCreator.packages(given.packages, after: nil)
         order.machines = given.machines ?? label.voters.map { min(9, max(1, $0.maximum)) }
@@ -61,15 +82,25 @@ struct ClusterRestorer {
         record.founderSuffix = String(record.owner.id.suffix(6))
         if let owner = label.owner, owner.isSound { record.owner = owner }
 
-        let machines = try await laptop.builder(for: record).machines(of: record).filter { $0.state != .deleting }
+        let machines =
+            isOnServers
+            ? [] : try await laptop.builder(for: record).machines(of: record).filter { $0.state != .deleting }
         let failed = former?.awaitsVolumes == true ? former?.founderName : nil
         try await requireSilence(of: label, voters: machines.filter { $0.pool == Handover.voters && $0.name != failed })
         desk.tell("restoring backup \(name.number), of \(Words.time(label.time))")
         if !label.hasAccounts { desk.tell("it lacks people and keys, which were only in the gateway's own database") }
+        if label.voters == nil {
+            desk.tell("switch the lost cluster's servers off for good, or both clusters would run the applications")
+        }
+        if let lost = former?.asLost, lost.servers != nil {
+            try laptop.save(lost)
+            desk.tell("megam clusters destroy \(lost.name) frees those that still run")
+        }
         record.awaitsVolumes = true
+
         record.restoration = .init(
             bucket: access, recoveryKey: key.text, snapshot: name.snapshot, former: label.cloud,
-            doomed: try settle(machines))
+            doomed: isOnServers ? [] : try settle(machines))
         record.restoration?.clientKey = former?.keys?.client
         return record
     }

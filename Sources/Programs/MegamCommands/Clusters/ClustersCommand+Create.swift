@@ -1,5 +1,6 @@
 import ArgumentParser
 import AssemblyFile
+import CloudModel
 import CloudOperations
 import ClusterPlanning
 
@@ -13,16 +14,26 @@ extension ClustersCommand {
         @OptionGroup var options: Options
 
         func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
-            try await creator.create(wishes.order(named: name, desk), mayCopyCredentials: wishes.yes)
+            guard let servers = try wishes.servers() else {
+                return try await creator.create(wishes.order(named: name, desk), mayCopyCredentials: wishes.yes)
+            }
+            try await ServerCreator(creator.onThisComputer).create(wishes.order(named: name, desk), on: servers)
         }
     }
 
     /// The flags that say what a new or a restored cluster is.
     struct Wishes: ParsableArguments {
-        @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String
+        @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String?
+        @Option(help: "In place of a cloud: your own servers with commas between, each as [USER@]HOST[:PORT].") var ssh:
+            String?
+        @Flag(
+            help:
+                "With --ssh: let the servers reach each other by public addresses, without encryption of your components' traffic."
+        )
+        var insecurePublic = false
         @Option(help: "The machines that hold the store and run engines (default: 3).") var machines: Int?
         @Option(help: "The cloud's type of machine (default: the driver's).") var size: String?
-        @Option(help: "An image of Debian 12 with cloud-init (default: the cloud's newest).") var image: String?
+        @Option(help: "An image of Debian 12 or 13 with cloud-init (default: the cloud's newest).") var image: String?
         @Option(help: "The size of each machine's disk (default: 30GiB).") var disk: String?
         @Option(help: "Zones with commas between (default: all).") var zones: String?
         @Option(help: "The folder or URL of the Debian packages (default: .build/packages, /var/lib/megam/packages).")
@@ -38,9 +49,29 @@ extension ClustersCommand {
         @Flag(help: "Open no port for routes, and take no address for the cluster.") var noDoors = false
         @Flag(help: "Do not ask before the cluster gets a copy of your cloud credentials.") var yes = false
 
+        /// Returns nil for a cluster in a cloud.
+        func servers() throws -> ServerCreator.Choice? {
+            guard (cloud == nil) != (ssh == nil) else {
+                throw CommandFailure(.usage, "give either --cloud CLOUD or --ssh SERVER,…")
+            }
+            guard let ssh else {
+                if insecurePublic { throw CommandFailure(.usage, "--insecure-public is only for --ssh; leave it out") }
+                return nil
+            }
+            let ofClouds = [
+                "machines": machines != nil, "size": size != nil, "image": image != nil, "disk": disk != nil,
+                "zones": zones != nil,
+                "maximum": maximum != nil, "no-doors": noDoors,
+            ]
+            if let flag = ofClouds.filter(\.value).keys.min() {
+                throw CommandFailure(.usage, "--\(flag) is only for --cloud; leave it out")
+            }
+            return try ServerCreator.Choice(ssh, acceptsPublic: insecurePublic, field: "--ssh")
+        }
+
         private func unchecked(named name: String) throws -> ClusterOrder {
-            var order = ClusterOrder(name: name, cloud: cloud)
-            order.machines = machines
+            var order = ClusterOrder(name: name, cloud: cloud ?? Cloud.ofServers.name)
+            order.machines = try servers()?.destinations.count ?? machines
             order.size = size
             order.image = image
             order.zones = zones?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)

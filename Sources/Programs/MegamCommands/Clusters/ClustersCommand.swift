@@ -21,7 +21,7 @@ extension ClustersSubcommand {
 
 struct ClustersCommand: ParsableCommand {
     static let configuration = command(
-        "clusters", "Create, restore and destroy whole clusters in a cloud.",
+        "clusters", "Create, restore and destroy whole clusters in a cloud or on your own servers.",
         [
             List.self, Create.self, Login.self, SSH.self, Destroy.self, Find.self, Recover.self, Restore.self,
             Inside.self,
@@ -69,7 +69,7 @@ struct ClustersCommand: ParsableCommand {
             try await desk.welcome(to: finder.entry, desk.visit(by: finder), replacingLogin: true)
             // A cluster that 0.3 has created gets its record here, so that another computer can recover it.
             guard !options.platform, let record = try desk.files.read(name), record.step == .ready,
-                let voter = try? await finder.target(nil), !voter.hostKeys.isEmpty
+                let voter = try? await finder.target(nil), voter.isVerified
             else { return }
             _ = try? await RemoteShell(voter, desk.shell(of: name)).enrol(record)
         }
@@ -86,12 +86,15 @@ struct ClustersCommand: ParsableCommand {
 
         func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
             let target = try await desk.finder(for: name, of: creator).target(machine)
-            if target.hostKeys.isEmpty {
+            if !target.isVerified {
                 desk.console.complain(
                     "warning: the cluster does not report this machine's host key, so ssh trusts the first that it sees"
                 )
             }
-            let arguments = ["ssh"] + (try desk.shell(of: name).arguments(for: target)) + words
+            let arguments =
+                ["ssh"]
+                + (try desk.shell(of: name).arguments(
+                    for: target, running: words.isEmpty ? nil : words.joined(separator: " ")))
             setenv("SHELL", SecureShell.commandShell, 1)
             // ssh inherits the mask of this thread, in which the runtime has blocked all signals.
             var none = sigset_t()
@@ -104,19 +107,29 @@ struct ClustersCommand: ParsableCommand {
     }
 
     struct Destroy: ClustersSubcommand {
-        static let configuration = command("destroy", "Delete a cluster, with all its machines and their data.")
+        static let configuration = command(
+            "destroy", "Delete a cluster, with all its machines and their data, or remove it from your own servers.")
 
         @Argument(help: "The cluster.") var name: String
         @Flag(help: "Do not ask.") var yes = false
+        @Flag(help: "On your own servers: delete the volumes and the store too, without asking.") var deleteData = false
         @Flag(help: "Delete only its record and keys, and leave the machines alone.") var forget = false
         @Option(help: "Look for it in this cloud, by its name or id, if this computer has no record of it.") var cloud:
             String?
         @OptionGroup var options: Options
 
         func run(_ given: any ClusterCreator, _ desk: ClusterDesk) async throws {
+            if !options.platform, !forget, cloud == nil, try desk.files.read(name)?.servers != nil {
+                return try await ServerCreator(given.onThisComputer).destroy(
+                    name, isConfirmed: yes, deletesData: deleteData)
+            }
+            guard !deleteData || !forget else {
+                throw CommandFailure(.usage, "--forget deletes nothing on the machines; leave --delete-data out")
+            }
             var creator = given
+
             let own = cloud == nil ? nil : try desk.files.read(name)
-            if let cloud, let own, own.cloud.name != cloud {
+            if let cloud, let own, own.cloud.name != cloud || own.servers != nil {
                 throw CommandFailure(
                     .usage,
                     "--cloud: this computer's \(name) is in \(own.cloud.name); for one in \(cloud), give the id that megam clusters find --cloud \(cloud) shows"
@@ -151,7 +164,7 @@ struct ClustersCommand: ParsableCommand {
     struct Inside: StoreCommand {
         enum Errand: String, ExpressibleByArgument {
             case takeOver = "take-over"
-            case report, enrol, revive, refill
+            case report, enrol, revive, refill, advertise
 
             case standDown = "stand-down"
         }
@@ -177,6 +190,8 @@ struct ClustersCommand: ParsableCommand {
             case .revive:
                 guard let machine else { throw CommandFailure(.usage, "this needs --machine") }
                 try await cluster.revive(on: machine)
+            case .advertise:
+                try await cluster.advertise(ServerHandover(json: Array(FileHandle.standardInput.readToEnd() ?? Data())))
             case .refill: try await session.console.write(cluster.refill().json)
             }
         }

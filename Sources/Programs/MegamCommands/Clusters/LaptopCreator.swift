@@ -23,8 +23,9 @@ struct LaptopCreator: ClusterCreator {
                     record.isDestroyOrdered
                     ? "destroy \(record.name)"
                     : record.restoration.map {
-                        "restore \(record.name) --from \($0.bucket) --cloud \(record.cloud.name)"
-                    } ?? "create \(record.name) \(record.order.flags)"
+                        "restore \(record.name) --from \($0.bucket) "
+                            + (record.servers == nil ? "--cloud \(record.cloud.name)" : record.flags)
+                    } ?? "create \(record.name) \(record.flags)"
                 summary.doing = "interrupted; go on by megam clusters \(command)"
             }
             return summary
@@ -40,6 +41,7 @@ struct LaptopCreator: ClusterCreator {
     @_optimize(none)
     private func createLocked(_ given: ClusterOrder) async throws {
         var former = try desk.files.read(given.name)
+        if let former, former.servers != nil { throw CommandFailure(.failed, former.refusalOfOtherFlags) }
         if let ending = former, ending.step.isEnding {
             desk.tell("finishing the deletion of the earlier \(given.name)")
             _ = try await carryOut(ending)
@@ -148,13 +150,7 @@ struct LaptopCreator: ClusterCreator {
 
     /// Works until the cluster is ready or gone, and then deletes the files of one that is gone.
     func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, builder: ClusterBuilder) {
-        let began = ContinuousClock.now
-        var told: Set<String> = []
-        func tell(_ line: String) {
-            guard told.insert(line).inserted else { return }
-            let seconds = "\(began.duration(to: .now).components.seconds)s"
-            desk.tell(String(repeating: " ", count: max(0, 5 - seconds.count)) + "\(seconds)  \(line)")
-        }
+        let tell = StepPrinter(desk.console).tell
         func show(_ record: ClusterRecord) {
             if !record.step.isEnding { for warning in record.warnings { tell("warning: \(warning)") } }
             if record.failure != nil, record.step != .failed { tell("the creation has failed, so it is undone") }

@@ -36,7 +36,12 @@ struct PlatformCreator: ClusterCreator {
     }
 
     func entry(of name: String) async throws -> ClusterEntry {
-        try await gateway.send(.post, ["clusters", name, "entry"], mayRepeat: true)
+        let entry: ClusterEntry = try await gateway.send(.post, ["clusters", name, "entry"], mayRepeat: true)
+        // A platform must not choose where this person's own SSH keys are used.
+        guard entry.keys != nil, entry.servers == nil else {
+            throw CommandFailure(.failed, "the platform has no keys for \(name)")
+        }
+        return entry
     }
 
     func machines(of name: String) async throws -> [CloudMachine] {

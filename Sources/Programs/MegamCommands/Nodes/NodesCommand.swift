@@ -5,10 +5,11 @@ import Voters
 
 struct NodesCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "nodes", abstract: "List the nodes; reboot, retire, forget or adopt one.",
+        commandName: "nodes", abstract: "List the nodes; add, reboot, retire, forget or adopt one.",
         discussion: CommandStatus.help,
         subcommands: [
-            NodesListCommand.self, NodesRebootCommand.self, NodesRetireCommand.self, NodesForgetCommand.self,
+            NodesListCommand.self, NodesAddCommand.self, NodesRebootCommand.self, NodesRetireCommand.self,
+            NodesForgetCommand.self,
             NodesAdoptCommand.self,
         ],
         defaultSubcommand: NodesListCommand.self)

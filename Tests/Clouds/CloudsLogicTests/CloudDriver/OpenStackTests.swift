@@ -145,6 +145,16 @@ struct OpenStackTests {
         #expect(try await (driver().image(named: nil, forSize: "small") != FakeOpenStack.image) == isChosen)
     }
 
+    @Test(arguments: ["Debian 13", "debian-trixie"]) func debian13ComesBeforeANewerImageOf12(name: String) async throws
+    {
+        let id = "13131313-1313-1313-1313-131313131313"
+        await wire.change {
+            $0.add("images", ["id": id, "name": name, "created_at": "2025"])
+            $0.add("images", ["name": "Debian 12", "created_at": "2026"])
+        }
+        #expect(try await driver().image(named: nil, forSize: "small") == id)
+    }
+
     @Test func namesMustMatchExactlyAndOnce() async throws {
         await wire.change { $0.add("images", ["name": "Debian 12"]) }
         for name in ["Debian", "Debian 12"] {

@@ -125,6 +125,13 @@ private func failure(_ call: () async throws -> some Any) async -> CloudError? {
         #expect(try await host.driver().image(named: nil, forSize: "2x4G") == (isChosen ? name : FakeHost.image))
     }
 
+    @Test func debian13ComesBeforeANewerImageOf12() {
+        let names = [
+            "debian-12-generic-amd64.qcow2", "debian-13-generic-amd64-20250101.qcow2", "debian-14-generic.qcow2",
+        ]
+        #expect(DefaultImage.choose(among: names, for: "amd64") == names[1])
+    }
+
     @Test func aClusterNeedsAConnectionThatWorksInsideAGuest() async throws {
         func assess(_ uri: String, hasKey: Bool = false) async throws -> ClusterOutlook {
             var settings = ["uri": uri, "ssh-host-key": "ssh-ed25519 AAAA"]

@@ -190,3 +190,11 @@ func theAddressLeavesADeadDoorForGoodButOutlastsARestart(secondsDown: Int, moves
     #expect(holder?.status != nil && !world.moves.contains("worker") && world.ports == [80, 443, port])
     #expect(world.entrance?.holder == holder?.machine.name && world.entrance?.cloudFailure == nil)
 }
+
+@Test func theAddressesOfServersAreLeftAlone() {
+    var stored = Entrance(addresses: ["203.0.113.1"], isLasting: false)
+    let withoutPools = PublicDoors([], address: nil, clouds: [:])
+    #expect(EntrancePlanner().entrance(for: withoutPools, stored: stored) == nil)
+    stored.servers = ["a": "203.0.113.1"]
+    #expect(EntrancePlanner().entrance(for: withoutPools, stored: stored) == stored)
+}

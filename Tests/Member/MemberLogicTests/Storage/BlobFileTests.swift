@@ -1,3 +1,4 @@
+import CRocksDBChecksum
 import Foundation
 import Raft
 import Store
@@ -103,14 +104,10 @@ import Testing
         try expect(state, holds: Array(1...70))
     }
 
-    @Test func rocksDBGetsOurChecksumWhichEqualsItsOwn() throws {
-        typealias Extend = @convention(c) (UInt32, UnsafePointer<UInt8>, Int) -> UInt32
-        let name = "_ZN7rocksdb6crc32c6ExtendEjPKcm"
-        let (chosen, replaced) = (try #require(dlsym(nil, name)), try #require(dlsym(.init(bitPattern: -1), name)))
-        #expect(chosen != replaced)
-        let (ours, theirs) = (unsafeBitCast(chosen, to: Extend.self), unsafeBitCast(replaced, to: Extend.self))
+    @Test func ourChecksumEqualsThatOfRocksDB() {
+        let bytes = record(3).map(CChar.init(truncatingIfNeeded:))
         for count in [0, 1, 7, 8, 9, 4_097, Self.recordSize] {
-            #expect(ours(UInt32(count), record(3), count) == theirs(UInt32(count), record(3), count))
+            #expect(extend_for_rocksdb(UInt32(count), bytes, count) == extend_by_rocksdb(UInt32(count), bytes, count))
         }
     }
 }

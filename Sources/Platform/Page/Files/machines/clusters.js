@@ -28,7 +28,7 @@ function askCluster(clouds) {
       field("Most workers", "maximum", { type: "number", value: "10", min: 0, required: true }, "For launches that do not fit."),
       field("Size", "size", { placeholder: "the driver's choice" }),
       field("Disk in GiB", "disk", { type: "number", min: 1, placeholder: "30" }),
-      field("Image", "image", { placeholder: "the newest Debian 12" }),
+      field("Image", "image", { placeholder: "the newest Debian 13" }),
       field("Zones", "zones", { placeholder: "all" }, "With commas between."),
       field("Domain", "domain", { placeholder: "none" }, "Its page and its applications get names below it."),
       checkbox("Get certificates from Let's Encrypt; I agree to its terms", "agree"),

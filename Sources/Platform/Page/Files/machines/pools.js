@@ -75,7 +75,7 @@ function askPool(pool, clouds = []) {
       h("div.halves", {}, text("Minimum", "minimum", "", number), text("Maximum", "maximum", "", number)),
       text("Zones", "zones", "With commas between. Without any, the cloud chooses."),
       h("details", {}, h("summary", {}, "Image, disk, labels, voters and times"), h("div.stack", {},
-        text("Image", "image", "", { placeholder: "the newest Debian 12" }), text("Disk", "disk", "Such as 40GiB."),
+        text("Image", "image", "", { placeholder: "the newest Debian 13" }), text("Disk", "disk", "Such as 40GiB."),
         text("Labels", "labels", "NAME=VALUE, with commas between."),
         checkbox("The machines may vote in the store, and hold its keys", "voters", { checked: Boolean(texts.voters) }),
         pool?.template.labels.door === "true"

@@ -1,0 +1,113 @@
+import CloudModel
+import HostPort
+
+/// What a server says about itself before anything is installed.
+package struct ServerFacts: Sendable {
+    /// Begins each line of the answer, so that the words of a login script do no harm.
+    package static let mark = "megam-fact"
+    /// The TCP ports at which servers reach a voter. The last two stand for the range of the components.
+    private static let voterPorts = [2379, 2380, 2390, 9000, 9010, 61_000, 65_535]
+    private static let workerPorts = [2379, 2390, 61_000, 65_535]
+    private static let leastFreeGiB = 5
+    private static let leastMemoryMiB = 900
+    private static let mostClockSeconds = 30
+    private static let mostAddresses = 4
+    private static let privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+        .compactMap { IPNetwork($0) }
+
+    package let destination: String
+    private var values: [String: [String]] = [:]
+    /// This computer's clock before and after the question, in seconds since 1970.
+    private let asked: ClosedRange<Int>
+    /// The IP address to which this computer's SSH connects; nil behind a jump host.
+    package var dialled: String?
+
+    package init(of destination: String, answer: String, asked: ClosedRange<Int>) {
+        self.destination = destination
+        self.asked = asked
+        for line in answer.split(whereSeparator: \.isNewline).prefix(10_000) {
+            let words = line.split(separator: " ", maxSplits: 2)
+            if words.count == 3, words[0] == Self.mark {
+                values[String(words[1]), default: []].append(words[2].printable(limit: 100))
+            }
+        }
+    }
+
+    package static func ports(ofVoter isVoter: Bool) -> [Int] { isVoter ? voterPorts : workerPorts }
+
+    static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
+
+    private func text(_ name: String) -> String? { values[name]?.first }
+
+    private func number(_ name: String) -> Int? {
+        text(name).flatMap { Int($0) }.flatMap { (0..<1 << 50).contains($0) ? $0 : nil }
+    }
+
+    package var hostName: String { text("host") ?? "" }
+    /// Two destinations with one boot id are the same machine.
+    var boot: String? { text("boot") }
+
+    /// The addresses at which others may reach it: private ones first, and then IPv4 first.
+    package var addresses: [String] {
+        let all = (values["address"] ?? []).filter(IPNetwork.isAddress)
+        func rank(_ address: String) -> Int { (Self.isPrivate(address) ? 0 : 2) + (address.contains(":") ? 1 : 0) }
+        return (0...3).flatMap { wanted in all.filter { rank($0) == wanted }.prefix(Self.mostAddresses / 2) }
+    }
+
+    /// The address at which the internet reaches it. A machine behind NAT does not know it, but SSH does.
+    var publicAddress: String? {
+        let known = [dialled].compactMap(\.self).filter {
+            IPNetwork.isAddress($0) && !$0.hasPrefix("127.") && $0 != "::1"
+        }
+        let all = (known + addresses).filter { !Self.isPrivate($0) }
+        return all.first { !$0.contains(":") } ?? all.first
+    }
+
+    /// Returns all that keeps it from becoming a node, each with the fix.
+    ///
+    /// - Parameter architectures: those of the packages.
+    package func complaints(joining record: ClusterRecord, asVoter isVoter: Bool, architectures: [String]) -> [String] {
+        let system = (text("system") ?? "an unknown system").split(separator: " ").map(String.init)
+        guard system.first == "debian", system.dropFirst().first.flatMap(DebianRelease.init(named:)) != nil else {
+            return ["it runs \(system.joined(separator: " ")); install Debian 12 or 13"]
+        }
+        if let mark = text("cluster") {
+            if mark == record.serverMark {
+                return [
+                    "it is or was a node of this cluster; start its gulpd, or if it was retired, install its system anew"
+                ]
+            }
+            if mark.hasPrefix(record.owner.id + " ") {
+                return ["it belongs to the lost cluster; megam clusters destroy \(record.asLost.name) frees it"]
+            }
+            return ["it belongs to another cluster; megam clusters destroy on that one's computer frees it"]
+        }
+        var found = (values["data"] ?? []).map {
+            "it has \($0) from an earlier installation; purge gulp's packages, and move that away"
+        }
+        if text("init") != "systemd" { found.append("systemd does not run there; boot it with systemd") }
+        if let own = text("architecture"), !architectures.contains(own) {
+            found.append("it needs packages for \(own); build them on such a machine, and add them to --packages")
+        }
+        if let time = number("time"), case let offset = time - min(max(time, asked.lowerBound), asked.upperBound),
+            abs(offset) > Self.mostClockSeconds
+        {
+            found.append(
+                "its clock is \(abs(offset)) s \(offset > 0 ? "ahead of" : "behind") this computer's; let both follow NTP, as by systemd-timesyncd"
+            )
+        }
+        if let free = number("free-kib"), free >> 20 < Self.leastFreeGiB {
+            found.append("/var/lib has only \(free >> 10) MiB free; make room for \(Self.leastFreeGiB) GiB")
+        }
+        if let memory = number("memory-kib"), memory >> 10 < Self.leastMemoryMiB {
+            found.append("it has only \(memory >> 10) MiB of memory; take a machine with at least 1 GiB")
+        }
+        if addresses.isEmpty { found.append("it shows no address; bring its network up, and install iproute2") }
+        for port in Self.ports(ofVoter: isVoter) + (isVoter ? MachineRequest.webPorts : []) {
+            guard let holder = values["port"]?.first(where: { $0.prefix { $0 != " " } == "\(port)" }) else { continue }
+            let program = holder.split(separator: " ").dropFirst().first ?? "another program"
+            found.append("\(program) uses its port \(port); stop that, or move it to another port")
+        }
+        return found
+    }
+}

@@ -1,0 +1,34 @@
+import CloudModel
+import LaunchModel
+
+/// The boot script for a person's own server. Root runs it with `sh`, as often as it takes, and it installs the
+/// packages of ``MachineBoot/standardFolder``.
+package struct ServerBoot {
+    /// The creator keeps its notes on a server here.
+    package static let folder = "/var/lib/megam-server"
+    /// Names the tools that were installed for the cluster, one on each line. All others are the owner's.
+    package static let toolsFile = folder + "/tools"
+    /// A shell's test of whether the server runs Docker, which then takes the place of podman.
+    package static let hasDocker = "{ [ -S /run/docker.sock ] && systemctl --quiet is-active docker.service; }"
+
+    private var script: BootScript
+
+    /// - Parameter address: the other servers reach it there.
+    package init(name: String, address: String, isVoter: Bool, patienceSeconds: Int) {
+        script = BootScript(
+            name: name, labels: isVoter ? [NodeRecord.doorLabel: "true"] : [:],
+            services: isVoter ? MachineTemplate.Service.allCases : [],
+            patienceSeconds: patienceSeconds, mayVote: isVoter, serverAddress: address)
+    }
+
+    /// See ``MachineBoot/foundingScript(name:pool:zone:template:voters:cloud:restoring:beforeServices:)``.
+    package func founding(voters: Int, restoring: String?, beforeServices: String) throws(CloudError) -> String {
+        try script.founding(voters: voters, restoring: restoring, beforeServices: beforeServices)
+    }
+
+    package func joining(by url: String) throws(CloudError) -> String {
+        var script = script
+        script.joinsGateways = script.mayVote
+        return try script.joining(url)
+    }
+}

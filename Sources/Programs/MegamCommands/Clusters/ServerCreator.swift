@@ -1,0 +1,157 @@
+import CloudModel
+import CloudOperations
+import ClusterBuilding
+import ClusterPlanning
+
+/// Creates, grows and destroys the clusters on a person's own servers. It keeps their records beside those of clouds.
+struct ServerCreator {
+    /// The servers that a command names.
+    struct Choice {
+        var destinations: [String]
+        var acceptsPublic: Bool
+
+        /// - Parameter field: the flag or argument, for errors.
+        init(_ list: String, acceptsPublic: Bool, field: String) throws {
+            destinations = list.split(separator: ",").map { $0.filter { $0 != " " } }
+            self.acceptsPublic = acceptsPublic
+            guard (1...9).contains(destinations.count), Set(destinations).count == destinations.count,
+                destinations.allSatisfy(ShellTarget.isJump)
+            else {
+                throw CommandFailure(
+                    .usage,
+                    "\(field): give 1 to 9 different servers with commas between, each as [USER@]HOST[:PORT] or a host of your ~/.ssh/config"
+                )
+            }
+        }
+    }
+
+    let laptop: LaptopCreator
+    private let progress: StepPrinter
+    private var desk: ClusterDesk { laptop.desk }
+
+    init(_ laptop: LaptopCreator) {
+        self.laptop = laptop
+        progress = StepPrinter(laptop.desk.console)
+    }
+
+    func create(_ given: ClusterOrder, on choice: Choice) async throws {
+        try await laptop.locking(given.name) {
+            let former = try desk.files.read(given.name)
+            var order = given
+            order.packages = LaptopCreator.packages(given.packages, after: former)
+            var record =
+                former
+                ?? ClusterRecord(
+                    order, in: .ofServers, caller: Session.caller, at: .now, random: (.random(in: 0 ... .max), 0))
+            if former != nil {
+                guard !record.step.isEnding else {
+                    throw CommandFailure(
+                        .failed, "\(record) is half destroyed; repeat megam clusters destroy \(record.name) first")
+                }
+                guard record.restoration == nil else {
+                    throw CommandFailure(.failed, "\(record) is half restored; repeat megam clusters restore")
+                }
+                guard record.servers?.prefix(record.order.machineCount).map(\.destination) == choice.destinations,
+                    record.order.domain == order.domain
+                else {
+                    throw CommandFailure(.failed, record.refusalOfOtherFlags)
+                }
+            }
+            record.resume(with: order, jump: desk.jump)
+            record.order.packages = order.packages
+            _ = try await build(record, on: choice)
+        }
+    }
+
+    /// Goes on from a record until the cluster is ready, says how to get in, and returns the record.
+    func build(_ start: ClusterRecord, on choice: Choice) async throws -> ClusterRecord {
+        var builder = try builder(for: start)
+        if start.servers == nil {
+            progress.tell("checking \(some(choice.destinations))")
+            try await explaining {
+                try await builder.admit(choice.destinations, asVoters: true, acceptsPublic: choice.acceptsPublic)
+            }
+        } else if !start.step.isFinal {
+            progress.tell(ClusterSummary(start).doing)
+        }
+        let (visit, key) = try await explaining(
+            outcome: "Repeat the command to go on, or run megam clusters destroy \(start.name)."
+        ) { try await builder.create() }
+        for warning in builder.record.warnings { desk.console.complain(printable("warning: \(warning)")) }
+        try await desk.welcome(
+            to: visit.entry, visit, replacingLogin: false, recoveryKey: start.restoration == nil ? key : nil)
+        return builder.record
+    }
+
+    /// Returns the servers when they are nodes.
+    func add(_ choice: Choice, to name: String, asVoters: Bool, packages: String?) async throws -> [Server] {
+        var added: [Server] = []
+        try await laptop.locking(name) {
+            guard var record = try desk.files.read(name), record.servers != nil, record.step == .ready else {
+                throw CommandFailure(
+                    .failed,
+                    "this computer has no ready cluster of servers called \(name); see megam clusters list. In a cloud, megam pools adds machines"
+                )
+            }
+            record.jump = desk.jump ?? record.jump
+            record.order.packages = LaptopCreator.packages(packages, after: record)
+            var builder = try builder(for: record)
+            progress.tell("checking and installing \(some(choice.destinations))")
+            added = try await explaining(outcome: "Repeat the command to go on.") {
+                try await builder.add(choice.destinations, asVoters: asVoters, acceptsPublic: choice.acceptsPublic)
+            }
+        }
+        return added
+    }
+
+    func destroy(_ name: String, isConfirmed: Bool, deletesData: Bool) async throws {
+        try await laptop.locking(name) {
+            guard var record = try desk.files.read(name) else { return }
+            record.jump = desk.jump ?? record.jump
+            desk.tell("This stops the applications of \(name), and removes its programs from these servers:")
+            for server in record.servers ?? [] { desk.tell("    \(server.name)  \(server.destination)") }
+            if deletesData { desk.tell("It deletes their volumes, the store and its backups on them.") }
+            try desk.console.confirm([], isGiven: isConfirmed)
+            let question = "Their volumes and the store can stay on the servers, in \(ServerBuilder.keptFolder)."
+            let deletes =
+                deletesData
+                || (!isConfirmed && desk.canAsk
+                    && desk.agrees(to: question, prompt: "Type yes to delete this data too, or no to keep it"))
+            var builder = try builder(for: record)
+            let outcome = "The other servers are free. Repeat the command, or add --forget if these are gone for good."
+            try await explaining(outcome: outcome) { try await builder.destroy(deletingData: deletes) }
+            try desk.removeFiles(of: name)
+            try desk.print(["destroyed": name]) {
+                "\(name) is destroyed; "
+                    + (deletes
+                        ? "its data is deleted\n" : "each server keeps its data in \(ServerBuilder.keptFolder)\n")
+            }
+        }
+    }
+
+    private func builder(for record: ClusterRecord) throws -> ServerBuilder {
+        ServerBuilder(record, shell: try desk.shell(of: record.name)) { [files = desk.files, progress] record in
+            try files.write(record.json, to: files.path(record.name))
+            if !record.step.isFinal { progress.tell(ClusterSummary(record).doing) }
+        }
+    }
+
+    /// - Parameter outcome: says what is left after a failure.
+    private func explaining<Value>(outcome: String = "Nothing was installed.", _ work: () async throws -> Value)
+        async throws -> Value
+    {
+        func failure(_ text: String, _ lines: [String], _ outcome: String) -> CommandFailure {
+            var failure = CommandFailure(.failed, "\(text). \(outcome)")
+            failure.details = lines.map(printable)
+            return failure
+        }
+        do { return try await work() } catch let unfit as ServerSurvey.Unfit {
+            throw failure("the servers are not fit", unfit.complaints, "Nothing was installed.")
+        } catch let failed as ServerBuilder.Failure {
+            throw failure("this has not worked on every server", failed.lines, outcome)
+        } catch let problem as BuildProblem {
+            throw failure(
+                printable((problem.machine.map { $0 + ": " } ?? "") + problem.onServer), problem.output, outcome)
+        }
+    }
+}

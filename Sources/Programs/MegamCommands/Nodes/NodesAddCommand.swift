@@ -1,0 +1,34 @@
+import ArgumentParser
+import CloudOperations
+
+struct NodesAddCommand: ClustersSubcommand {
+    static let configuration = command(
+        "add", "Add your own servers to a cluster that megam clusters create --ssh has made.")
+
+    @Argument(help: "The servers with commas between, each as [USER@]HOST[:PORT] or a host of your ~/.ssh/config.")
+    var servers: String
+    @Flag(help: "Make them voters, with a door, an engine and a gateway. Voters are fully trusted.") var voter = false
+    @Option(help: "The cluster (default: this computer's only cluster of servers).") var cluster: String?
+    @Option(help: "The folder or URL of the Debian packages (default: that of the creation).") var packages: String?
+    @Flag(help: "Let the servers reach each other by public addresses, without encryption of your components' traffic.")
+    var insecurePublic = false
+    @OptionGroup var options: ClustersCommand.Options
+
+    func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        let choice = try ServerCreator.Choice(servers, acceptsPublic: insecurePublic, field: "the servers")
+        let laptop = try creator.onThisComputer
+        let names = try cluster.map { [$0] } ?? desk.files.list().filter { $0.servers != nil }.map(\.name)
+        guard let name = names.first else {
+            throw CommandFailure(
+                .failed,
+                "this computer has no cluster of servers; megam clusters recover fetches one. In a cloud, megam pools adds machines"
+            )
+        }
+        guard names.count == 1 else { throw CommandFailure(.usage, "--cluster: choose among \(some(names))") }
+        let added = try await ServerCreator(laptop).add(choice, to: name, asVoters: voter, packages: packages)
+        try desk.print(added) {
+            added.map { "\($0.name) has joined \(name)" + ($0.publicAddress.map { "; add \($0) to DNS" } ?? "") + "\n" }
+                .joined()
+        }
+    }
+}

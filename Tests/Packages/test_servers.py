@@ -1,0 +1,178 @@
+"""Clusters on a person's own servers: the checks, the journey, growing and shrinking, a restore, and giving the servers back."""
+
+import re
+import shutil
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from conftest import ROOT
+from container_harness import LOGIN
+from debian_mirror import prepare_mirror
+from hosts import wait_until
+from internet import Internet
+from laptop import PATIENCE, Laptop
+from local_cloud import LocalCloud, LocalMachine
+from notes_assembly import BUCKET_KEYS, inside, launch_notes
+from servers import Rack
+from visitors import Visitor
+
+pytestmark = pytest.mark.long("servers")
+
+SITE = "guestbook.example.test"
+WAIT = ["--wait", "--wait-timeout", f"{PATIENCE}s"]
+BARE = ["debian-12-bare", "debian-13-bare"]
+
+
+@pytest.fixture(scope="session")
+def mirrors() -> dict[str, Path]:
+    return {image: prepare_mirror(image) for image in BARE}
+
+
+@pytest.fixture
+def internet(mirrors: dict[str, Path], local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Internet]:
+    with Internet(tmp_path / "internet").running(mirrors) as internet:
+        yield internet
+
+
+def create(laptop: Laptop, servers: str) -> list[str]:
+    return ["clusters", "create", "shop", "--ssh", servers, "--packages", str(laptop.packages)]
+
+
+def installed(machine: LocalMachine) -> set[str]:
+    return set(machine.run("dpkg-query", "--show", "--showformat=${Package}\n").stdout.split())
+
+
+def roles(laptop: Laptop) -> dict[str, str]:
+    return {node["record"]["name"]: node.get("storeRole", "none") for node in laptop.json("nodes")["nodes"] if node["up"]}
+
+
+def test_all_that_is_wrong_is_named_before_anything_is_installed(laptop: Laptop) -> None:
+    rack = Rack(laptop)
+    rack.order("guest", "debian-12", user="ada")
+    one, two = rack.rent("one", "two")
+    guest = rack.receive("guest")
+    assert "ada@guest: SSH has failed" in (said := laptop.megam(*create(laptop, "root@one,ada@guest"), code=1).stderr) and "host key" in said
+    assert "guest" not in rack.known.read_text()
+
+    rack.accept_host_key(guest)
+    guest.run("sh", "-c", "rm /etc/sudoers.d/*cloud-init*")
+    one.run("systemd-run", "--unit=web", "python3", "-m", "http.server", "--bind", "127.0.0.1", "80")
+    wait_until(lambda: one.run("ss", "-Hltn", "sport = :80").stdout, "nothing listens")
+    two.write("/var/lib/gulpd/cluster.json", "{}")
+    said = laptop.megam(*create(laptop, "root@one,root@two,ada@guest,root@two:22"), code=1).stderr
+    for complaint in ("root@one: python3 uses its port 80", "root@two: it has /var/lib/gulpd", "ada@guest: its user cannot become root", "same machine"):
+        assert complaint in said
+
+    one.run("systemctl", "stop", "web")
+    two.run("rm", "-r", "/var/lib/gulpd")
+    two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport { 2380, 61000-65535 } reject; }; }")
+    said = laptop.megam(*create(laptop, "root@one,root@two"), code=1).stderr
+    assert f"root@two: root@one cannot reach it at {two.address}, TCP 2380, 61000 to 65535;" in said and "root@one: " not in said
+    for machine in (one, two):
+        assert not machine.path("/var/lib/megam-server").exists() and not machine.is_active("megam-probe")
+    assert laptop.json("clusters", "list") == []
+
+
+def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, tmp_path: Path) -> None:
+    rack = Rack(laptop)
+    laptop.cloud.settings["files"] = str(internet.machine_files)
+    for name, image, user in [("anna", BARE[1], "root"), ("berta", BARE[0], "admin"), ("clara", BARE[0], "root")]:
+        internet.lead_to_mirror(image)
+        rack.order(name, image, user)
+    machines = anna, berta, clara = [rack.receive("anna"), rack.receive("berta"), rack.receive("clara", jump="admin@berta")]
+    for machine in machines:
+        rack.accept_host_key(machine)
+    anna.run("ip", "link", "set", "eth0", "mtu", "1400")
+    before = {machine.name: installed(machine) for machine in machines}
+
+    acme = ["--agree", "--acme", internet.acme.url, "--acme-trust", str(internet.acme.own.ca)]
+    command = [*create(laptop, "root@anna,admin@berta,root@clara"), "--domain", "example.test", *acme]
+    began = time.monotonic()
+    interrupted = laptop.start(*command, until="letting them join")
+    time.sleep(5)
+    interrupted.kill()
+    interrupted.wait()
+    assert "go on by megam clusters create shop --ssh root@anna,admin@berta,root@clara" in laptop.megam("clusters", "list").stdout
+    made = laptop.json(*command)
+    print(f"three servers are a cluster after {time.monotonic() - began:.0f} s")
+    addresses = [laptop.cloud.public_address(machine) for machine in (anna, berta)]
+    assert made["addresses"] == addresses and made["isLoggedIn"] and len(made["recoveryKey"]) == 64
+    assert roles(laptop) == dict.fromkeys(["anna", "berta", "clara"], "voter")
+    assert laptop.megam("clusters", "ssh", "shop", "--machine", "berta", "--", "id", "-un").stdout == "root\n"
+
+    application = shutil.copytree(ROOT / "cluster/samples/guestbook", tmp_path / "guestbook")
+    (application / ".env").write_text("DB_PASSWORD=open-sesame\nBACKUP_TO=node:clara\n")
+    laptop.megam("secrets", "set", "guestbook", "backup-password", stdin="for the backups\n")
+    laptop.megam("registries", "add", "docker.io", "--user", LOGIN.partition(":")[0], stdin=LOGIN.partition(":")[2] + "\n")
+    laptop.megam("launch", str(application / "compose.yaml"), *WAIT)
+    laptop.megam("run", "guestbook.web", "--", "python3", "guestbook.py", "migrate")
+    internet.acme.lead_names_to(addresses[1])
+    laptop.megam("routes", "add", "guestbook.web", SITE)
+    visitors = [Visitor(address, internet.acme.root) for address in addresses]
+    for visitor in visitors:
+        visitor.expect(SITE, "200 Guestbook\n", PATIENCE)
+    assert visitors[0].ask(SITE, body="Ada was here") == "200 Thank you.\n"
+    assert " mtu 1400 " in anna.run("ip", "link", "show", "podman0").stdout
+    laptop.megam("backups", "run", "guestbook.db.0", *WAIT)
+    laptop.megam("backups", "restore", "guestbook.db.0", *WAIT)
+    visitors[1].expect(SITE, "200 Guestbook\nAda was here\n", PATIENCE)
+
+    laptop.megam("clusters", "destroy", "shop", code=1)
+    laptop.megam("clusters", "destroy", "shop", "--yes")
+    for machine in machines:
+        assert not {"gulpd", "megam", "megam-gateway", "megam-analytics", "podman", "haproxy", "restic"} & installed(machine)
+        assert before[machine.name] <= installed(machine)
+        assert not machine.processes("gulp-guard") + machine.processes("haproxy")
+        # podman keeps one for a while after each health command.
+        wait_until(lambda machine=machine: not machine.processes("conmon"), "a container still runs", PATIENCE)
+        assert "gulp" not in machine.run("nft", "list", "tables").stdout
+        assert list(machine.path("/var/lib/megam-kept").glob("shop-*/var/lib/gulpd/member"))
+    assert any(list(machine.path("/var/lib/megam-kept").rglob("PG_VERSION")) for machine in machines)
+    assert [path.name for path in (laptop.folder / ".config/megam").rglob("*") if path.is_file()] == ["here.json"]
+
+
+def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(laptop: Laptop, bucket: str) -> None:
+    rack = Rack(laptop)
+    one, two, three, hand = rack.rent("one", "two", "three", "hand")
+    key = laptop.json(*create(laptop, "root@one"))["recoveryKey"]
+    assert "added as a voter" in laptop.megam("nodes", "add", "root@one", code=1).stderr
+    two.write("/root/.bashrc", "echo Welcome\n")
+    laptop.megam("nodes", "add", "root@one,root@two,root@three", "--voter")
+    laptop.megam("nodes", "add", "root@hand")
+    wait_until(lambda: list(roles(laptop).values()).count("voter") == 3, "the new voters have no seats", PATIENCE)
+    assert laptop.json("nodes")["security"]["admitted"]["hand"] == "worker" and "megam" not in installed(hand)
+
+    laptop.environment |= BUCKET_KEYS
+    laptop.megam("offsite", "set", bucket)
+    launch_notes(laptop, requirements="{labels: {door: 'true'}}")
+    inside(laptop, 'echo row >"$MEGAM_VOLUME_DATA/rows"')
+    laptop.megam("backups", "run", "notes.db.0", *WAIT)
+    laptop.megam("nodes", "retire", "hand")
+    assert "was a node of this cluster" in laptop.megam("nodes", "add", "root@hand", code=1).stderr
+    laptop.megam("offsite", "run")
+    record = laptop.folder / ".config/megam/clusters/shop.json"
+    stale = record.read_text()
+
+    one.kill()
+    wait_until(lambda: laptop.megam("clusters", "login", "shop", code=None).returncode == 0, "no other server lets us in", PATIENCE)
+    wait_until(lambda: laptop.megam("nodes", "forget", "one", code=None).returncode == 0, "one is not forgotten", PATIENCE)
+    assert sorted(laptop.json("status")["addresses"]) == sorted(laptop.cloud.public_address(machine) for machine in (two, three))
+
+    said = laptop.megam("clusters", "destroy", "shop", "--yes", "--delete-data", code=1).stderr
+    assert re.search(r"root@one: SSH has failed.*--forget", said, re.DOTALL)
+    for machine in (two, three, hand):
+        assert "podman" in installed(machine) and "gulpd" not in installed(machine)
+        assert not any(machine.path(f"/var/lib/{name}").exists() for name in ("gulpd", "megam", "megam-gateway", "megam-kept", "megam-server"))
+    laptop.megam("clusters", "destroy", "shop", "--yes", "--forget")
+
+    laptop.environment["MEGAM_RECOVERY_KEY"] = key
+    laptop.megam("clusters", "restore", *create(laptop, "root@two")[2:], "--from", bucket)
+    assert inside(laptop, 'cat "$MEGAM_VOLUME_DATA/rows"; echo "$WORD"').split() == ["row", "open-sesame"]
+    assert laptop.json("status")["addresses"] == [laptop.cloud.public_address(two)]
+
+    # Another computer still has the old record, which names this server.
+    record.write_text(stale)
+    laptop.megam("clusters", "destroy", "shop", "--yes", "--delete-data", code=1)
+    assert laptop.json("offsite", "run")["status"]["number"] > 1
