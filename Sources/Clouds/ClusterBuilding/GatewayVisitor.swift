@@ -62,7 +62,6 @@ package struct GatewayVisitor: Sendable {
             if let own = entry.servers?.first(where: { $0.name == target.machine })?.publicAddress {
                 present.url = ClusterRecord.url(of: own)
             }
-
         }
         let start = present.url + Self.linkPath
         guard entry.addresses != nil || parts[0].hasPrefix(start), let address = GatewayAddress(present.url) else {

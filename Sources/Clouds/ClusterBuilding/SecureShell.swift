@@ -96,7 +96,6 @@ package struct SecureShell: Sendable {
     }
 
     private func arguments(for target: ShellTarget) throws(BuildProblem) -> [String] {
-
         guard ShellTarget.isWord(target.machine, with: "._-") else { throw BuildProblem(.neverStarted) }
         let file = "known_hosts.\(target.machine)"
         if !target.hostKeys.isEmpty { try write(target.hostKeys.map { "machine \($0)\n" }.joined(), as: file) }

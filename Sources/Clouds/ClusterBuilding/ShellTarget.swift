@@ -32,11 +32,9 @@ package struct ShellTarget: Sendable {
         guard let keys = entry.keys else {
             self.init(server: entry.machine, at: entry.servers?.first?.destination ?? "", jump: entry.jump)
             mark = entry.serverMark
-
             return
         }
         self.init(server: entry.machine, at: entry.innerAddress ?? entry.host, jump: entry.jump)
-
         hostKeys = keys.trustedHosts
         relay = entry.innerAddress == nil ? nil : entry.host
         clientKey = keys.client

@@ -38,7 +38,6 @@ package struct ClusterEntry: Record {
         keys = record.keys
         servers = record.servers
         serverMark = servers == nil ? nil : record.serverMark
-
         authority = record.authority
         link = record.link
         // Before the handover no engine moves the address.

@@ -63,7 +63,6 @@ package struct ClusterSummary: Record {
     private static func sentence(for record: ClusterRecord) -> String {
         let founder = record.founderName
         if record.servers != nil, let own = sentence(forServersAt: record.step, founder: founder) { return own }
-
         return switch record.step {
         case .checking: "checking the credentials, the size, the image, the quota and the packages"
         case .creating where record.plan?.isUnprepared == true:

@@ -88,7 +88,6 @@ package struct IncidentPlanner: Sendable {
             var incident = last.incident
             incident.finding = shown(symptom)
             (incident.recoveredAt, incident.closedAt, incident.reopenedAt) = (nil, nil, now)
-
             incident.relapses &+= 1
             return draft.write(incident, over: last)
         }

@@ -188,7 +188,9 @@ struct Repository: Sendable {
     /// Writes `data` into a folder, and compares it with the snapshot. A lost node may have left a lock, so it takes none.
     func restore(_ id: String, into folder: String) async throws {
         guard Self.isID(id) else { throw AgentError("the id of the snapshot is invalid") }
-        // restic makes its target absolute, and its user may not pass the folders above.
-        try await restic("restore", ["restore", id, "--no-lock", "--verify", "--target", "/proc/self/cwd"], in: folder)
+        // restic makes its target absolute, and its user may not pass the folders above. Without the last slash, restic
+        // 0.18 takes the link for a file that is in the way.
+        try await restic(
+            "restore", ["restore", id, "--no-lock", "--verify", "--target", "/proc/self/cwd/"], in: folder)
     }
 }

@@ -21,7 +21,6 @@ extension LaunchStore {
     package func revoke(_ node: String) async throws {
         // This comes first, because the caller may run on that machine.
         try await advertise(nil, of: node)
-
         do {
             _ = try await client.ask(RevokeCall.machine(name: node))
         } catch TrustRefusal.notSecure {

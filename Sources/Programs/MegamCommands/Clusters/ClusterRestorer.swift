@@ -20,7 +20,6 @@ struct ClusterRestorer {
         try await laptop.locking(order.name) {
             let start = try await record(for: order)
             var record = try await build(start)
-
             let report = try await refill(order)
             if report.pending.isEmpty {
                 record.awaitsVolumes = nil
@@ -54,7 +53,6 @@ struct ClusterRestorer {
             var repeated = given
             repeated.agree = nil
             former.resume(with: repeated, jump: desk.jump)
-
             return former
         }
         let key = try desk.askForRecoveryKey()
@@ -70,7 +68,6 @@ struct ClusterRestorer {
             throw CommandFailure(.failed, "--ssh: this cluster's pools need a cloud; restore it with --cloud")
         }
         let cloud = isOnServers ? Cloud.ofServers : try laptop.findCloud(given.cloud).cloud
-
         var order = given
         order.packages = LaptopCreator.packages(given.packages, after: nil)
         order.machines = given.machines ?? label.voters.map { min(9, max(1, $0.maximum)) }
@@ -97,7 +94,6 @@ struct ClusterRestorer {
             desk.tell("megam clusters destroy \(lost.name) frees those that still run")
         }
         record.awaitsVolumes = true
-
         record.restoration = .init(
             bucket: access, recoveryKey: key.text, snapshot: name.snapshot, former: label.cloud,
             doomed: isOnServers ? [] : try settle(machines))

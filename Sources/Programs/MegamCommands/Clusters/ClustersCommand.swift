@@ -127,7 +127,6 @@ struct ClustersCommand: ParsableCommand {
                 throw CommandFailure(.usage, "--forget deletes nothing on the machines; leave --delete-data out")
             }
             var creator = given
-
             let own = cloud == nil ? nil : try desk.files.read(name)
             if let cloud, let own, own.cloud.name != cloud || own.servers != nil {
                 throw CommandFailure(

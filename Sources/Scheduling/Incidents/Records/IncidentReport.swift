@@ -53,7 +53,6 @@ package struct IncidentReport: Record {
         recoveredAt = incident.recoveredAt
         closedAt = incident.closedAt
         reopenedAt = incident.reopenedAt
-
         relapses = incident.relapses
         guard incident.isSilenced(at: now) else { return }
         silencedUntil = incident.silencedUntil

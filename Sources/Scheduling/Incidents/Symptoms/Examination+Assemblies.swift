@@ -205,7 +205,6 @@ extension Examination {
                     .value?.backups, status.repository == backup.to
             else { continue }
             if status.attemptedAt != nil, !status.isRunning { proven.insert(holding.instance) }
-
             if let failure = status.failure {
                 let cause = Cause.backupFailed(
                     of: holding, name: String(failure.step.prefix(40)), detail: failure.detail)
@@ -228,7 +227,6 @@ extension Examination {
             instance.index < component.count
         else { return }
         add(subject, finding, .endless, assembly: launch.name)
-
     }
 
     /// Returns the due time of a backup that has not begun, or the start of one that has passed all its limits.
