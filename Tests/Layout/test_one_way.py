@@ -16,7 +16,7 @@ WATCH_ONCE = {
 }
 RETRY = re.compile(r"sleep\(for: [^\n]*\.next\(\)")
 TIMEOUT = re.compile(r"addTask \{\s*try\?? await Task\.sleep\(")
-CAUSE = re.compile(r"(?<![\w.])(?:Failure)?Cause\((?!text:|rawValue:)")
+CAUSE = re.compile(r"(?<![\w.])(?:Failure)?Cause\((?!text:|rawValue:|json:)")
 KEY = re.compile(r'"/megam/[a-z]')
 LIBYAML = re.compile(r"\byaml_parser_parse\(")
 

@@ -8,7 +8,7 @@ import Shares
 
 /// Empties the channels' outboxes, each in its order, and sends the heartbeats. One slow receiver holds up no other.
 actor Courier {
-    /// What this leader knows about one channel.
+    /// This leader's state of one channel.
     private struct Line {
         var task: Task<Void, Never>?
         /// The revision of the channel's record. A changed channel is tried at once.

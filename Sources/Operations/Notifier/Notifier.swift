@@ -36,6 +36,7 @@ package actor Notifier {
     private var isFollowing = false
     /// False while the store refuses the planner's transaction.
     private var isRecording = true
+    private var idleWait: Task<Void, Never>?
     /// The last symptoms, with the revision of the view and the moment at which they were found.
     private var seen: (symptoms: [String: Symptom], revision: Int64, at: ContinuousClock.Instant)?
 
@@ -53,7 +54,7 @@ package actor Notifier {
         async let _: Void = surveyStore()
         let interval = min(.seconds(2), unit / 4)
         var pause = interval
-        while (try? await Task.sleep(for: pause)) != nil {
+        while await rest(for: pause) {
             guard isFollowing, survey != nil, let view = await leading.snapshot() else { continue }
             let began = ContinuousClock.now
             var symptoms = symptoms(in: view)
@@ -64,6 +65,25 @@ package actor Notifier {
             await courier.dispatch(book, in: Situation(view, around, survey, isRecording: isRecording))
         }
         await courier.stop()
+    }
+
+    /// Waits for the next look, and returns false if the leadership has ended.
+    ///
+    /// While there is nothing to watch or send it waits longer, so that an idle engine sleeps. A new message ends that wait.
+    private func rest(for pause: Duration) async -> Bool {
+        try? await Task.sleep(for: pause)
+        guard seen?.symptoms.isEmpty == true, book.outbox.values.allSatisfy(\.isEmpty),
+            !book.channels.values.contains(where: { $0.kind == .heartbeat }),
+            !book.incidents.values.contains(where: \.incident.isOpen)
+        else { return !Task.isCancelled }
+        let wait = Task { [unit] in _ = try? await Task.sleep(for: unit / 2) }
+        idleWait = wait
+        await withTaskCancellationHandler {
+            await wait.value
+        } onCancel: {
+            wait.cancel()
+        }
+        return !Task.isCancelled
     }
 
     private func follow() async {
@@ -87,6 +107,7 @@ package actor Notifier {
     private func apply(_ kv: KeyValue, exists: Bool) {
         let (key, json) = (kv.keyText, exists ? kv.value : nil)
         seen = nil
+        idleWait?.cancel()
         switch StoreKey(key) {
         case .hosts: around.hosts.apply(key, json, at: kv.modRevision)
         case .cloud: around.clouds.apply(key, json, at: kv.modRevision)
@@ -120,9 +141,10 @@ package actor Notifier {
     private func addLastLines(to symptoms: inout [String: Symptom]) async {
         let fresh = symptoms.filter { $0.value.patience == .immediate && $0.value.assembly != nil }
         let latest = fresh.isEmpty ? [:] : book.latest
-        for (subject, symptom) in fresh where latest[subject]?.incident.isOpen != true {
-            guard let instance = symptom.finding.cause.chain.compactMap(\.instance).first,
-
+        for (subject, symptom) in fresh {
+            let known = latest[subject]?.incident
+            guard known?.isOpen != true || known?.finding.cause.time != symptom.finding.cause.time,
+                let instance = symptom.finding.cause.chain.compactMap(\.instance).first,
                 let events = try? await leading.client.get(.prefix(Keys.events(instance.assembly))).kvs
             else { continue }
             let newest = events.suffix(20).reversed().compactMap { try? AssemblyEvent(json: $0.value).cause }

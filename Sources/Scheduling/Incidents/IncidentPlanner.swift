@@ -128,6 +128,10 @@ package struct IncidentPlanner: Sendable {
             let affected = incident.finding.affected
             incident.finding = shown(symptom)
             incident.finding.affected = affected
+            // The lines of a job or a release are looked up only once for each failure.
+            if incident.finding.lastLines == nil, incident.finding.cause == old.finding.cause {
+                incident.finding.lastLines = old.finding.lastLines
+            }
         }
         return incident
     }

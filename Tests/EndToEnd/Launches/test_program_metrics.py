@@ -113,7 +113,8 @@ def test_analytics_exports_the_samples_and_the_manuals_metrics_exist(site: Site,
     with Platform(site, analytics=True) as platform:
         gateway, analytics = (f"127.0.0.1:{each.port}" for each in (platform.gateway, platform.analytics))
         wait_values(analytics, {"megam_node_up n1": 1, f"megam_instance_healthy {site.name('good')} web 0 n1": 1})
-        named = set(re.findall(r"`(megam_[a-z_]+)", (ROOT / "docs/operate/monitoring.md").read_text()))
+        # The platform's own metrics need a login, and have their test beside the incidents.
+        named = set(re.findall(r"`(megam_[a-z_]+)", (ROOT / "docs/operate/monitoring.md").read_text().partition("## The store")[2]))
         addresses = [gateway, analytics, agent, site.leading_engine().address]
         assert named
         wait_for(lambda: named - {key.split()[0] for address in addresses for key in scrape(address)}, 60, "the manual's metrics")

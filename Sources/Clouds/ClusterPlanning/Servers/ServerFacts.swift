@@ -1,7 +1,7 @@
 import CloudModel
 import HostPort
 
-/// What a server says about itself before anything is installed.
+/// A server's answers about itself, from before anything is installed.
 package struct ServerFacts: Sendable {
     /// Begins each line of the answer, so that the words of a login script do no harm.
     package static let mark = "megam-fact"

@@ -21,6 +21,8 @@ public enum PolicyManager {
         let start = ContinuousClock.now
         let subscriptions = Subscriptions(as: leading.client, logger: logger)
         defer { subscriptions.follow([:]) }
+        // An engine whose policies follow no feedback wakes half as often.
+        var isFollowing = true
         repeat {
             var steps: [Step] = []
             if let view = await leading.snapshot() {
@@ -30,10 +32,11 @@ public enum PolicyManager {
                 if clock.wasSet(wall: now, uptime: start.duration(to: .now)) { pilots = Pilots() }
                 let round = pilots.decide(view, feedback: subscriptions.windows, now: now)
                 subscriptions.follow(round.needs)
+                isFollowing = !round.needs.isEmpty
                 steps = round.steps
             }
             await commit(steps, leading, logger)
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+        } while (try? await Task.sleep(for: .seconds(isFollowing ? 1 : 2))) != nil
     }
 
     private static func commit(_ steps: [Step], _ leading: Leading, _ logger: Logger) async {

@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// What would happen if some nodes were lost at once. `megam what-if` prints it.
+/// The consequences of losing some nodes at once. `megam what-if` prints it.
 package struct LossForecast: Codable, Sendable {
     package struct Move: Codable, Hashable, Sendable {
         package var instance: InstanceID

@@ -37,7 +37,7 @@ package struct Incident: Record {
         package var hasRecovered = false
     }
 
-    /// What is wrong, and whose business it is.
+    /// The fault, and the organisation whose business it is.
     package struct Finding: Record {
         package var kind: Kind
         /// The assembly, node, host name, pool or cloud, as the kind says; nil for the store and the cluster's backup.
