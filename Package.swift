@@ -470,7 +470,8 @@ addWing(
             imports: """
                 AgentAPI AgentCalls AgentCore AgentParts Certificates ComponentFiles Containers EtcdClient GRPC
                 Guard HostPort Isolation LaunchModel Lifecycle LifecycleRunner Logging NIOCore NIOHTTP1 NIOPosix
-                NodeKit Prometheus Retry RunModel SecretHiding Shares StatusPages TLS Trust Voters Waiting
+                NodeKit NodeNetwork Prometheus Retry RunModel SecretHiding Shares StatusPages TLS Trust Voters
+                Waiting
                 """),
         .library("AgentCore", imports: "LaunchModel Retry RunModel"),
         .library(
@@ -509,12 +510,18 @@ addWing(
                 AgentCore AtomicFiles CGuard Certificates ComponentFiles EtcdClient GRPC Guard HostPort LaunchModel
                 Logging NIOCore NIOPosix RunModel TLS Trust Waiting
                 """),
+        .library(
+            "NodeNetwork",
+            imports: """
+                AgentCore Certificates ChildProcess Containers EtcdClient GRPC Guard HostPort Isolation LaunchModel
+                NIOCore NodeKit Trust Waiting
+                """),
         .library("RunModel"),
         .tests(
             "NodeLogicTests",
             imports: """
                 AgentCalls AgentCore AgentParts Certificates DoorCore HostModel HostPort Isolation LaunchModel
-                NodeKit RunModel SeededRandom Timetable Trust
+                NodeKit NodeNetwork RunModel SeededRandom Timetable Trust
                 """),
         .tests(
             "NodeTests",

@@ -36,6 +36,8 @@ test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescrip
 test_packages+=(ansible-core)
 # An ACME service for the certificates of routes, and the time zones of schedules.
 test_packages+=(pebble tzdata)
+# The private network, and a look at its packets.
+test_packages+=(wireguard-tools wireguard-go tcpdump)
 # The keys of Debian 13's archive, which has a newer etcd.
 test_packages+=(debian-archive-keyring)
 long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk)

@@ -45,7 +45,7 @@ class Fleet:
             self._found_secure_cluster()
         else:
             self.start_store()
-        self.first.start("megamd", *self.client(self.programs.megamd))
+        self.start_client("megamd", *self.client(self.programs.megamd))
         for host in self.nodes:
             self.start_agent(host)
         wait_until(lambda: self.megam("nodes", check=False).count(" up ") == len(self.nodes) + 1, 120, "the nodes")
@@ -66,9 +66,9 @@ class Fleet:
         self.url = self.url.replace("http:", "https:")
         self.start_store()
         join_url = [*self.client(built("gulpctl")), "--command-timeout=60s", "join-url", "worker"]
-        wait_until(lambda: "#" in self.first.run(*join_url).stdout, 120, "the authority")
+        wait_until(lambda: "#" in self.run_client(*join_url).stdout, 120, "the authority")
         for host in self.nodes:
-            self.join_urls[host.name] = self.first.run(*join_url, "--new", "--labels", self.labels(host)).stdout.split()[0]
+            self.join_urls[host.name] = self.run_client(*join_url, "--new", "--labels", self.labels(host)).stdout.split()[0]
 
     def labels(self, host: Host) -> str:
         """The label `far` lets a component be on any node but the second."""
@@ -96,8 +96,14 @@ class Fleet:
         credentials = ["env", f"GULP_CREDENTIALS={self.first.directory}/data/credentials"] if self.join_urls else []
         return [*credentials, program, "--endpoints", self.url]
 
+    def run_client(self, *argv: object) -> subprocess.CompletedProcess:
+        return self.first.run(*argv, deadline=200)
+
+    def start_client(self, name: str, *argv: object) -> None:
+        self.first.start(name, *argv)
+
     def megam(self, *arguments: str, check: bool = True) -> str:
-        done = self.first.run(*self.client(self.programs.megam), *arguments, deadline=200)
+        done = self.run_client(*self.client(self.programs.megam), *arguments)
         assert done.returncode == 0 or not check, done.stdout + done.stderr
         return done.stdout + done.stderr
 

@@ -24,24 +24,29 @@ def prepare_image(image: str) -> list[Path]:
     return [Path(line) for line in subprocess.check_output([PROGRAM, image, PREPARED / "local", *base], text=True).splitlines()]
 
 
-def prepare_mirror(image: str) -> Path:
-    """Returns its folder. Only the first call for an image needs the network."""
-    bare, full, base = prepare_image(image)
-    mirror, draft = PREPARED / f"mirror-{bare.name}", PREPARED / "mirror.part"
-    if mirror.exists():
-        return mirror
+def download(names: list[str], layer: Path, base: Path, draft: Path) -> None:
+    """Fills a new folder with these packages, and with their dependencies that the layer lacks."""
     shutil.rmtree(draft, ignore_errors=True)
     for folder in ("partial", "lists/partial"):
         (draft / folder).mkdir(parents=True)
     # The host may have another release than the image.
     options = ["Acquire::Retries=3", "Acquire::Languages=none", "Debug::NoLocking=true", "APT::Sandbox::User=root"]
     options += ["Dir::Cache::pkgcache=", "Dir::Cache::srcpkgcache=", f"Dir::Cache::archives={draft}"]
-    options += [f"Dir::State::status={bare / STATUS}", f"Dir::State::lists={draft / 'lists'}"]
+    options += [f"Dir::State::status={layer / STATUS}", f"Dir::State::lists={draft / 'lists'}"]
     options += [f"Dir::Etc::SourceList={base / 'etc/apt/sources.list'}", "Dir::Etc::SourceParts=/nonexistent"]
     apt = ["apt-get", "-qq", *(f"-o{option}" for option in options)]
     subprocess.run([*apt, "update"], check=True)
-    subprocess.run([*apt, "--download-only", "--no-install-recommends", "install", *sorted(installed(full) - installed(bare))], check=True)
+    subprocess.run([*apt, "--download-only", "--no-install-recommends", "install", *names], check=True)
     shutil.rmtree(draft / "lists")
+
+
+def prepare_mirror(image: str) -> Path:
+    """Returns its folder. Only the first call for an image needs the network."""
+    bare, full, base = prepare_image(image)
+    mirror, draft = PREPARED / f"mirror-{bare.name}", PREPARED / "mirror.part"
+    if mirror.exists():
+        return mirror
+    download(sorted(installed(full) - installed(bare)), bare, base, draft)
     for package in list(draft.glob("*.deb")):
         if b"data.tar.xz" in subprocess.check_output(["ar", "t", package]):
             subprocess.run(["sh", "-c", DECOMPRESS, "sh", package], cwd=draft, check=True)
@@ -50,6 +55,16 @@ def prepare_mirror(image: str) -> Path:
     index = subprocess.run(["dpkg-scanpackages", "--hash", "sha256", "."], cwd=draft, capture_output=True, check=True)
     (draft / "Packages").write_bytes(index.stdout)
     return draft.rename(mirror)
+
+
+def prepare_docker() -> Path:
+    """Returns a folder with the packages of Docker for the image debian-12."""
+    full, base = prepare_image("debian-12")
+    folder, draft = PREPARED / f"docker-{full.name}", PREPARED / "docker.part"
+    if not folder.exists():
+        download(["docker.io", "busybox-static"], full, base, draft)
+        draft.rename(folder)
+    return folder
 
 
 if __name__ == "__main__":

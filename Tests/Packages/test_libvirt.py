@@ -46,8 +46,8 @@ def libvirt(local_image: list[Path], tmp_path_factory: pytest.TempPathFactory) -
 
 
 class Megam:
-    def __init__(self, home: Path) -> None:
-        self.variables = {"PATH": os.environ["PATH"], "HOME": str(home), "MEGAM_ENDPOINTS": STORE}
+    def __init__(self, home: Path, **variables: str) -> None:
+        self.variables = {"PATH": os.environ["PATH"], "HOME": str(home), "MEGAM_ENDPOINTS": STORE} | variables
 
     def attempt(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run([PROGRAMS / "megam", *arguments], env=self.variables, stdin=subprocess.DEVNULL, capture_output=True, text=True)
@@ -74,6 +74,25 @@ def megam(packages: Packages, libvirt: LibvirtHost, tmp_path: Path) -> Iterator[
         for process in processes:
             process.kill()
             process.wait()
+
+
+@pytest.fixture
+def secure_megam(packages: Packages, libvirt: LibvirtHost, tmp_path: Path) -> Iterator[Megam]:
+    """The command line of a secure cluster whose one voter is a node too, with wireguard-go."""
+    store, peers = f"https://{ADDRESS}:2379", f"https://{ADDRESS}:2380"
+    megam = Megam(tmp_path, MEGAM_ENDPOINTS=store, GULP_CREDENTIALS=f"{tmp_path}/store/credentials")
+    flags = [f"--listen-client-urls={store}", f"--advertise-client-urls={store}", f"--listen-peer-urls={peers}", f"--initial-advertise-peer-urls={peers}"]
+    flags += ["--name=host", "--found=1", "--agent", f"--agent-listen-address={ADDRESS}:2390", "--agent-metadata-addresses=none"]
+    processes = [spawn(PROGRAMS / "gulpd", f"--data-dir={tmp_path}/store", *flags, env={"PATH": os.environ["PATH"]})]
+    try:
+        wait_until(lambda: " up " in megam.attempt("nodes").stdout, "the store does not serve")
+        processes.append(spawn(PROGRAMS / "megamd", "--endpoints", store, "--packages", packages["gulpd"].parent, env=megam.variables))
+        yield megam
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+        subprocess.run(["ip", "link", "delete", "gulp0"], check=False)
 
 
 def settings(**values: str) -> list[str]:
@@ -144,3 +163,26 @@ def test_a_vm_of_a_pool_joins_enforces_limits_and_leaves_nothing(disk: Path, lib
     megam("pools", "rm", "vms", "--yes")
     wait_until(lambda: not libvirt.domains(), "the domain stays", 600)
     assert [path.name for path in libvirt.images.iterdir()] == [IMAGE]
+
+
+def test_a_vm_joins_the_private_network_with_the_kernels_wireguard(disk: Path, libvirt: LibvirtHost, secure_megam: Megam, tmp_path: Path) -> None:
+    megam = secure_megam
+    shutil.copy(disk, libvirt.images / IMAGE)
+    megam("network", "private", "on")
+    megam("network", "walls", "on", "--force")
+    megam("clouds", "add", "lab", *settings(uri=libvirt.uri, accelerator="qemu"))
+    megam("pools", "set", "vms", "--cloud", "lab", "--size", "1x1G", "--minimum", "1", "--maximum", "1", "--join-timeout", f"{BOOT_SECONDS}s")
+    wait_until(lambda: megam("nodes").count(" up ") == 2, "the VM does not join", BOOT_SECONDS)
+    serve = 'yes a-marker | head -c 900000 >page; exec python3 -m http.server "$PORT"'
+    web = {"command": ["sh", "-c", serve], "ports": ["http"], "health": {"tcp": "http"}, "requirements": {"labels": {"megam.pool": "vms"}}}
+    (tmp_path / "web.json").write_text(json.dumps({"name": "web", "components": {"main": web}}))
+    megam("launch", str(tmp_path / "web.json"), "--wait", "--wait-timeout=900s")
+
+    [instance] = json.loads(megam("show", "web", "--json"))["instances"]
+    [address] = [node["record"]["address"] for node in json.loads(megam("nodes", "--json"))["nodes"] if node["record"]["name"] == instance["node"]]
+    fetch = ["curl", "--noproxy", "*", "-sm", "60", f"http://{address}:{instance['report']['ports']['http']}/page"]
+    wait_until(lambda: subprocess.run(fetch, capture_output=True).stdout == b"a-marker\n" * 100_000, "the page does not arrive", 300)
+    assert int(subprocess.check_output(["wg", "show", "gulp0", "transfer"]).split()[1]) > 900_000
+    network = json.loads(megam("network", "--json"))
+    assert {node["name"]: node["isInUserSpace"] for node in network["nodes"]}[instance["node"]] is False
+    assert network["tunnelProblems"] == network["wallProblems"] == []

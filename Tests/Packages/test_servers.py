@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,7 @@ from internet import Internet
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud, LocalMachine
 from notes_assembly import BUCKET_KEYS, inside, launch_notes
+from onlooker import capturing, open_ports
 from servers import Rack
 from visitors import Visitor
 
@@ -67,9 +69,10 @@ def test_all_that_is_wrong_is_named_before_anything_is_installed(laptop: Laptop)
 
     one.run("systemctl", "stop", "web")
     two.run("rm", "-r", "/var/lib/gulpd")
-    two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport { 2380, 61000-65535 } reject; }; }")
+    two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport { 2380, 61000-65535 } reject; udp dport 2390 drop; }; }")
     said = laptop.megam(*create(laptop, "root@one,root@two"), code=1).stderr
-    assert f"root@two: root@one cannot reach it at {two.address}, TCP 2380, 61000 to 65535;" in said and "root@one: " not in said
+    assert f"root@two: root@one cannot reach it at {two.address}, TCP 2380, UDP 2390;" in said and "root@one: " not in said
+    assert "root@two: its firewall would close the private network" in said
     for machine in (one, two):
         assert not machine.path("/var/lib/megam-server").exists() and not machine.is_active("megam-probe")
     assert laptop.json("clusters", "list") == []
@@ -86,12 +89,13 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
         rack.accept_host_key(machine)
     anna.run("ip", "link", "set", "eth0", "mtu", "1400")
     before = {machine.name: installed(machine) for machine in machines}
+    owners_ports = open_ports(anna)
 
     acme = ["--agree", "--acme", internet.acme.url, "--acme-trust", str(internet.acme.own.ca)]
     command = [*create(laptop, "root@anna,admin@berta,root@clara"), "--domain", "example.test", *acme]
     began = time.monotonic()
     interrupted = laptop.start(*command, until="letting them join")
-    time.sleep(5)
+    wait_until(berta.path("/var/lib/megam-server/cluster").exists, "the second server gets no mark", PATIENCE)
     interrupted.kill()
     interrupted.wait()
     assert "go on by megam clusters create shop --ssh root@anna,admin@berta,root@clara" in laptop.megam("clusters", "list").stdout
@@ -113,7 +117,22 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     visitors = [Visitor(address, internet.acme.root) for address in addresses]
     for visitor in visitors:
         visitor.expect(SITE, "200 Guestbook\n", PATIENCE)
-    assert visitors[0].ask(SITE, body="Ada was here") == "200 Thank you.\n"
+    with capturing(machines, tmp_path / "capture") as capture:
+        assert visitors[0].ask(SITE, body="Ada was here") == "200 Thank you.\n"
+        assert [visitor.ask(SITE) for visitor in visitors] == ["200 Guestbook\nAda was here\n"] * 2
+    assert b"Ada was here" not in capture.read_bytes() and subprocess.check_output(["tcpdump", "-nr", capture, "udp port 2390"])
+    network = laptop.json("network")
+    assert (network["privateNetwork"], network["walls"], network["tunnelProblems"], network["crossings"]) == ("on", "on", [], [])
+    for machine in machines:
+        # Only one voter's analytics listens, and the agent's port for queues is any of its range.
+        ours = sorted(open_ports(machine) - owners_ports - {9010})
+        assert ours[:6] == [80, 443, 2379, 2380, 2390, 9000] and all(28_100 <= port < 30_000 for port in ours[6:]) and len(ours) <= 7
+        assert set(re.findall(r":(\d+) ", machine.run("ss", "-Hlun", "not src 127.0.0.0/8").stdout)) == {"2390"}
+
+    source = application / "guestbook.py"
+    source.write_text(source.read_text().replace("8000", "8001"))
+    assert "does not listen" in laptop.megam("update", str(application / "compose.yaml"), *WAIT, code=3).stderr
+    wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release opens no incident", PATIENCE)
     assert " mtu 1400 " in anna.run("ip", "link", "show", "podman0").stdout
     laptop.megam("backups", "run", "guestbook.db.0", *WAIT)
     laptop.megam("backups", "restore", "guestbook.db.0", *WAIT)
@@ -122,12 +141,12 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     laptop.megam("clusters", "destroy", "shop", code=1)
     laptop.megam("clusters", "destroy", "shop", "--yes")
     for machine in machines:
-        assert not {"gulpd", "megam", "megam-gateway", "megam-analytics", "podman", "haproxy", "restic"} & installed(machine)
+        assert not {"gulpd", "megam", "megam-gateway", "megam-analytics", "podman", "haproxy", "restic", "wireguard-go"} & installed(machine)
         assert before[machine.name] <= installed(machine)
         assert not machine.processes("gulp-guard") + machine.processes("haproxy")
         # podman keeps one for a while after each health command.
         wait_until(lambda machine=machine: not machine.processes("conmon"), "a container still runs", PATIENCE)
-        assert "gulp" not in machine.run("nft", "list", "tables").stdout
+        assert not re.search("gulp|2390:", machine.run("sh", "-c", "nft list tables; ip link; ip rule").stdout)
         assert list(machine.path("/var/lib/megam-kept").glob("shop-*/var/lib/gulpd/member"))
     assert any(list(machine.path("/var/lib/megam-kept").rglob("PG_VERSION")) for machine in machines)
     assert [path.name for path in (laptop.folder / ".config/megam").rglob("*") if path.is_file()] == ["here.json"]
@@ -150,6 +169,7 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     inside(laptop, 'echo row >"$MEGAM_VOLUME_DATA/rows"')
     laptop.megam("backups", "run", "notes.db.0", *WAIT)
     laptop.megam("nodes", "retire", "hand")
+    wait_until(lambda: "gulp0" not in hand.run("ip", "link").stdout, "the retired server keeps its tunnel", PATIENCE)
     assert "was a node of this cluster" in laptop.megam("nodes", "add", "root@hand", code=1).stderr
     laptop.megam("offsite", "run")
     record = laptop.folder / ".config/megam/clusters/shop.json"

@@ -138,4 +138,5 @@ SHARDS = {
     "debug": Shard([*READY, BUILD_DEBUG], unit_tests(".build-debug/debug")),
     "walls": Shard(READY_FOR_LONG, [end_to_end("walls", workers=2)], minutes=10),
     "servers": Shard(READY_FOR_LONG, [packages("servers")], minutes=18),
+    "upkeep": Shard(READY_FOR_LONG, [packages("upkeep")], minutes=12),
 }

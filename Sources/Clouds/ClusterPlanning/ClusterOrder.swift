@@ -22,6 +22,8 @@ package struct ClusterOrder: Record {
     package var diskBytes: Int64?
     /// With false the voters serve no routes, and the first machine has the page at an address of its own.
     package var doors: Bool?
+    /// Whether WireGuard joins the machines; nil for false.
+    package var privateNetwork: Bool?
     /// The page and the routes without a host get names below it.
     package var domain: String?
     /// The person agrees to the terms of the ACME service. Without that the cluster contacts none.
@@ -53,6 +55,7 @@ package struct ClusterOrder: Record {
     package var flags: String {
         var words = ["--cloud \(cloud)", "--machines \(machineCount)", "--maximum \(mostWorkers)"]
         if doors == false { words.append("--no-doors") }
+        if privateNetwork == true { words.append("--wireguard") }
         let disk = diskBytes.map { $0.isMultiple(of: 1 << 30) ? "\($0 >> 30)GiB" : "\($0)B" }
         let named = [
             "size": size, "image": image, "zones": zones?.joined(separator: ","), "packages": packages, "disk": disk,

@@ -79,6 +79,8 @@ package struct GrowthReport: Record {
     package var addresses: [String]?
     package var domain: String?
     package var hasAcme: Bool?
+    /// In a cluster of servers, all that keeps the private network from working.
+    package var tunnelProblems: [String]?
 
     package init() {}
 

@@ -1,4 +1,4 @@
-/// The part of the boot script that lets a machine run containers, back volumes up and serve routes.
+/// The part of the boot script that lets a machine run containers, back volumes up, serve routes and join a private network.
 enum MachineTools {
     private struct Tool {
         var packages: String
@@ -13,6 +13,7 @@ enum MachineTools {
     private static let common = [
         Tool(packages: "restic ca-certificates", purpose: "back up volumes"),
         Tool(packages: "haproxy", purpose: "serve routes"), Tool(packages: "curl", purpose: "send mail"),
+        Tool(packages: "wireguard-tools wireguard-go", purpose: "join a private network"),
     ]
     private static let virsh = Tool(packages: "libvirt-clients openssh-client", purpose: "call libvirt")
 

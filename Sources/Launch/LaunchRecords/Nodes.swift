@@ -29,6 +29,8 @@ public struct NodeRecord: Record {
     public var doorPorts: [Int]?
     /// nil unless its gulpd runs as root from the Debian package, of release 0.4 or later.
     public var system: NodeSystem?
+    /// nil while the private network and the walls are off, or if its gulpd cannot follow them.
+    public var network: NetworkReport?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],

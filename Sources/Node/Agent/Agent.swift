@@ -8,6 +8,7 @@ import Isolation
 import LaunchModel
 import Logging
 import NodeKit
+import NodeNetwork
 import SecretHiding
 import Trust
 
@@ -113,8 +114,10 @@ public final class Agent: Sendable {
         let volumes = NodeVolumes(context, runtimes: runtimes, commands: commands, isolation: isolation) {
             inbox.post(.plan($0))
         }
+        let network = NetworkPart(context, isolation: isolation)
         let parts =
             try await Parts.all(context, walled: walled, commands: commands, volumes: volumes) + [collection, volumes]
+            + (network.map { [$0] } ?? [])
         await isolation?.start()
         let runs = RunSupervisor(
             context, runtimes: runtimes, parts: parts, collection: collection, isolation: isolation
@@ -146,7 +149,7 @@ public final class Agent: Sendable {
                 group.addTask { await preflights.run() }
                 group.addTask { await isolation?.run() }
                 group.addTask {
-                    try await self.listenAndRegister(context, runtimes, parts + [metrics], isolation) { news in
+                    try await self.listenAndRegister(context, runtimes, parts + [metrics], isolation, network) { news in
                         let news = news.movingLogins(to: &context.registryLogins)
                         self.noteSecrets(in: news)
                         if let (wishes, areAll) = news.wishes { context.noteTenants(wishes, areAll: areAll) }
@@ -174,12 +177,14 @@ public final class Agent: Sendable {
     /// Starts the agent's service, and keeps the node registered with that service's address.
     private func listenAndRegister(
         _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart], _ isolation: Isolation?,
-        tell: @escaping @Sendable (Registrar.News) -> Void
+        _ network: NetworkPart?, tell: @escaping @Sendable (Registrar.News) -> Void
     ) async throws {
         let service = try await listen(context, parts)
         logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
         let disks = DiskWatch(context)
         async let _: Void = disks.findEngineStorage()
+        // The other nodes must know this one's key and tags before it gets an instance.
+        try? await network?.settle()
         let registrar = Registrar(
             client: context.client, configuration: configuration, data: data, claims: claims,
             describe: { await self.record(port: service.port, runtimes) },
@@ -189,6 +194,7 @@ public final class Agent: Sendable {
                 record.doorPorts = context.doorPorts
                 record.system = context.system
                 record.isolationGaps = isolation?.gaps
+                record.network = network?.report
             },
             logger: logger, tell: tell)
         let result: Result<Void, any Error>

@@ -45,7 +45,7 @@ package struct InstanceRecord: Record {
     /// The bound variables that the run has, or gets by ``rebinding``.
     var bound: BoundVariables?
     var rebinding: Rebinding?
-    var ports: [String: Int]?
+    package internal(set) var ports: [String: Int]?
     var image: ImageTraits?
     /// The names of the last run's volumes, or the ids of those that another instance holds; nil if they are not known.
     var volumes: [String]?

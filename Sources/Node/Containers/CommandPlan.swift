@@ -35,14 +35,13 @@ struct CommandPlan: Record {
         settings.hostConfig.dns?.removeAll { $0 == NameServer.address }
         settings.makeInteractive(hasTerminal: terminal != nil)
         // The permission has been revoked since the run began. Raw sockets could forge the run's MAC address.
-        if !reachesMetadata, run.hasMACAddress, case let dropped = run.hostConfig.capDrop ?? [],
+        if !reachesMetadata, run.macPrefix == .metadata, case let dropped = run.hostConfig.capDrop ?? [],
             Set(dropped).isDisjoint(with: ["ALL", "NET_RAW"])
         {
             settings.hostConfig.capDrop = dropped + ["NET_RAW"]
         }
-        if reachesMetadata, run.hasMACAddress {
-            let rest = (0..<3).map { _ in String(256 + Int.random(in: 0...255), radix: 16).dropFirst() }
-            settings.useBridge(macAddress: PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":"))
+        if let prefix = run.macPrefix, prefix != .metadata || reachesMetadata {
+            settings.useBridge(macAddress: prefix.randomAddress())
         }
         return settings
     }
@@ -59,9 +58,9 @@ extension Containers {
         return isConfined ? .confined : .engine(isOnNodeNetwork: plan.settings.hostConfig.networkMode == "host")
     }
 
-    /// Whether a run's container has the MAC address that the packet filter lets through to the metadata addresses.
-    package static func passesFilter(_ run: RunSpecification) throws -> Bool {
-        try ContainerPlan(environment: run.environment).settings.hasMACAddress
+    /// Returns the start of the MAC address of a run's container; nil if the engine has chosen it.
+    package static func macPrefix(of run: RunSpecification) throws -> MACPrefix? {
+        try ContainerPlan(environment: run.environment).settings.macPrefix
     }
 
     /// Returns the specification of an attendant that runs a command in a run's container, or in one like it.

@@ -94,7 +94,10 @@ struct ContainerPlan: Codable, Sendable {
         settings.user = component.user
         settings.env = inside.environment.map { "\($0)=\($1)" }
         settings.limit(millicores: container.limits.millicores, memoryBytes: container.limits.memoryBytes)
-        if let limits = run.limits { impose(limits, owner: run.owner, network: container.network) }
+        if let limits = run.limits {
+            let tag = WallTag(organisation: run.organisation ?? Ownership.standard)
+            impose(limits, owner: run.owner, tag: tag, network: container.network)
+        }
     }
 
     /// The plan must fit into one variable. The agent adds the rest of the names when the container runs.
@@ -125,7 +128,7 @@ struct ContainerPlan: Codable, Sendable {
     }
 
     private mutating func impose(
-        _ limits: PreparedRun.Limits, owner: ComponentUser?, network: ContainerSpecification.Network
+        _ limits: PreparedRun.Limits, owner: ComponentUser?, tag: WallTag, network: ContainerSpecification.Network
     ) {
         isConfined = limits.isConfined
         lacksOnlyBridge = limits.lacksOnlyBridge
@@ -139,9 +142,8 @@ struct ContainerPlan: Codable, Sendable {
             // With raw sockets it could forge the MAC address that the packet filter lets through.
             settings.hostConfig.capDrop = ["NET_RAW"]
         }
-        guard limits.reachesMetadata, network == .bridge else { return }
-        let rest = (0..<3).map { _ in String(256 + Int.random(in: 0...255), radix: 16).dropFirst() }
-        settings.useBridge(macAddress: PreparedRun.Limits.metadataMACPrefix + ":" + rest.joined(separator: ":"))
+        guard network == .bridge else { return }
+        settings.useBridge(macAddress: (limits.reachesMetadata ? .metadata : MACPrefix(tag)).randomAddress())
     }
 
     private mutating func mountDirectories(of run: inout PreparedRun) {

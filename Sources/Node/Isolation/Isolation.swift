@@ -122,6 +122,11 @@ package final class Isolation: Sendable {
         try filter.set(assembly, closedFor: [own.uid] + named.filter { $0 != 0 })
     }
 
+    /// Returns the id of an assembly's own user. It blocks.
+    package func userID(of assembly: String, organisation: String) throws(AgentError) -> UInt32 {
+        try users.user(of: assembly, organisation: organisation).uid
+    }
+
     /// The folder for the mounts of components' files; nil if this node cannot mount.
     package var pinFolder: String? { encloses ? context.data.pins : nil }
 

@@ -40,7 +40,7 @@ struct MetadataRules: Hashable {
         if filtersForwarding {
             lines += [
                 "chain forward {", "type filter hook forward priority -150;",
-                "ether saddr & ff:ff:ff:00:00:00 == \(PreparedRun.Limits.metadataMACPrefix):00:00:00 accept", refusal,
+                "ether saddr & ff:ff:ff:00:00:00 == \(MACPrefix.metadata) accept", refusal,
                 "}",
             ]
         }

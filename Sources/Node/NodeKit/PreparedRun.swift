@@ -12,9 +12,6 @@ package struct PreparedRun: Sendable {
 
     /// The limits of a run in a secure cluster.
     package struct Limits: Sendable {
-        /// The start of the MAC address of a container on a bridge that may call the cloud's metadata addresses.
-        package static let metadataMACPrefix = "06:67:6d"
-
         /// Whether it runs as its assembly's user, without any privilege.
         package var isConfined: Bool
         package var reachesMetadata: Bool

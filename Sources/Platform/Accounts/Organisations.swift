@@ -46,6 +46,10 @@ extension Accounts {
             if try sql.hasOrganisation(name) {
                 throw Problem.taken(.organisation, name, field: "name", "the organisation \(name) exists already")
             }
+            let others = try sql.run("SELECT name FROM organisations").map { try $0.text("name") }
+            if let twin = others.first(where: { WallTag(organisation: $0) == WallTag(organisation: name) }) {
+                throw Problem.invalid("name", "the network's walls could not tell it from \(twin); choose another name")
+            }
             // Kept logs, requests and the audit know an organisation only by its name (docs/decisions/046).
             let wasRemoved = try sql.finds("DELETE FROM removed_organisations WHERE name = \(name) RETURNING name")
             if wasRemoved, new.restore != true {

@@ -195,6 +195,9 @@ static const page_file files[] = {
     {"docs/self-repair.md", (const unsigned char[]){
 #embed "../../../docs/operate/self-repair.md"
     , 0}},
+    {"docs/network.md", (const unsigned char[]){
+#embed "../../../docs/operate/network.md"
+    , 0}},
     {"docs/servers.md", (const unsigned char[]){
 #embed "../../../docs/operate/servers.md"
     , 0}},

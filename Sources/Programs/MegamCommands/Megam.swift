@@ -34,7 +34,7 @@ struct Megam: ParsableCommand {
             PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
             CatalogueCommand.self, AuditCommand.self,
             StatusCommand.self, IncidentsCommand.self, NotifyCommand.self, WhatIfCommand.self,
-            UpgradeCommand.self, OffsiteCommand.self, ErrandCommands.self,
+            UpgradeCommand.self, OffsiteCommand.self, ErrandCommands.self, NetworkCommand.self,
         ])
 
     @OptionGroup var global: GlobalOptions

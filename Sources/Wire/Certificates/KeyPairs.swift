@@ -54,6 +54,11 @@ package struct PrivateKey: Sendable, CustomStringConvertible {
 
     package var description: String { "private key \(publicKey.id)" }
 
+    /// Returns a key for another protocol, which lives as long as this one and tells nothing about it (HKDF of RFC 5869).
+    package func derived(for purpose: String) -> SecretKey {
+        SecretKey.extracted(from: Array(pem.utf8), salt: publicKey.der).derived(for: purpose)
+    }
+
     /// Signs a message. The signature is valid only for the same purpose.
     package func signature(of message: [UInt8], for purpose: String) throws(CertificateError) -> [UInt8] {
         let context = EVP_MD_CTX_new()

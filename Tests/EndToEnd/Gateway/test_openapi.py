@@ -193,8 +193,9 @@ def tour_incidents(tour: Tour, site: Site) -> None:
 
 def tour_upkeep(tour: Tour) -> None:
     """Some operations succeed only in a created cluster, and Tests/Packages calls them there. Here an admin learns what is missing."""
-    for line in ("POST /v2/reboot", "GET /v2/rollout", "DELETE /v2/rollout", "GET /v2/offsite", "DELETE /v2/offsite"):
+    for line in ("POST /v2/reboot", "GET /v2/rollout", "DELETE /v2/rollout", "GET /v2/offsite", "DELETE /v2/offsite", "GET /v2/network"):
         tour.call(line)
+    tour.call("PATCH /v2/network", {"walls": "off"})
     packages = {"files": [{"name": "gulpd_9_amd64.deb", "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}}]}
     bucket = {"to": "elsewhere", "accessKey": "dummy", "secretKey": "dummy"}
     for line, body, reason in (

@@ -13,7 +13,8 @@ extension NewCluster {
             if let bucket = handover.bucket { try await use(bucket) }
             var entrance = Entrance(addresses: [], isLasting: false)
             entrance.servers = [:]
-            let settings = try Self.settings(of: handover.order, by: handover.caller, isRestore: handover.bucket != nil)
+            let settings = try await settings(
+                of: handover.order, by: handover.caller, isRestore: handover.bucket != nil)
             _ = try await client.commit(
                 Transaction.if(.isAbsent(HostKeys.entrance))
                     .then(.put(HostKeys.entrance, entrance.json), .put(CloudKeys.owner, handover.owner.json)).then(

@@ -33,12 +33,13 @@ package struct NewCluster: Sendable {
         if let bucket = handover.bucket { try await use(bucket) }
         let isRestore = handover.isRestore == true
         let pools = isRestore ? try await restoredPools(of: handover) : handover.pools
+        let settings = try await settings(of: handover.order, by: handover.caller, isRestore: isRestore)
         let change = Transaction.if(.isAbsent(isRestore ? CloudKeys.cloud(cloud) : CloudKeys.owner))
             .then(.put(CloudKeys.owner, handover.owner.json), .put(CloudKeys.cloud(cloud), handover.cloud.json))
             .then(.put(CloudKeys.credentials(cloud), handover.credentials.json))
             .then(.put(CloudKeys.machine(founder.name), founder.json))
             .then(pools.map { .put(CloudKeys.pool($0.name), $0.json) })
-            .then(try Self.settings(of: handover.order, by: handover.caller, isRestore: isRestore))
+            .then(settings)
             .then(handover.address.map { [.put(CloudKeys.address, $0.json)] } ?? [])
             .then(handover.creatorKey.map { [.put(CloudKeys.creatorKey, AuthorizedKeys(lines: [$0]).json)] } ?? [])
             .else(.get(.key(CloudKeys.owner)))
@@ -49,11 +50,17 @@ package struct NewCluster: Sendable {
         return try await report()
     }
 
-    static func settings(of order: ClusterOrder?, by caller: String?, isRestore: Bool) throws -> [Transaction.Operation]
+    func settings(of order: ClusterOrder?, by caller: String?, isRestore: Bool) async throws -> [Transaction.Operation]
     {
         // The creator is root on every machine anyway. Without `metadata`, no application reaches the cloud's role.
         let rules = (Keys.rules(of: Ownership.standard), OrganisationRules(permissions: [.containerEngine]).json)
         var values = isRestore ? [] : [rules]
+        // The applications of a restored cluster may depend on each other's ports.
+        var network =
+            try await client.get(.key(Keys.network)).first.map { try NetworkSettings(json: $0.value) }
+            ?? NetworkSettings(walls: isRestore ? .off : .on)
+        if order?.privateNetwork == true { network.privateNetwork = .on }
+        values.append((Keys.network, network.json))
         if let domain = order?.domain { values.append((HostKeys.domain, DomainSettings(domain: domain).json)) }
         if var acme = try order?.acmeSettings() {
             acme.agreedBy = caller
@@ -80,6 +87,9 @@ package struct NewCluster: Sendable {
         let entrance = try await entrance()
         report.machines = entrance?.servers == nil ? try await describe(machines) : try await liveServers()
         report.addresses = entrance?.addresses
+        if entrance?.servers != nil {
+            report.tunnelProblems = try await LaunchStore(client: client).network().tunnelProblems
+        }
         return report
     }
 

@@ -16,6 +16,8 @@ package struct ServerBuilder: Sendable {
 
     package private(set) var record: ClusterRecord
     private let shell: SecureShell
+    /// nil until it is needed, because it hashes the files.
+    private var source: PackageSource?
     private let save: @Sendable (ClusterRecord) throws -> Void
 
     /// - Parameter save: gets each changed record, before its step is performed.
@@ -32,8 +34,11 @@ package struct ServerBuilder: Sendable {
         RemoteShell(ShellTarget(server: server.name, at: server.destination, jump: record.jump), shell)
     }
 
-    private func packages() async throws(BuildProblem) -> PackageSource {
-        try await PackageSource(record.order.packages ?? MachineBoot.standardFolder, shell: shell)
+    private mutating func packages() async throws(BuildProblem) -> PackageSource {
+        if let source { return source }
+        let found = try await PackageSource(record.order.packages ?? MachineBoot.standardFolder, shell: shell)
+        source = found
+        return found
     }
 
     /// Checks servers, and puts them into the record. It changes nothing on them.
@@ -41,11 +46,12 @@ package struct ServerBuilder: Sendable {
     /// - Parameter members: the servers that they must reach. One that is down or retired must not keep its successor out.
     /// - Throws: ``ServerSurvey/Unfit`` with all that is wrong.
     package mutating func admit(
-        _ destinations: [String], joining members: [Server] = [], asVoters: Bool, acceptsPublic: Bool
+        _ destinations: [String], joining members: [Server] = [], asVoters: Bool
     ) async throws {
+        let architectures = try await packages().architectures
         let admitted = try await ServerInspector(shell: shell, jump: record.jump).inspect(
-            destinations, for: record, joining: members, asVoters: asVoters, acceptsPublic: acceptsPublic,
-            architectures: packages().architectures)
+            destinations, for: record, joining: members, asVoters: asVoters,
+            architectures: architectures)
         record.servers = servers + admitted
         if record.step == .checking { record.step = .installing }
         try save(record)
@@ -53,21 +59,23 @@ package struct ServerBuilder: Sendable {
 
     /// Takes a new cluster to its first login. Returns that, and the recovery key if this call has made the cluster ready.
     package mutating func create() async throws -> (visit: GatewayVisitor.Visit, recoveryKey: String?) {
-        if record.step == .installing, let first = servers.first, let entry = ClusterEntry(record) {
-            let (packages, record) = (try await packages(), record)
-            try await perform(on: [first]) { [self] server throws(BuildProblem) in
+        if record.step == .installing, let first = servers.first {
+            let (packages, record, entry) = (try await packages(), record, try entry())
+            let results = await onEach([first]) { [self] server throws(BuildProblem) in
                 try await prepare(server, with: packages)
                 try await Founder(entry, shell: shell).found(record, on: server)
             }
+            try Self.require(results, of: [first])
             self.record.servers?[0].hasJoined = true
             try advance(to: .growing)
         }
+        let target = try await voter()
         if record.step == .growing {
-            try await join(servers.filter { !$0.hasJoined })
-            try await awaitNodes(servers, voters: record.order.voterCount)
+            let voter = RemoteShell(target, shell)
+            try await join(servers.filter { !$0.hasJoined }, through: voter)
+            try await awaitNodes(servers, voters: record.order.voterCount, asking: voter)
             try advance(to: .loggingIn)
         }
-        let target = try await voter()
         let visit = try await logIn(at: target)
         guard record.step != .ready else { return (visit, nil) }
         (record.authority, record.link, record.restoration) = (visit.authority, visit.link, nil)
@@ -77,7 +85,7 @@ package struct ServerBuilder: Sendable {
     }
 
     /// Makes servers nodes of a cluster that is ready, and returns them. Those of an interrupted call go on where they were.
-    package mutating func add(_ destinations: [String], asVoters: Bool, acceptsPublic: Bool) async throws -> [Server] {
+    package mutating func add(_ destinations: [String], asVoters: Bool) async throws -> [Server] {
         let voter = try await RemoteShell(voter(), shell)
         let live = try await voter.report().machines?.map(\.name) ?? []
         let isWanted = { (server: Server) in
@@ -92,12 +100,11 @@ package struct ServerBuilder: Sendable {
         let new = destinations.filter { destination in !begun.contains { $0.destination == destination } }
         if !new.isEmpty {
             try await admit(
-                new, joining: servers.filter { live.contains($0.name) }, asVoters: asVoters,
-                acceptsPublic: acceptsPublic)
+                new, joining: servers.filter { live.contains($0.name) }, asVoters: asVoters)
         }
         let wanted = servers.filter(isWanted)
-        try await join(wanted.filter { !$0.hasJoined })
-        try await awaitNodes(wanted, voters: 1)
+        try await join(wanted.filter { !$0.hasJoined }, through: voter)
+        try await awaitNodes(wanted, voters: 1, asking: voter)
         // The store takes further voters only when told so. It must not shrink because some are down.
         let report = try await voter.report()
         let seats = ClusterOrder.seats(among: report.machines?.count(where: \.isVoter) ?? 0)
@@ -126,11 +133,15 @@ package struct ServerBuilder: Sendable {
         try save(record)
     }
 
-    private func voter() async throws -> ShellTarget {
+    private func entry() throws(BuildProblem) -> ClusterEntry {
         guard let entry = ClusterEntry(record) else {
             throw BuildProblem(.creator, detail: "the cluster's record has no server; destroy it")
         }
-        return try await MachineFinder(entry, shell: shell) { [] }.target(nil)
+        return entry
+    }
+
+    private func voter() async throws -> ShellTarget {
+        try await MachineFinder(entry(), shell: shell) { [] }.target(nil)
     }
 
     private func prepare(_ server: Server, with packages: PackageSource) async throws(BuildProblem) {
@@ -139,9 +150,9 @@ package struct ServerBuilder: Sendable {
     }
 
     /// Each server gets a URL of its own, which admits one machine and soon expires.
-    private mutating func join(_ new: [Server]) async throws {
+    private mutating func join(_ new: [Server], through voter: RemoteShell) async throws {
         guard !new.isEmpty else { return }
-        let (packages, voter) = (try await packages(), try await RemoteShell(voter(), shell))
+        let packages = try await packages()
         let results = await onEach(new) { [self] server throws(BuildProblem) in
             try await prepare(server, with: packages)
             let said = try await voter.run(
@@ -164,30 +175,34 @@ package struct ServerBuilder: Sendable {
         try Self.require(results, of: new)
     }
 
-    private mutating func awaitNodes(_ wanted: [Server], voters: Int) async throws {
-        let voter = try await RemoteShell(voter(), shell)
-        let report = try await patiently { () throws(BuildProblem) in
-            let report = try await voter.report()
+    private mutating func awaitNodes(_ wanted: [Server], voters: Int, asking voter: RemoteShell) async throws {
+        let report = try await report(of: voter, within: record.order.patienceSeconds) { report in
             let missing = wanted.map(\.name).filter { name in report.machines?.contains { $0.name == name } != true }
-            guard missing.isEmpty, report.voters >= voters else {
-                let state =
-                    missing.isEmpty
-                    ? "only \(report.voters) of \(voters) servers vote"
-                    : "\(missing.joined(separator: ", ")) is no node yet"
-                throw BuildProblem(.unreachable, detail: state)
-            }
-            return report
+            if !missing.isEmpty { return "\(missing.joined(separator: ", ")) is no node yet" }
+            return report.voters < voters ? "only \(report.voters) of \(voters) servers vote" : nil
         }
         (record.voters, record.doorAddresses) = (report.machines, report.addresses)
         try save(record)
+        // The nodes report a missing handshake only after some seconds, which are not worth a wait: the ports were tried.
+        _ = try await self.report(of: voter, within: 60) { $0.tunnelProblems?.first }
+    }
+
+    /// Asks for the cluster's report until `lack` finds nothing missing in it.
+    private func report(of voter: RemoteShell, within seconds: Int, lack: (GrowthReport) -> String?) async throws
+        -> GrowthReport
+    {
+        let deadline = SuspendingClock.now + .seconds(seconds)
+        while true {
+            let report = try await patiently { () throws(BuildProblem) in try await voter.report() }
+            guard let missing = lack(report) else { return report }
+            guard .now < deadline else { throw Self.lateness(missing) }
+            try await Task.sleep(for: .seconds(1))
+        }
     }
 
     /// The doors need a moment to serve the page. A computer that reaches only SSH gets no session.
     private func logIn(at target: ShellTarget) async throws -> GatewayVisitor.Visit {
-        guard let entry = ClusterEntry(record) else {
-            throw BuildProblem(.creator, detail: "the cluster's record has no server; destroy it")
-        }
-        let visitor = GatewayVisitor(entry, at: target, shell: shell)
+        let visitor = GatewayVisitor(try entry(), at: target, shell: shell)
         let first = try await patiently { () throws(BuildProblem) in try await visitor.visit() }
         return first.session == nil ? try await visitor.visit() : first
     }
@@ -199,20 +214,16 @@ package struct ServerBuilder: Sendable {
             do { return try await step() } catch {
                 guard error.kind == .unreachable else { throw error }
                 guard .now < deadline, (try? await Task.sleep(for: .seconds(1))) != nil else {
-                    throw BuildProblem(
-                        .creator,
-                        detail:
-                            "the cluster is not complete in time (\(error.detail)); read journalctl -u gulpd on the servers"
-                    )
+                    throw Self.lateness(error.detail)
                 }
             }
         }
     }
 
-    private func perform(on some: [Server], _ work: @escaping @Sendable (Server) async throws(BuildProblem) -> Void)
-        async throws
-    {
-        try Self.require(await onEach(some, work), of: some)
+    private static func lateness(_ missing: String) -> BuildProblem {
+        BuildProblem(
+            .creator,
+            detail: "the cluster is not complete in time (\(missing)); read journalctl -u gulpd on the servers")
     }
 
     private static func require<Value>(_ results: [Result<Value, BuildProblem>], of servers: [Server]) throws(Failure) {

@@ -2,17 +2,21 @@ import ChildProcess
 import ClusterPlanning
 import Foundation
 import HostPort
+import LaunchModel
 import MachineBoot
 
 /// Looks at servers before anything is installed on them. It leaves nothing behind but a listener, for at most two minutes.
 struct ServerInspector: Sendable {
     private static let unit = "megam-probe"
+    private static let units = "\(unit) \(unit)-udp"
+    /// The listener for datagrams writes them there. The folder ends with its unit.
+    private static let datagrams = "/run/\(unit)/datagrams"
 
     /// The bridges of containers and VMs are left out, as `gulp-join` leaves them out.
     private static let questions = #"""
         set +e
         fact() { printf '\#(ServerFacts.mark) %s %s\n' "$1" "$2"; }
-        systemctl stop \#(unit) 2>/dev/null
+        systemctl stop \#(units) 2>/dev/null
         fact system "$(. /etc/os-release && echo "$ID $VERSION_ID")"
         fact architecture "$(dpkg --print-architecture)"
         [ ! -d /run/systemd/system ] || fact init systemd
@@ -28,6 +32,9 @@ struct ServerInspector: Sendable {
         ip -o address show up scope global |
             awk '!/ temporary / && $2 !~ /^(lo$|docker|podman|virbr|lx[cd]br|cni|br-[0-9a-f]+$)/ { sub("/.*", "", $4); print "\#(ServerFacts.mark) address", $4 }'
         ss -Hltnp | awk '{ sub(".*:", "", $4); split($6, user, "\""); print "\#(ServerFacts.mark) port", $4, user[2] }'
+        ss -Hlunp | awk '{ sub(".*:", "", $4); split($6, user, "\""); print "\#(ServerFacts.mark) port", $4 "/udp", user[2] }'
+        { nft list ruleset; iptables -S; } 2>/dev/null | grep -q \#(NetworkSettings.interface) ||
+            ! { nft list ruleset | awk '/hook input/, /^\t}/'; iptables -S INPUT; } 2>/dev/null | grep -Eqi 'drop|reject|jump' || fact firewall own
         """#
 
     let shell: SecureShell
@@ -39,11 +46,11 @@ struct ServerInspector: Sendable {
     /// - Throws: ``ServerSurvey/Unfit`` with all that is wrong.
     func inspect(
         _ destinations: [String], for record: ClusterRecord, joining members: [Server], asVoters: Bool,
-        acceptsPublic: Bool, architectures: [String]
+        architectures: [String]
     ) async throws -> [Server] {
         let answers = await onEach(destinations) { destination throws(BuildProblem) in try await describe(destination)
         }
-        var complaints = Self.complaints(destinations, answers)
+        let complaints = Self.complaints(destinations, answers)
         let facts = answers.compactMap { try? $0.get() }
         let survey: ServerSurvey
         do {
@@ -53,26 +60,32 @@ struct ServerInspector: Sendable {
             throw ServerSurvey.Unfit(complaints + error.complaints)
         }
         guard complaints.isEmpty else { throw ServerSurvey.Unfit(complaints) }
-        let (probes, secret) = (survey.probes, String(UInt64.random(in: .min ... .max), radix: 36))
-        var reached: Set<ServerSurvey.Probe> = []
-        if !probes.isEmpty {
-            let words = Dictionary(destinations.enumerated().map { ($1, "\(secret)-\($0)") }) { first, _ in first }
-            let started = await onEach(destinations) { destination throws(BuildProblem) in
-                try await listen(
-                    on: destination, at: ServerFacts.ports(ofVoter: asVoters), saying: words[destination] ?? "")
-            }
-            let origins = Set(probes.map(\.from)).sorted()
-            let results = await onEach(origins) { origin throws(BuildProblem) in
-                try await attempt(probes.filter { $0.from == origin }, from: origin, expecting: words)
-            }
-            _ = await onEach(destinations) { destination throws(BuildProblem) in
-                try await remote(destination).run("end the listener", "systemctl stop \(Self.unit)")
-            }
-            complaints = Self.complaints(destinations, started) + Self.complaints(origins, results)
-            reached = Set(results.flatMap { (try? $0.get()) ?? [] })
+        return try await survey.servers(after: reached(survey.probes, of: destinations, areVoters: asVoters))
+    }
+
+    /// Lets the new servers listen, and returns the probes that got through.
+    private func reached(_ probes: [ServerSurvey.Probe], of destinations: [String], areVoters: Bool) async throws
+        -> Set<ServerSurvey.Probe>
+    {
+        guard !probes.isEmpty else { return [] }
+        let secret = String(UInt64.random(in: .min ... .max), radix: 36)
+        let words = Dictionary(destinations.enumerated().map { ($1, "\(secret)-\($0)") }) { first, _ in first }
+        let started = await onEach(destinations) { destination throws(BuildProblem) in
+            try await listen(
+                on: destination, at: ServerFacts.ports(ofVoter: areVoters), saying: words[destination] ?? "")
         }
+        let origins = Set(probes.map(\.from)).sorted()
+        let connected = await onEach(origins) { origin throws(BuildProblem) in
+            try await attempt(probes, from: origin, expecting: words)
+        }
+        let received = await onEach(destinations) { destination throws(BuildProblem) in
+            try await remote(destination).run(
+                "end the listeners", "cat \(Self.datagrams) 2>/dev/null || true; systemctl stop \(Self.units)")
+        }
+        let complaints = Self.complaints(destinations, started) + Self.complaints(origins, connected)
         guard complaints.isEmpty else { throw ServerSurvey.Unfit(complaints) }
-        return try survey.servers(after: reached, acceptsPublic: acceptsPublic)
+        let lines = Set((connected + received).flatMap { ((try? $0.get()) ?? "").split(separator: "\n") })
+        return Set(probes.enumerated().filter { lines.contains("reached \($0.offset)") }.map(\.element))
     }
 
     private func target(_ destination: String) -> ShellTarget {
@@ -120,33 +133,37 @@ struct ServerInspector: Sendable {
         let script = """
             systemd-run --quiet --collect --unit=\(Self.unit) --property=RuntimeMaxSec=120 \\
                 systemd-socket-activate --accept --inetd \(ports.map { "--listen=\($0)" }.joined(separator: " ")) /bin/echo \(word)
-            for _ in $(seq 100); do [ -z "$(ss -Hltn sport = :\(ports.last ?? 0))" ] || exit 0; sleep 0.1; done
+            systemd-run --quiet --collect --unit=\(Self.unit)-udp --property=RuntimeMaxSec=120 --property=RuntimeDirectory=\(Self.unit) \\
+                systemd-socket-activate --datagram --listen=\(NetworkSettings.port) /bin/sh -c 'exec dd bs=64 count=10000 of=\(Self.datagrams) <&3'
+            for _ in $(seq 100); do
+                [ -z "$(ss -Hltn sport = :\(ports.last ?? 0))" ] || [ -z "$(ss -Hlun sport = :\(NetworkSettings.port))" ] || exit 0
+                sleep 0.1
+            done
             journalctl --unit=\(Self.unit) --output=cat --lines=3
             exit 1
             """
         try await remote(destination).run("open its ports for a test", script)
     }
 
-    /// Returns the probes that got through.
+    /// Tries the probes of one origin. The result has a line `reached INDEX` for each connection, and a datagram carries that line.
     ///
     /// - Parameter words: the answers of the new servers, by destination.
     private func attempt(_ probes: [ServerSurvey.Probe], from origin: String, expecting words: [String: String])
-        async throws(BuildProblem) -> [ServerSurvey.Probe]
+        async throws(BuildProblem) -> String
     {
         let connect =
             #"exec 3<>"/dev/tcp/$1/$2" && { [ -z "$3" ] || { read -r -n 64 word <&3 && [ "$word" = "$3" ]; }; } && echo "reached $0""#
-        let calls = probes.enumerated().map { index, probe in
+        let send = #"for _ in 1 2 3; do echo "reached $0" >"/dev/udp/$1/$2"; sleep 0.3; done"#
+        let calls = probes.enumerated().filter { $0.element.from == origin }.map { index, probe in
             let arguments = [
                 "\(index)", probe.address, "\(probe.port)", probe.expectsAnswer ? words[probe.to] ?? "" : "",
             ]
-            return
-                "timeout 10 bash -c \"$connect\" \(arguments.map(\.quotedForShell).joined(separator: " ")) 2>/dev/null </dev/null &"
+            return "timeout 10 bash -c \"$\(probe.isUDP ? "send" : "connect")\" "
+                + arguments.map(\.quotedForShell).joined(separator: " ") + " 2>/dev/null </dev/null &"
         }
-        let script = (["connect=\(connect.quotedForShell)"] + calls + ["wait"]).joined(separator: "\n")
-        let said = Set(
-            try await remote(origin).run("try the other servers' ports", "sh -s", input: Array(script.utf8)).split(
-                separator: "\n"))
-        return probes.enumerated().filter { said.contains("reached \($0.offset)") }.map(\.element)
+        let script = ["connect=\(connect.quotedForShell)", "send=\(send.quotedForShell)"] + calls + ["wait"]
+        return try await remote(origin).run(
+            "try the other servers' ports", "sh -s", input: Array(script.joined(separator: "\n").utf8))
     }
 }
 

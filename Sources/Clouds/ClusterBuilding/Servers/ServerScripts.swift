@@ -27,7 +27,7 @@ enum ServerScripts {
             exit 0
         fi
         mkdir -p \#(folder)
-        tools='restic haproxy ansible-core'
+        tools='restic haproxy ansible-core wireguard-tools wireguard-go'
         \#(ServerBoot.hasDocker) || tools="$tools podman runc containernetworking-plugins catatonit"
         for tool in $tools; do
             [ -n "$(dpkg-query -W -f '${db:Status-Status}' $tool 2>/dev/null | grep -vx not-installed)" ] || echo $tool
@@ -56,7 +56,7 @@ enum ServerScripts {
         tools=$(known $(cat \#(ServerBoot.toolsFile)))
         if echo "$tools" | grep -qx podman; then
             if [ -n "$(podman ps --all --quiet 2>/dev/null; ls -d /home/*/.local/share/containers 2>/dev/null)" ]; then
-                tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core || true)
+                tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core -e 'wireguard-.*' || true)
             else
                 systemctl stop podman.socket podman.service || true
                 rm -f /etc/containers/networks/podman.json

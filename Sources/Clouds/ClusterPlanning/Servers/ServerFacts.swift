@@ -1,13 +1,17 @@
 import CloudModel
 import HostPort
+import LaunchRecords
 
 /// A server's answers about itself, from before anything is installed.
 package struct ServerFacts: Sendable {
     /// Begins each line of the answer, so that the words of a login script do no harm.
     package static let mark = "megam-fact"
-    /// The TCP ports at which servers reach a voter. The last two stand for the range of the components.
-    private static let voterPorts = [2379, 2380, 2390, 9000, 9010, 61_000, 65_535]
-    private static let workerPorts = [2379, 2390, 61_000, 65_535]
+    /// The TCP ports at which servers reach each other beside the tunnel. A worker lacks the second.
+    static let directPorts = [2379, 2380, 2390]
+    /// The ports of the gateway and the analytics.
+    private static let servicePorts = [9000, 9010]
+    /// It stands for all ports that the servers call through the tunnel.
+    static let innerPort = 61_000
     private static let leastFreeGiB = 5
     private static let leastMemoryMiB = 900
     private static let mostClockSeconds = 30
@@ -33,7 +37,10 @@ package struct ServerFacts: Sendable {
         }
     }
 
-    package static func ports(ofVoter isVoter: Bool) -> [Int] { isVoter ? voterPorts : workerPorts }
+    /// The TCP ports that other servers try.
+    package static func ports(ofVoter isVoter: Bool) -> [Int] {
+        directPorts.filter { isVoter || $0 != 2380 } + [innerPort]
+    }
 
     static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
 
@@ -46,6 +53,8 @@ package struct ServerFacts: Sendable {
     package var hostName: String { text("host") ?? "" }
     /// Two destinations with one boot id are the same machine.
     var boot: String? { text("boot") }
+    /// Whether it has a firewall for arriving packets that does not know the tunnel.
+    var hasFirewall: Bool { text("firewall") != nil }
 
     /// The addresses at which others may reach it: private ones first, and then IPv4 first.
     package var addresses: [String] {
@@ -103,8 +112,9 @@ package struct ServerFacts: Sendable {
             found.append("it has only \(memory >> 10) MiB of memory; take a machine with at least 1 GiB")
         }
         if addresses.isEmpty { found.append("it shows no address; bring its network up, and install iproute2") }
-        for port in Self.ports(ofVoter: isVoter) + (isVoter ? MachineRequest.webPorts : []) {
-            guard let holder = values["port"]?.first(where: { $0.prefix { $0 != " " } == "\(port)" }) else { continue }
+        let tcp = Self.ports(ofVoter: isVoter) + (isVoter ? Self.servicePorts + MachineRequest.webPorts : [])
+        for port in tcp.map(String.init) + ["\(NetworkSettings.port)/udp"] {
+            guard let holder = values["port"]?.first(where: { $0.prefix { $0 != " " } == port }) else { continue }
             let program = holder.split(separator: " ").dropFirst().first ?? "another program"
             found.append("\(program) uses its port \(port); stop that, or move it to another port")
         }

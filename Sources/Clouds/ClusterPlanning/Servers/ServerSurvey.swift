@@ -1,6 +1,8 @@
+import LaunchRecords
+
 /// Turns the facts about new servers, and the connections that they could make, into their records.
 package struct ServerSurvey: Sendable {
-    /// A TCP connection that one server has tried to another.
+    /// A TCP connection or a datagram that one server has tried to send to another.
     package struct Probe: Hashable, Sendable {
         /// The destinations of both.
         package var from, to: String
@@ -8,6 +10,7 @@ package struct ServerSurvey: Sendable {
         package var port: Int
         /// A new server answers with a word of its own, because an unrelated machine may have the same private address.
         package var expectsAnswer: Bool
+        package var isUDP = false
     }
 
     /// The reasons why nothing was installed, each after its server's destination.
@@ -56,9 +59,12 @@ package struct ServerSurvey: Sendable {
     private func probes(to facts: ServerFacts, at address: String) -> [Probe] {
         (newcomers.map(\.destination) + members.map(\.destination)).filter { $0 != facts.destination }.flatMap {
             other in
-            ServerFacts.ports(ofVoter: areVoters).map {
+            let tunnel = Probe(
+                from: other, to: facts.destination, address: address, port: NetworkSettings.port, expectsAnswer: false,
+                isUDP: true)
+            return ServerFacts.ports(ofVoter: areVoters).map {
                 Probe(from: other, to: facts.destination, address: address, port: $0, expectsAnswer: true)
-            }
+            } + [tunnel]
         }
     }
 
@@ -75,9 +81,7 @@ package struct ServerSurvey: Sendable {
     }
 
     /// Returns the records of the newcomers.
-    ///
-    /// - Parameter acceptsPublic: whether the servers may reach each other by public addresses.
-    package func servers(after reached: Set<Probe>, acceptsPublic: Bool) throws(Unfit)
+    package func servers(after reached: Set<Probe>) throws(Unfit)
         -> [Server]
     {
         var complaints = Self.complaints(about: probesToMembers.filter { !reached.contains($0) })
@@ -95,11 +99,12 @@ package struct ServerSurvey: Sendable {
             }
             guard let address = shared ?? facts.addresses.first else { continue }
             let failed = probes(to: facts, at: address).filter { !reached.contains($0) }
-            complaints += Self.complaints(about: failed)
-            if failed.isEmpty, !acceptsPublic, !ServerFacts.isPrivate(address) {
+            complaints += Self.complaints(about: failed.filter { $0.port != ServerFacts.innerPort })
+            // The provider's firewall sees only the tunnel, but the server's own sees the packets inside.
+            if facts.hasFirewall, failed.contains(where: { $0.port == ServerFacts.innerPort }) {
+                let name = NetworkSettings.interface
                 complaints.append(
-                    "\(facts.destination): it would use the public address \(address), where anybody reaches your components' ports and "
-                        + "their traffic is not encrypted; join the servers by a private network or a VPN, or else set up a firewall and give --insecure-public"
+                    "\(facts.destination): its firewall would close the private network; let it accept all on the interface \(name), as by ufw allow in on \(name)"
                 )
             }
             let name = record.nodeName(forHost: facts.hostName, besides: taken)
@@ -118,10 +123,9 @@ package struct ServerSurvey: Sendable {
 
     private static func complaints(about failed: [Probe]) -> [String] {
         Dictionary(grouping: failed) { [$0.to, $0.from, $0.address] }.map { way, probes in
-            let ports = Set(probes.map(\.port)).sorted().map { $0 >= 61_000 ? "61000 to 65535" : "\($0)" }
-            let list = ports.enumerated().filter { $0.offset == 0 || ports[$0.offset - 1] != $0.element }.map(\.element)
+            let ports = probes.map { "\($0.isUDP ? "UDP" : "TCP") \($0.port)" }.sorted()
             return
-                "\(way[0]): \(way[1]) cannot reach it at \(way[2]), TCP \(list.joined(separator: ", ")); open that between the servers"
+                "\(way[0]): \(way[1]) cannot reach it at \(way[2]), \(ports.joined(separator: ", ")); open that between the servers"
         }.sorted()
     }
 }

@@ -73,6 +73,8 @@ extension Cause {
         case presumedJob = "presumed-job"
         case portUnreachable = "port-unreachable"
         case loopbackAddress = "loopback-address"
+        case noHandshake = "no-handshake"
+        case networkFault = "network-fault"
 
         // Changes of assignments
         case assigned

@@ -47,6 +47,8 @@ extension Cause {
         case .crashLoop, .failing, .failsCheck, .jobNotDoneInTime, .recentCrashes: logs + [update]
         case .failed, .hasFailed, .policyGivesUp: logs + [update, NextStep(.start, assembly: instance?.assembly)]
         case .runFailed, .runTimedOut: logs
+        case .noHandshake: [NextStep(.openTunnelPort, node: node, port: NetworkSettings.port)]
+        case .networkFault: [NextStep(.readAgentLog, node: node)]
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]

@@ -96,6 +96,8 @@ extension Cause {
         case .jobRunning: "the job \(subject) has not completed yet\(aside)"
         case .jobNotDoneInTime: "the job \(subject) has not completed after \(duration)\(details)\(aside)"
         case .presumedJob: "it counts as a job because it completed before, and its restart policy is not always"
+        case .noHandshake: "\(node ?? "its node") has no WireGuard handshake with \(list)"
+        case .networkFault: "the network of \(node ?? "its node") is not set up: \(detail ?? "")"
         case .portUnreachable: "\(subject) runs, but its port \(named) at \(detail ?? "")"
         case .loopbackAddress: "\(subject) is announced at \(named), which other hosts such as \(list) cannot reach"
 

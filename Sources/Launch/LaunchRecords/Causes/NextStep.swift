@@ -46,6 +46,7 @@ public struct NextStep: Record {
         case backUpCluster = "back-up-cluster"
         case reclaimStore = "reclaim-store"
         case checkCloud = "check-cloud"
+        case openTunnelPort = "open-tunnel-port"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
@@ -152,6 +153,8 @@ public struct NextStep: Record {
         case .backUpCluster: "fix the cause, and try again with megam offsite run"
         case .reclaimStore: "megam store reclaim drops its history and frees the space"
         case .checkCloud: "megam clouds check \(name) tries the credentials"
+        case .openTunnelPort:
+            "open UDP port \(port ?? NetworkSettings.port) between these machines, and gulpd's TCP port"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"

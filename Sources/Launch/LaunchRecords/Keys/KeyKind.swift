@@ -8,7 +8,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case report, kept, volume, formerAssignment, drain, door
     // Assemblies
     case specification, revision, source, steering, wanted, state, event, ownership, plan, formerSecrets, secret
-    case names, routes
+    case network, names, routes
     // The cluster
     case request, ticket, rules, registries, engineCandidate, engineStatus, analytics, analyticsAlive
     // Host names and certificates
@@ -95,6 +95,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .plan: Row("/megam/assemblies/NAME/camp", nil, by: .user)
         case .formerSecrets: Row("/megam/assemblies/NAME/former-secrets", "FormerSecrets", by: .user)
         case .secret: Row("/megam/secrets/NAME/SECRET", "SecretRecord", by: .user, workers: .ofAssembly)
+        // Workers read this prefix in every release, and no assembly can have that name.
+        case .network: Row("/megam/names/_network", "NetworkSettings", by: .user, workers: .all)
         case .names: Row("/megam/names/NAME", "NameRecord", by: .engine, workers: .all)
         case .routes: Row("/megam/routes/NAME", "PublishedRoutes", by: .engine, workers: .doors)
 

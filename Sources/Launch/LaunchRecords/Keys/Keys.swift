@@ -122,6 +122,9 @@ public enum Keys {
     /// Prefix of all ``FormerAssignment``s.
     public static let formerAssignments = KeyKind.formerAssignment.key()
 
+    /// The ``NetworkSettings``.
+    public static let network = KeyKind.network.key()
+
     /// Prefix of the names of all assemblies that have `names: true`.
     public static let names = KeyKind.names.key()
     /// ``NameRecord``.

@@ -5,6 +5,7 @@ import Dispatch
 import Isolation
 import LaunchModel
 import NodeKit
+import NodeNetwork
 import Synchronization
 import Waiting
 
@@ -103,6 +104,7 @@ final class Preparer: Sendable {
             run.ports = try ports.assign((order.component.ports ?? []) + exposed, to: order.key.instance, last: last)
         }
         for case let names as NodeNames in setup.parts { try await names.admit(&run) }
+        for case let network as NetworkPart in setup.parts { try await network.admit(run) }
         return run
     }
 

@@ -82,7 +82,7 @@ package struct InstanceCommands: Sendable {
         let isConfined = run.userNumber != nil || geteuid() != 0 || !ComponentUser.canBeChanged
         let powers = run.isAttendant ? try Containers.powers(of: run) : isConfined ? .confined : .user(run.user)
         var missing = record.missingPermission(forCommandWith: powers)
-        if entersRun, run.isAttendant, !reachesMetadata(record), try Containers.passesFilter(run) {
+        if entersRun, run.isAttendant, !reachesMetadata(record), try Containers.macPrefix(of: run) == .metadata {
             missing = .metadata
         }
         if let missing {

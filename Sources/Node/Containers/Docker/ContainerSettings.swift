@@ -1,4 +1,5 @@
 import LaunchModel
+import NodeKit
 
 /// The request to create a container, with the API's names.
 package struct ContainerSettings: Codable, Sendable {
@@ -99,7 +100,7 @@ package struct ContainerSettings: Codable, Sendable {
         networkingConfig = nil
     }
 
-    package var hasMACAddress: Bool { macAddress != nil }
+    package var macPrefix: MACPrefix? { macAddress.flatMap(MACPrefix.init(of:)) }
 
     /// Connects the container to the engine's bridge with this MAC address.
     package mutating func useBridge(macAddress: String) {

@@ -46,6 +46,9 @@ struct Diagnosis {
             examinePlacement()
             let instances = dryRun.view.assemblies[name]?.assignments.keys.sorted() ?? []
             for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
+            for node in Set(instances.flatMap(dryRun.holdings).map(\.node)).sorted() where isPrivate(node) {
+                for cause in inventory.networkCauses(of: node) { add(.notReachable, cause) }
+            }
         }
         examineRecord()
         examineLastRuns()
@@ -131,6 +134,10 @@ struct Diagnosis {
     }
 
     private func isAlive(_ node: String) -> Bool { inventory.presences[node] != nil }
+
+    private func isPrivate(_ node: String) -> Bool {
+        inventory.nodes[node]?.value.network?.settings.privateNetwork == .on
+    }
 
     private mutating func examine(_ holding: Holding) {
         let component = holding.component
@@ -224,7 +231,10 @@ struct Diagnosis {
         let slot = Slot(instance: holding.instance, node: holding.node)
         // A probe is a TCP connection, and exposed ports are open only to other components.
         let udp = holding.component.ports?.filter { $0.isUDP == true }.map(\.name) ?? []
-        let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !udp.contains($0.key) }
+        // In a private network, only nodes reach a port whose number the agent has chosen.
+        let closed =
+            isPrivate(holding.node) ? holding.component.ports?.filter { $0.number == nil }.map(\.name) ?? [] : []
+        let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !(udp + closed).contains($0.key) }
         for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
             ports.append(Port(slot: slot, name: name, host: host, number: number))
         }

@@ -58,6 +58,9 @@ extension NodeList {
             let presence = inventory.presences[name]
             var node = NodeList.Node(
                 record: record.value, up: presence != nil, presence: presence, drain: inventory.drains[name])
+            // Everybody may list the nodes, and these tell of other organisations.
+            node.record.network?.crossings = nil
+            node.record.network?.unmarked = nil
             for (slot, assignment) in assignments[name] ?? [] {
                 node.instances += 1
                 // A completed job has given its resources back.

@@ -26,11 +26,7 @@ extension ClustersCommand {
         @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String?
         @Option(help: "In place of a cloud: your own servers with commas between, each as [USER@]HOST[:PORT].") var ssh:
             String?
-        @Flag(
-            help:
-                "With --ssh: let the servers reach each other by public addresses, without encryption of your components' traffic."
-        )
-        var insecurePublic = false
+        @Flag(help: "Join the machines by a private network of WireGuard, as --ssh always does.") var wireguard = false
         @Option(help: "The machines that hold the store and run engines (default: 3).") var machines: Int?
         @Option(help: "The cloud's type of machine (default: the driver's).") var size: String?
         @Option(help: "An image of Debian 12 or 13 with cloud-init (default: the cloud's newest).") var image: String?
@@ -54,10 +50,7 @@ extension ClustersCommand {
             guard (cloud == nil) != (ssh == nil) else {
                 throw CommandFailure(.usage, "give either --cloud CLOUD or --ssh SERVER,…")
             }
-            guard let ssh else {
-                if insecurePublic { throw CommandFailure(.usage, "--insecure-public is only for --ssh; leave it out") }
-                return nil
-            }
+            guard let ssh else { return nil }
             let ofClouds = [
                 "machines": machines != nil, "size": size != nil, "image": image != nil, "disk": disk != nil,
                 "zones": zones != nil,
@@ -66,7 +59,7 @@ extension ClustersCommand {
             if let flag = ofClouds.filter(\.value).keys.min() {
                 throw CommandFailure(.usage, "--\(flag) is only for --cloud; leave it out")
             }
-            return try ServerCreator.Choice(ssh, acceptsPublic: insecurePublic, field: "--ssh")
+            return try ServerCreator.Choice(ssh, field: "--ssh")
         }
 
         private func unchecked(named name: String) throws -> ClusterOrder {
@@ -83,6 +76,7 @@ extension ClustersCommand {
                 throw CommandFailure(.usage, "--disk: give a size such as 50GiB")
             }
             order.doors = noDoors ? false : nil
+            order.privateNetwork = wireguard || ssh != nil ? true : nil
             order.domain = domain.map { String($0.dropLast($0.hasSuffix(".") ? 1 : 0)).lowercased() }
             order.agree = agree ? true : nil
             order.acme = acme

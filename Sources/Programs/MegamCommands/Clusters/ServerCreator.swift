@@ -8,12 +8,10 @@ struct ServerCreator {
     /// The servers that a command names.
     struct Choice {
         var destinations: [String]
-        var acceptsPublic: Bool
 
         /// - Parameter field: the flag or argument, for errors.
-        init(_ list: String, acceptsPublic: Bool, field: String) throws {
+        init(_ list: String, field: String) throws {
             destinations = list.split(separator: ",").map { $0.filter { $0 != " " } }
-            self.acceptsPublic = acceptsPublic
             guard (1...9).contains(destinations.count), Set(destinations).count == destinations.count,
                 destinations.allSatisfy(ShellTarget.isJump)
             else {
@@ -69,7 +67,7 @@ struct ServerCreator {
         if start.servers == nil {
             progress.tell("checking \(some(choice.destinations))")
             try await explaining {
-                try await builder.admit(choice.destinations, asVoters: true, acceptsPublic: choice.acceptsPublic)
+                try await builder.admit(choice.destinations, asVoters: true)
             }
         } else if !start.step.isFinal {
             progress.tell(ClusterSummary(start).doing)
@@ -98,7 +96,7 @@ struct ServerCreator {
             var builder = try builder(for: record)
             progress.tell("checking and installing \(some(choice.destinations))")
             added = try await explaining(outcome: "Repeat the command to go on.") {
-                try await builder.add(choice.destinations, asVoters: asVoters, acceptsPublic: choice.acceptsPublic)
+                try await builder.add(choice.destinations, asVoters: asVoters)
             }
         }
         return added

@@ -10,12 +10,10 @@ struct NodesAddCommand: ClustersSubcommand {
     @Flag(help: "Make them voters, with a door, an engine and a gateway. Voters are fully trusted.") var voter = false
     @Option(help: "The cluster (default: this computer's only cluster of servers).") var cluster: String?
     @Option(help: "The folder or URL of the Debian packages (default: that of the creation).") var packages: String?
-    @Flag(help: "Let the servers reach each other by public addresses, without encryption of your components' traffic.")
-    var insecurePublic = false
     @OptionGroup var options: ClustersCommand.Options
 
     func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
-        let choice = try ServerCreator.Choice(servers, acceptsPublic: insecurePublic, field: "the servers")
+        let choice = try ServerCreator.Choice(servers, field: "the servers")
         let laptop = try creator.onThisComputer
         let names = try cluster.map { [$0] } ?? desk.files.list().filter { $0.servers != nil }.map(\.name)
         guard let name = names.first else {

@@ -26,11 +26,11 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
         random: (1, 2))
 
     private func admit(
-        _ all: [ServerFacts], acceptsPublic: Bool = false, passes: (ServerSurvey.Probe) -> Bool = { _ in true }
+        _ all: [ServerFacts], passes: (ServerSurvey.Probe) -> Bool = { _ in true }
     ) throws -> [Server] {
         let survey = try ServerSurvey(
             all, for: record, joining: record.servers ?? [], asVoters: true, architectures: ["amd64"])
-        return try survey.servers(after: Set(survey.probes.filter(passes)), acceptsPublic: acceptsPublic)
+        return try survey.servers(after: Set(survey.probes.filter(passes)))
     }
 
     private func complaints(_ work: () throws -> [Server]) -> [String] {
@@ -43,6 +43,7 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
         ("free-kib", "1048576", "only 1024 MiB free"), ("memory-kib", "500000", "only 488 MiB"),
         ("init", "other", "systemd"),
         ("port", "443 caddy", "caddy uses its port 443"), ("cluster", "1 2", "another cluster"),
+        ("port", "2390/udp dnsmasq", "dnsmasq uses its port 2390/udp"),
     ])
     func eachFaultIsNamedWithItsServer(name: String, value: String, expected: String) {
         let said = complaints {
@@ -62,14 +63,22 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
 
     @Test func aClosedPortDoesNotLeadToThePublicAddress() {
         let all = [1, 2].map { facts("s\($0)", ["203.0.113.\($0)", "10.0.0.\($0)"]) }
-        let said = complaints { try admit(all, acceptsPublic: true) { $0.address != "10.0.0.2" || $0.port != 2380 } }
+        let said = complaints { try admit(all) { $0.address != "10.0.0.2" || $0.port != 2380 } }
         #expect(said == ["s2: s1 cannot reach it at 10.0.0.2, TCP 2380; open that between the servers"])
     }
 
-    @Test(arguments: [1, 3]) func publicAddressesNeedAWord(count: Int) throws {
+    @Test(arguments: [1, 3]) func publicAddressesServeToo(count: Int) throws {
         let all = (1...count).map { facts("s\($0)", ["2001:db8::\($0)", "203.0.113.\($0)"]) }
-        #expect(complaints { try admit(all) }.count { $0.contains("--insecure-public") } == count)
-        #expect(try admit(all, acceptsPublic: true).first?.address == "203.0.113.1")
+        #expect(try admit(all).first?.address == "203.0.113.1")
+    }
+
+    @Test func onlyAServersOwnFirewallMustOpenThePortsInsideTheTunnel() throws {
+        let passes = { (probe: ServerSurvey.Probe) in probe.port != ServerFacts.innerPort }
+        let a = facts("a", ["10.0.0.1"])
+        #expect(try admit([a, facts("b", ["10.0.0.2"])], passes: passes).count == 2)
+        let said = complaints { try admit([a, facts("b", ["10.0.0.2"], ["firewall": "own"])], passes: passes) }
+        #expect(said.count == 1 && said.allSatisfy { $0.hasPrefix("b: ") && $0.contains("gulp0") })
+        #expect(complaints { try admit([a, facts("b", ["10.0.0.2"])]) { !$0.isUDP } }.joined().contains("UDP 2390"))
     }
 
     @Test func dnsGetsPrivateAddressesOnlyIfThereAreNoOthers() throws {

@@ -18,7 +18,7 @@ import Testing
         run.useBridge(macAddress: "06:67:6d:00:00:01")
         let settings = CommandPlan(container: nil, labels: [:], terminal: nil, reachesMetadata: isGranted)
             .settings(like: run, words: ["id"], marker: "one")
-        #expect(settings.hasMACAddress == isGranted)
+        #expect(settings.macPrefix == (isGranted ? .metadata : nil))
         #expect(settings.hostConfig.capDrop == (isGranted ? nil : ["NET_RAW"]))
     }
 

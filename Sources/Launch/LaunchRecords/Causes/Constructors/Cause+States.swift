@@ -161,6 +161,12 @@ extension Cause {
     package static func portUnreachable(instance: InstanceID, node: String, name: String, port: Int, detail: String?)
         -> Cause
     { Cause(.portUnreachable, instance: instance, node: node, name: name, port: port, detail: detail) }
+    package static func noHandshake(node: String, names: [String]) -> Cause {
+        Cause(.noHandshake, node: node, names: names)
+    }
+    package static func networkFault(node: String, detail: String) -> Cause {
+        Cause(.networkFault, node: node, detail: detail)
+    }
     package static func loopbackAddress(instance: InstanceID, node: String, name: String, names: [String]) -> Cause {
         Cause(.loopbackAddress, instance: instance, node: node, name: name, names: names)
     }

@@ -1,0 +1,72 @@
+import LaunchModel
+import NodeKit
+
+/// The two tables of nftables: one for routed packets, and one for the frames between the containers of a bridge.
+struct FilterRules: Hashable {
+    /// The node's own place in the network.
+    struct Place: Hashable, Sendable {
+        var address: NodeAddress
+        /// The interface that has the address.
+        var uplink: String
+    }
+
+    struct Chain {
+        var name: String
+        var hook: String?
+        var rules: [String]
+
+        init(_ name: String, hook: String? = nil, _ rules: [String]) {
+            self.name = name
+            self.hook = hook
+            self.rules = rules
+        }
+    }
+
+    var settings: NetworkSettings
+    /// nil on a node that reaches no others.
+    var place: Place?
+    var residents: [Resident] = []
+    /// The addresses of the other nodes, of those that send tags, and of the tunnel's peers.
+    var nodes: [NodeAddress] = [], taggers: [NodeAddress] = [], peers: [NodeAddress] = []
+
+    /// Matches the first half of a frame's source.
+    static let sourcePrefix = "ether saddr & ff:ff:ff:00:00:00"
+
+    /// Matches a bridge of containers. The node's own network may be on a bridge too.
+    ///
+    /// - Parameter side: `iif` or `oif`.
+    func isBridge(_ side: String) -> String {
+        "meta \(side)kind \"bridge\"" + (place.map { " \(side)name != \"\($0.uplink)\"" } ?? "")
+    }
+
+    /// The input of `nft -f` that replaces the rules in one transaction. The sets keep their crossings.
+    func script(table: String) -> String {
+        let walls = settings.walls == .off ? nil : WallRules(self)
+        let inner = settings.privateNetwork == .off ? [] : place.map { PrivateRules(self, at: $0).chains } ?? []
+        return Self.replacing("inet \(table)", sets: walls == nil ? [] : WallRules.sets, inner + (walls?.chains ?? []))
+            + Self.replacing("bridge \(table)", sets: WallRules.bridgeSets, walls?.bridgeChains ?? [])
+    }
+
+    private static func replacing(_ table: String, sets: [String], _ chains: [Chain]) -> String {
+        var lines = ["table \(table)", "\(sets.isEmpty || chains.isEmpty ? "delete" : "flush") table \(table)"]
+        if !chains.isEmpty {
+            lines += ["table \(table) {"] + sets
+            for chain in chains {
+                lines += ["chain \(chain.name) {"] + (chain.hook.map { ["type \($0);"] } ?? []) + chain.rules + ["}"]
+            }
+            lines.append("}")
+        }
+        return lines.joined(separator: "\n") + "\n"
+    }
+}
+
+/// Returns the rule that `make` builds around a set, or none if the set is empty, which nftables refuses.
+func rule(over elements: some Sequence<String>, _ make: (String) -> String) -> [String] {
+    let list = Set(elements).sorted()
+    return list.isEmpty ? [] : [make("{ \(list.joined(separator: ", ")) }")]
+}
+
+extension NetworkPort {
+    /// Its element in a set for `meta l4proto . th dport`.
+    var element: String { "\(protocolName) . \(number)" }
+}

@@ -1,0 +1,19 @@
+// # NodeNetwork: the private network between nodes, and the walls between organisations
+//
+// ```
+//   settings, nodes ──▶ NetworkState ──┬──▶ TunnelPlan ──▶ Tunnel          WireGuard, routes and routing rules
+//        AddressProof ──▶              └──▶ FilterRules ─▶ PacketFilter    PrivateRules and WallRules
+//                    runs ──▶ Resident ──────────┘
+// ```
+//
+// Nodes keep their addresses. A routing rule sends their traffic through the tunnel, so names, bindings and doors know
+// nothing of it, and a running cluster can switch. `NetworkPart` acts, and the other types decide without I/O.
+//
+// **Promises.**
+// - The kernel or `wireguard-go` carries the bytes, so the network works while gulpd or the store is down.
+// - A peer gets the traffic of an address only after it has shown its identity there.
+// - Traffic for a peer never falls back to the plain network.
+// - Texts from the store reach `wg`, `ip` and `nft` only as checked addresses, numbers and keys.
+// - While both features are off, the node keeps one watch, and no table or timer.
+//
+// docs/decisions/109-private-network.md and 110-network-walls.md give the reasons.
