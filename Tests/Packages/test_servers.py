@@ -119,7 +119,8 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
         visitor.expect(SITE, "200 Guestbook\n", PATIENCE)
     with capturing(machines, tmp_path / "capture") as capture:
         assert visitors[0].ask(SITE, body="Ada was here") == "200 Thank you.\n"
-        assert [visitor.ask(SITE) for visitor in visitors] == ["200 Guestbook\nAda was here\n"] * 2
+        for visitor in visitors:
+            visitor.expect(SITE, "200 Guestbook\nAda was here\n", PATIENCE)
     assert b"Ada was here" not in capture.read_bytes() and subprocess.check_output(["tcpdump", "-nr", capture, "udp port 2390"])
     network = laptop.json("network")
     assert (network["privateNetwork"], network["walls"], network["tunnelProblems"], network["crossings"]) == ("on", "on", [], [])

@@ -65,6 +65,8 @@ public struct NetworkReport: Record {
     public var settings: NetworkSettings
     /// WireGuard's public key, once the tunnel has been up.
     public var key: String?
+    /// Whether its connections to other nodes carry the caller's ``WallTag``; nil for false.
+    public var sendsTags: Bool?
     /// Whether `wireguard-go` stands in for the kernel; nil for false.
     public var isInUserSpace: Bool?
     /// The live nodes with which it has no handshake; nil for none.

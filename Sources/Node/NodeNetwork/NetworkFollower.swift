@@ -1,10 +1,8 @@
 import EtcdClient
-import GRPC
 import LaunchModel
-import NIOCore
 import NodeKit
 
-/// Reads the settings and the other nodes from the store, and asks those nodes who they are.
+/// Reads the settings and the other nodes from the store.
 struct NetworkFollower: Sendable {
     let context: NodeContext
 
@@ -35,26 +33,5 @@ struct NetworkFollower: Sendable {
     private func apply(_ stored: KeyValue, to state: inout NetworkState) {
         guard case .node(let name) = StoreKey(key: stored.key), name != context.configuration.nodeName else { return }
         state.nodes[name] = (try? NodeRecord(json: stored.value)).map(NetworkState.Node.init)
-    }
-
-    /// Whether the agent of this node answers at the address. A worker writes its own record, and could name any.
-    func finds(_ node: String, at address: NodeAddress, port: Int) async -> Bool {
-        let endpoint = EtcdEndpoint(host: address.description, port: port)
-        guard let connection = try? await context.client.connect(toAgentOf: node, at: endpoint, timeout: .seconds(3))
-        else { return false }
-        await connection.close()
-        return true
-    }
-
-    /// Returns those of the nodes that are registered; nil while the store is down.
-    func live(among nodes: [String]) async -> [String]? {
-        var live: [String] = []
-        for start in stride(from: 0, to: nodes.count, by: 64) {
-            let some = Array(nodes[start...].prefix(64))
-            let reads = Transaction().then(some.map { .get(.key(Keys.alive($0))) })
-            guard let answer = try? await context.client.commit(reads, timeout: .seconds(3)) else { return nil }
-            live += some.indices.filter { answer.get($0)?.first != nil }.map { some[$0] }
-        }
-        return live
     }
 }

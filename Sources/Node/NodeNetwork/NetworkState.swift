@@ -36,7 +36,7 @@ struct NetworkState: Record {
             key = record.network?.key.flatMap { Data(base64Encoded: $0) }.flatMap {
                 $0.count == 32 ? $0.base64EncodedString() : nil
             }
-            sendsTags = (record.network?.settings.walls ?? .off) != .off
+            sendsTags = record.network?.sendsTags == true
         }
     }
 
@@ -49,6 +49,11 @@ struct NetworkState: Record {
     }
 
     var settings = NetworkSettings()
+    /// nil until an interface has had this node's address.
+    var place: FilterRules.Place?
+    /// This node's public key. It outlasts a failure of the tunnel, so that the peers send nothing in the clear.
+    var ownKey: String?
+
     /// By name.
     var nodes: [String: Node] = [:]
     /// The last answer for each host name.
@@ -61,7 +66,8 @@ struct NetworkState: Record {
     /// Returns the present claims of the nodes that this one could reach.
     ///
     /// - Parameter revocations: their number for each name.
-    func claims(from own: NodeAddress, revocations: [String: Int]) -> [String: Claim] {
+    func claims(revocations: [String: Int]) -> [String: Claim] {
+        guard let own = place?.address else { return [:] }
         var claims: [String: Claim] = [:]
         for (name, node) in nodes {
             guard let key = node.key, let address = address(ofHost: node.host), address.isSix == own.isSix,
@@ -70,6 +76,12 @@ struct NetworkState: Record {
             claims[name] = Claim(address: address, key: key, revocations: revocations[name, default: 0])
         }
         return claims
+    }
+
+    /// Returns the addresses of some other nodes, as far as this one could reach them.
+    func addresses(where isMeant: (Node) -> Bool = { _ in true }) -> [NodeAddress] {
+        nodes.values.filter(isMeant).compactMap { address(ofHost: $0.host) }
+            .filter { $0.isSix == place?.address.isSix && $0 != place?.address }.sorted()
     }
 
     /// A cloud gives a lost machine's address to a new one, so the later proof wins.

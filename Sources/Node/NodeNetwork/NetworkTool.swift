@@ -7,6 +7,9 @@ enum NetworkTool: String {
     case ip, nft, wg
     case wireguardGo = "wireguard-go"
 
+    /// An address or a route in the output of `ip --json`.
+    struct Device: Decodable { var ifname, dev: String? }
+
     private var debianPackage: String {
         switch self {
         case .ip: "iproute2"

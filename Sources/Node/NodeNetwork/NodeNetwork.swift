@@ -2,7 +2,7 @@
 //
 // ```
 //   settings, nodes ──▶ NetworkState ──┬──▶ TunnelPlan ──▶ Tunnel          WireGuard, routes and routing rules
-//        AddressProof ──▶              └──▶ FilterRules ─▶ PacketFilter    PrivateRules and WallRules
+//        PeerInquiry ──▶              └──▶ FilterRules ─▶ PacketFilter    PrivateRules and WallRules
 //                    runs ──▶ Resident ──────────┘
 // ```
 //

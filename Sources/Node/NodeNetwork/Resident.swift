@@ -17,7 +17,19 @@ struct Resident: Hashable, Sendable {
     /// nil on the node's network, and for a container of an earlier release.
     var macPrefix: MACPrefix?
 
+    /// Whether it listens on the node's network as its assembly's user.
+    var listensAsUser = false
+
     var ports: Set<NetworkPort> { published.union(unpublished) }
+
+    /// The ports that the walls know by their numbers. A file may name a port that is somebody else's, so the answer
+    /// decides wherever it can.
+    var walledPorts: Set<NetworkPort> { unpublished.union(published.filter { $0.isUDP || !listensAsUser }) }
+
+    mutating func giveUp(_ ports: Set<NetworkPort>) {
+        published.subtract(ports)
+        unpublished.subtract(ports)
+    }
 }
 
 extension Resident {
@@ -34,6 +46,7 @@ extension Resident {
 
     init(_ run: PreparedRun, organisation: String, user: UInt32) {
         self.init(run.component, numbers: run.ports, organisation: organisation, user: user)
+        listensAsUser = !isOnBridge && run.limits?.isConfined == true
         if isOnBridge { macPrefix = run.limits?.reachesMetadata == true ? .metadata : MACPrefix(tag) }
     }
 
@@ -48,6 +61,8 @@ extension Resident {
         self.init(
             assignment.component, numbers: record.ports ?? [:], organisation: organisation,
             user: try user(organisation))
+        let confinement = Confinement(of: .run(assignment.component), granted: assignment.permissions ?? [])
+        listensAsUser = !isOnBridge && confinement.user == .assembly
         guard isOnBridge else { return }
         macPrefix = try? Containers.macPrefix(of: RunDirectory(adopting: data.run(key)).specification)
     }

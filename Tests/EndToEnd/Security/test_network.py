@@ -109,10 +109,13 @@ def test_a_running_cluster_switches_and_shows_no_marker(fleet: NetworkFleet) -> 
 
     # Neither end knows of the smaller link, and nobody tells them.
     ip(fleet.server.switch, f"link set port{fleet.server.number} mtu 1400")
-    inside(fleet.server, "sysctl", "net.ipv4.conf.all.rp_filter=1")
+    for host in (fleet.server, fleet.near):
+        inside(host, "sysctl", "net.ipv4.conf.all.rp_filter=1")
     began = time.monotonic()
     fleet.megam("network", "private", "on", "--wait-timeout=3m")
     print(f"the private network is on after {time.monotonic() - began:.0f} s")
+    for host in (fleet.server, fleet.near):
+        ip(host.holder, "neighbour flush all")
     with fleet.capturing() as capture:
         check_walls(fleet)
         for caller in ("process-vm2", "container-vm2"):
@@ -132,11 +135,28 @@ def test_an_outsider_reaches_only_published_ports_and_the_owners(fleet: NetworkF
     (fleet.server.directory / "index.html").write_text("the owner's")
     fleet.server.start("owner", "busybox", "httpd", "-f", "-p", "61999")
     ip(fleet.server.holder, "address add 10.77.0.33/24 dev eth0")
-    inside(fleet.server, "sysctl", "net.ipv4.conf.all.rp_filter=2")
     for host in (fleet.outsider, fleet.near):
         for address in (fleet.server.address, "10.77.0.33"):
             call = ["curl", "--noproxy", "*", "-sm", "4", f"{address}:61999"]
             wait_until(lambda host=host, call=call: inside(host, *call, check=False) == "the owner's", 30, f"{address} from {host.name}")
+
+
+def test_a_crowd_of_callers_gets_no_answer_by_a_cookie(fleet: NetworkFleet) -> None:
+    inside(fleet.server, "sysctl", "net.ipv4.tcp_syncookies=1")
+    crowd = f"for i in $(seq 60); do busybox timeout 4 busybox wget -Y off -qO- {fleet.places['undeclared']} & done; wait"
+    assert MARKER not in inside(fleet.outsider, "sh", "-c", crowd)
+    assert MARKER not in fleet.megam("exec", "-n", "theirs.process-vm2", "--", "sh", "-c", crowd)
+    # From now on every answer is a cookie.
+    inside(fleet.server, "sysctl", "net.ipv4.tcp_syncookies=2")
+    assert fleet.reached_from(fleet.outsider) == {"published"} and fleet.reached("theirs.process-vm2", fleet.places) <= {"published"}
+    inside(fleet.server, "sysctl", "net.ipv4.tcp_syncookies=1")
+
+
+def test_an_earlier_routing_rule_is_reported_and_leaks_nothing(fleet: NetworkFleet) -> None:
+    ip(fleet.near.holder, "rule add priority 100 lookup main")
+    assert fleet.reached_from(fleet.near) == set()
+    wait_until(lambda: "another routing rule" in fleet.megam("why", "ours"), 90, "the finding")
+    ip(fleet.near.holder, "rule del priority 100")
 
 
 def test_it_comes_back_without_the_store(fleet: NetworkFleet) -> None:

@@ -27,6 +27,8 @@ struct PrivateRules {
             .init(
                 "private_source", hook: "nat hook postrouting priority 80",
                 ["oifname \(Self.tunnel) \(own.family) saddr != \(own) snat \(own.family) to \(own)"]),
+            .init("private_refuse", FilterRules.refusingAnswer),
+            .init("private_answers", hook: "filter hook output priority -140", answersOfProcesses),
             .init("private_out", hook: "filter hook postrouting priority 200", leaving),
         ]
     }
@@ -57,17 +59,30 @@ struct PrivateRules {
             }
     }
 
+    /// A process may listen at ports that its file does not declare.
+    private var answersOfProcesses: [String] {
+        let published = all.residents.flatMap { one in one.published.map { "\(one.user) . \($0.element)" } }
+        return ["ct direction original accept", "oifname \(Self.tunnel) accept"] + inside
+            + rule(over: published) { "meta skuid . meta l4proto . th sport \($0) accept" }
+            // The kernel may mistake the caller for the server if it has missed a connection's start.
+            + ["tcp flags & syn == 0 accept", FilterRules.checkingCookie]
+            + rule(over: all.residents.map { "\($0.user)" }) { "meta skuid \($0) goto private_refuse" }
+    }
+
+    private var inside: [String] {
+        ["oif lo accept", "\(all.isBridge("oif")) accept", "\(FilterRules.isTunnel) accept"]
+    }
+
     private var leaving: [String] {
-        [
-            "oifname \(Self.tunnel) ct mark set ct mark | \(Self.tunnelled) accept", "oif lo accept",
-            "\(all.isBridge("oif")) accept",
-            // The kernel's WireGuard leaves the inner packet's socket on the outer one.
-            "udp sport \(NetworkSettings.port) accept",
+        let direct = TunnelPlan.directPorts.joined(separator: ", ")
+        return ["oifname \(Self.tunnel) ct mark set ct mark | \(Self.tunnelled) accept"] + inside + [
             // When a peer is forgotten, its open connections must not go on in the clear.
             "ct mark & \(Self.tunnelled) != 0 drop",
+            "tcp dport { \(direct) } accept", "tcp sport { \(direct) } accept",
+            "meta mark \(TunnelPlan.directMark) accept",
+            "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept",
         ]
-            + rule(over: all.residents.flatMap(\.published).map(\.element)) { "meta l4proto . th sport \($0) accept" }
-            // A process may listen at ports that its file does not declare.
-            + rule(over: all.residents.map { "\($0.user)" }) { "ct direction reply meta skuid \($0) drop" }
+            // Another routing rule may come before ours.
+            + rule(over: all.peers.map(\.description)) { "\(own.family) daddr \($0) drop" }
     }
 }

@@ -38,11 +38,10 @@ struct WallRules {
 
     private static func marking(_ tag: UInt16) -> String { "ct mark set ct mark & 0xffff0000 | \(flag | UInt32(tag))" }
 
-    private func cut(_ verdicts: String...) -> [String] { all.settings.walls == .on ? verdicts : [] }
+    private func cut(_ rules: [String]) -> [String] { all.settings.walls == .on ? rules : [] }
 
-    /// WireGuard's own packets may carry the socket of the packet inside.
     private var exceptTunnel: [String] {
-        all.settings.privateNetwork == .off ? [] : ["udp sport \(NetworkSettings.port) accept"]
+        all.settings.privateNetwork == .off ? [] : ["\(FilterRules.isTunnel) accept"]
     }
 
     var chains: [FilterRules.Chain] {
@@ -52,24 +51,31 @@ struct WallRules {
         func byUser(_ action: String) -> [String] {
             rule(over: owners.map { "\($0) : jump \(action)_\($1.rawValue)" }) { "meta skuid vmap \($0)" }
         }
-        let ports = Dictionary(all.residents.flatMap { one in one.ports.map { ($0, one.tag) } }) { first, _ in first }
+        let ports = Dictionary(all.residents.flatMap { one in one.walledPorts.map { ($0, one.tag) } }) { first, _ in
+            first
+        }
         let stranger = WallTag.stranger.rawValue
         return tags.flatMap(chains) + containerChains + nodeChains + [
             .init("as_\(stranger)", [Self.marking(stranger)]),
             .init(
                 "ports",
-                rule(over: ports.map { "\($0.element) : jump port_of_\($1.rawValue)" }) {
-                    "meta l4proto . th dport vmap \($0)"
-                }),
+                // A file may declare the port of a service that listens only on loopback, such as the machine's resolver.
+                (all.place == nil ? [] : ["ip daddr 127.0.0.0/8 return", "ip6 daddr ::1 return"])
+                    + rule(over: ports.map { "\($0.element) : jump port_of_\($1.rawValue)" }) {
+                        "meta l4proto . th dport vmap \($0)"
+                    }),
             .init("from_process", [Self.onlyStarts] + byUser("as") + [checkPorts]),
             .init("from_elsewhere", [Self.onlyStarts, "iif != lo jump caller", checkPorts]),
             .init("caller", ["\(all.isBridge("iif")) goto from_container", "goto from_node"]),
             .init(
                 "walls_output", hook: "filter hook output priority -150",
-                exceptTunnel + ["ct state new jump from_process"] + byUser("user_of").map { "\(isAnswer) \($0)" }),
+                exceptTunnel + ["ct state new jump from_process"]
+                    + (byUser("user_of") + cut([FilterRules.checkingCookie])).map { "\(isAnswer) \($0)" }),
             .init(
                 "walls_in", hook: "filter hook prerouting priority -160",
-                ["ct state new jump from_elsewhere", "\(isAnswer) \(all.isBridge("iif")) jump container_answers"]),
+                exceptTunnel + [
+                    "ct state new jump from_elsewhere", "\(isAnswer) \(all.isBridge("iif")) jump container_answers",
+                ]),
             // The address of a name becomes a port of this node only after the chains above.
             .init("walls_input", hook: "filter hook input priority -160", ["ct state new \(Self.isTagged) jump ports"]),
         ]
@@ -83,8 +89,10 @@ struct WallRules {
             .init(
                 "port_of_\(number)",
                 [isOwn, "update @\(Self.byPort) { ct mark . th dport }"]
-                    + cut("meta l4proto tcp reject with tcp reset", "reject")),
-            .init("user_of_\(number)", [isOwn, "update @\(Self.byUser) { ct mark . meta skuid }"] + cut("drop")),
+                    + cut(["meta l4proto tcp reject with tcp reset", "reject"])),
+            .init(
+                "user_of_\(number)",
+                [isOwn, "update @\(Self.byUser) { ct mark . meta skuid }"] + cut(FilterRules.refusingAnswer)),
             .init("container_of_\(number)", [isOwn, "goto container_crossed"]),
         ]
     }
@@ -105,14 +113,15 @@ struct WallRules {
                 "container_answers",
                 byPrefix("container_of") + withMetadata.map { "ct mark & 0xffff == \($0.rawValue) return" }
                     + ["\(hasMetadata) goto container_crossed"]),
-            .init("container_crossed", ["update @\(Self.byContainer) { ct mark . ether saddr }"] + cut("drop")),
+            .init("container_crossed", ["update @\(Self.byContainer) { ct mark . ether saddr }"] + cut(["drop"])),
         ]
     }
 
     /// The tag travels in a field that the first packet of a connection does not need.
     private var nodeChains: [FilterRules.Chain] {
         guard let own = all.place?.address, !all.nodes.isEmpty else { return [.init("from_node", [])] }
-        let field = own.isSix ? "ip6 flowlabel" : "ip id"
+        // The kernel does not write the whole flow label, which begins within a byte.
+        let field = own.isSix ? "@nh,16,16" : "ip id"
         // Debian 12's nftables cannot copy a field into the mark at once.
         let copying = (0..<16).map { "\(field) & \(1 << $0) != 0 ct mark set ct mark | \(1 << $0)" }
         let reading =
@@ -126,6 +135,13 @@ struct WallRules {
             .init(
                 "from_node", rule(over: all.taggers.map(\.description)) { "\(own.family) saddr \($0) goto read_tag" }),
             .init("read_tag", reading),
+            // A node reads tags only from the addresses that it knows, and a component may choose another source.
+            .init(
+                "walls_source", hook: "nat hook postrouting priority 81",
+                cut(
+                    rule(over: all.nodes.map(\.description)) {
+                        "\(Self.isTagged) \(own.family) daddr \($0) \(own.family) saddr != \(own) snat \(own.family) to \(own)"
+                    })),
             .init("write_tag", ["\(field) set 0", "ct mark & \(Self.flag) == 0 return"] + writing),
             .init(
                 "walls_out", hook: "filter hook postrouting priority 190",
@@ -150,7 +166,7 @@ struct WallRules {
             ["ether type arp accept", "tcp flags & (syn | ack) != syn accept"] + allowed
             + rule(over: walled.map(\.description)) { "meta l4proto { tcp, udp } \(destination) \($0) goto crossed" }
         return [
-            .init("crossed", ["update @\(Self.byFrame) { ether saddr . ether daddr }"] + cut("drop")),
+            .init("crossed", ["update @\(Self.byFrame) { ether saddr . ether daddr }"] + cut(["drop"])),
             .init("walls_forward", hook: "filter hook forward priority -210", rules),
         ]
     }

@@ -27,6 +27,7 @@ struct Tunnel {
             throw error
         }
         try await Self.route(plan, hasInterface: true)
+        try await Self.checkWay(plan)
         let dump = try await NetworkTool.wg("show", Self.name, "dump")
         return handshakes.answering(in: String(decoding: dump, as: UTF8.self), at: .now)
     }
@@ -47,8 +48,7 @@ struct Tunnel {
             if !isInKernel { try await NetworkTool.wireguardGo(Self.name) }
         }
         let wanted = plan.configuration(privateKey: privateKey)
-        guard wanted != configuration else { return }
-        try await NetworkTool.wg("syncconf", Self.name, "/dev/stdin", input: wanted)
+        if wanted != configuration { try await NetworkTool.wg("syncconf", Self.name, "/dev/stdin", input: wanted) }
         try await NetworkTool.ip("link", "set", Self.name, "mtu", "\(TunnelPlan.mtu)", "up")
         if publicKey == nil {
             publicKey = String(
@@ -65,6 +65,23 @@ struct Tunnel {
         let changes = plan.changes(to: present.listed(as: TunnelPlan.Route.self), hasInterface: hasInterface)
         try await perform(changes, family)
         try await setRules(plan.rules, family)
+    }
+
+    private static func checkWay(_ plan: TunnelPlan) async throws(AgentError) {
+        guard plan.carriesTraffic, let peer = plan.peers.first?.address else { return }
+        let way = try await NetworkTool.ip("--json", "route", "get", "\(peer)", "from", "\(plan.own)")
+        guard way.listed(as: NetworkTool.Device.self).first?.dev != name else { return }
+        throw AgentError(
+            "another routing rule leads past the tunnel; give it a priority above \(TunnelPlan.priorities.upperBound) (ip rule lists them)"
+        )
+    }
+
+    /// A strict check of the reverse path would refuse the peers' ARP requests, since the way back is the tunnel.
+    static func loosenReversePath(of interface: String) {
+        func path(_ name: String) -> String { "/proc/sys/net/ipv4/conf/\(name)/rp_filter" }
+        let modes = ["all", interface].compactMap { try? readSmallFile(path($0))?.first }
+        guard modes.max() == UInt8(ascii: "1") else { return }
+        try? "2".write(toFile: path(interface), atomically: false, encoding: .utf8)
     }
 
     private static func setRules(_ wanted: [String], _ family: String) async throws(AgentError) {

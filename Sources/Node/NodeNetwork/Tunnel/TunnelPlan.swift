@@ -18,7 +18,7 @@ struct TunnelPlan: Hashable {
     static let priorities = table...table + 2
 
     /// SSH, the store, the agents and the engines' packages. A node must be able to join, and to report a broken tunnel.
-    private static let directPorts = ["22", "2379-2380", "2390-2391"]
+    static let directPorts = ["22", "2379-2380", "2390-2391"]
     /// systemd-networkd deletes foreign rules and routes, unless they seem to be the kernel's.
     private static let kept = "protocol kernel"
 

@@ -68,6 +68,13 @@ public struct NetworkStatus: Codable, Sendable {
             if let problem = report.filterProblem {
                 wallProblems.append(Cause.networkFault(node: name, detail: problem.printable(limit: 300)).sentence)
             }
+            if report.filterProblem == nil, report.settings.walls != .off, report.sendsTags != true,
+                inventory.firstRemoteNode != nil
+            {
+                wallProblems.append(
+                    "no interface of \(name) has its address, so no wall stands between it and other nodes; give gulp-join --address one that it has"
+                )
+            }
             wallProblems += Set((report.unmarked ?? []).prefix(NetworkReport.longestList).map(\.assembly)).sorted().map
             {
                 "an earlier release has started a container of \($0) on \(name), which would count as nobody's; run megam restart \($0)"

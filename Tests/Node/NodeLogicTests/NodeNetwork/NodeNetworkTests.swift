@@ -21,8 +21,9 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
 
     init() throws {
         own = try #require(NodeAddress("10.0.0.1"))
+        state.place = FilterRules.Place(address: own, uplinks: ["eth0"])
         state.nodes = ["b": node("10.0.0.2", key: key(2)), "c": node("10.0.0.3", key: key(3))]
-        for (name, claim) in state.claims(from: own, revocations: [:]) { state.accept(claim, of: name) }
+        for (name, claim) in state.claims(revocations: [:]) { state.accept(claim, of: name) }
     }
 
     private var plan: TunnelPlan { TunnelPlan(own: own, peers: Array(state.proved.values), carriesTraffic: true) }
@@ -39,28 +40,44 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
     ])
     mutating func anOddRecordMakesNoClaim(address: String, key: String) {
         state.nodes["d"] = node(address, key: key)
-        #expect(state.claims(from: own, revocations: [:]).keys.sorted() == ["b", "c"])
+        #expect(state.claims(revocations: [:]).keys.sorted() == ["b", "c"])
     }
 
     @Test mutating func aProofEndsWithARevocationOrAnotherAddress() {
-        state.keepProofs(of: state.claims(from: own, revocations: ["b": 1]))
+        state.keepProofs(of: state.claims(revocations: ["b": 1]))
         #expect(state.proved.keys.sorted() == ["c"])
         state.nodes["c"] = node("10.0.0.9", key: key(3))
-        state.keepProofs(of: state.claims(from: own, revocations: [:]))
+        state.keepProofs(of: state.claims(revocations: [:]))
         #expect(state.proved.isEmpty)
     }
 
     @Test mutating func aNewMachineTakesALostOnesAddress() throws {
         state.nodes["d"] = node("10.0.0.2", key: key(4))
-        state.accept(try #require(state.claims(from: own, revocations: [:])["d"]), of: "d")
+        state.accept(try #require(state.claims(revocations: [:])["d"]), of: "d")
         #expect(state.proved.keys.sorted() == ["c", "d"])
     }
 
     @Test mutating func aCopiedKeyTakesNoAddressFromItsOwner() throws {
         state.nodes["c"] = node("10.0.0.3", key: key(2))
-        state.accept(try #require(state.claims(from: own, revocations: [:])["c"]), of: "c")
+        state.accept(try #require(state.claims(revocations: [:])["c"]), of: "c")
         let text = plan.configuration(privateKey: key(1))
         #expect(text.contains("AllowedIPs = 10.0.0.2\n") && !text.contains("Endpoint"))
+    }
+
+    @Test func aFileCannotTakeThePortOfAnotherOrganisation() throws {
+        let (theirs, ours) = (
+            InstanceID(assembly: "a", component: "c", index: 0), InstanceID(assembly: "b", component: "c", index: 0)
+        )
+        let port = NetworkPort(61_000, isUDP: true)
+        let taker = Resident(tag: WallTag(rawValue: 8), user: 2, published: [port])
+        var known = NetworkKnowledge()
+        try known.admit(Resident(tag: WallTag(rawValue: 7), user: 1, unpublished: [port]), as: theirs, beside: [])
+        try known.admit(taker, as: ours, beside: [theirs])
+        #expect(known.residents.mapValues(\.ports) == [theirs: [port], ours: []])
+        known.state.settings.walls = .on
+        #expect(throws: AgentError.self) { try known.admit(taker, as: ours, beside: [theirs]) }
+        try known.admit(taker, as: ours, beside: [])
+        #expect(known.residents.mapValues(\.ports) == [theirs: [], ours: [port]])
     }
 
     @Test func aPeerIsRefusedWhileThereIsNoInterface() {
