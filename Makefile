@@ -103,6 +103,12 @@ bench-nodes: deps-test optimised
 	$(OPTIMISED) --product simulated-nodes
 	$(PYTHON) bench/nodes.py $(NODES:%=--nodes %) $(LEASE:%=--lease %)
 
+# As root: one node beside Nomad, a changed image beside podman, and the creation of a cluster.
+.PHONY: bench-platform
+bench-platform: deps-packages deps-platform deb
+	$(PYTHON) bench/beside_nomad.py
+	$(PYTHON) bench/creation.py
+
 # `make bench-NAME` runs bench/NAME.py, whose first lines say what it measures.
 SCRIPTED = $(addprefix bench-,analytics catch-up door fleet gateway h2load launches pains policies proxies)
 .PHONY: $(SCRIPTED)

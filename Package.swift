@@ -67,6 +67,7 @@ let jemalloc = hasJemalloc ? ["CJemalloc"] : []
 /// The linker is told of all of Foundation's parts, because the compiler, which does not know of this, names only some; it takes what is used.
 /// `swift build --static-swift-stdlib` would do the same, but a build without that flag would then make everything anew.
 /// By default a program exports all its Swift symbols, whose table takes megabytes of memory. Those that replace a library's stay exported.
+/// Packed relocations take a fiftieth of the 3 MB that each start would read.
 /// No test target may depend on such a program: it would inherit these flags, and the test libraries are not static.
 let staticSwift: [LinkerSetting] = [
     .unsafeFlags(
@@ -74,7 +75,8 @@ let staticSwift: [LinkerSetting] = [
             + [
                 "Foundation", "FoundationInternationalization", "FoundationEssentials", "CoreFoundation",
                 "_FoundationICU", "_FoundationCShims", "_FoundationCollections", "swiftSynchronization", "swiftCore",
-            ].map { "-l\($0)" } + ["-Xlinker", "--end-group", "-Xlinker", "--no-export-dynamic"],
+            ].map { "-l\($0)" }
+            + ["--end-group", "--no-export-dynamic", "-z", "pack-relative-relocs"].flatMap { ["-Xlinker", $0] },
         .when(configuration: .release))
 ]
 

@@ -8,6 +8,7 @@
 #   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
 #   cluster/install-deps.sh bench      as `test`, and .build-etcd (the etcd of Debian's testing suite)
 #   cluster/install-deps.sh plots      as `bench`, and .venv/plots (matplotlib)
+#   cluster/install-deps.sh platform   .build-nomad (Nomad from conda-forge), for `make bench-platform`
 #   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
 #   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: systemd-nspawn, and Debian images with a mirror in .build-packages
 #
@@ -50,12 +51,12 @@ packaging_test_packages=(debootstrap systemd systemd-container)
 packaging_test_packages+=(python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml)
 case $level in
 run) ;;
-test | bench | plots) packages+=("${test_packages[@]}") ;;
+test | bench | plots | platform) packages+=("${test_packages[@]}") ;;
 long) packages+=("${test_packages[@]}" "${long_test_packages[@]}") ;;
 deb) packages+=("${deb_packages[@]}") ;;
 packages) packages+=("${test_packages[@]}" "${deb_packages[@]}" "${packaging_test_packages[@]}") ;;
 *)
-    echo "usage: cluster/install-deps.sh run|test|long|bench|plots|deb|packages" >&2
+    echo "usage: cluster/install-deps.sh run|test|long|bench|plots|platform|deb|packages" >&2
     exit 2
     ;;
 esac
@@ -244,6 +245,11 @@ if [ "$level" = long ]; then
     unpack_from_debian trixie .build-victoria victoria-metrics victoria-metrics
 fi
 if [[ $level =~ ^(bench|plots)$ ]]; then install_newest_etcd; fi
+# Debian has no Nomad.
+if [ "$level" = platform ] && [ ! -x .build-nomad/bin/nomad ]; then
+    micromamba create --quiet --yes --prefix "$PWD/.build-nomad" --channel conda-forge nomad=1.11.3 </dev/null >/dev/null ||
+        die "micromamba could not install nomad; install micromamba, or put the program at .build-nomad/bin/nomad"
+fi
 if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
 if [ "$level" = packages ]; then
     install_debian

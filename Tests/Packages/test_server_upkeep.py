@@ -77,7 +77,8 @@ def test_docker_an_upgrade_a_reboot_and_another_computer(
     laptop.megam("upgrade", "--packages", publish(laptop.folder / "later"))
     wait_for_build(laptop, later, 2)
     check()
-    laptop.megam("nodes", "reboot", "second")
+    laptop.cloud.switch("stop", second)
+    laptop.cloud.switch("start", second)
     check()
 
     colleague = another(laptop, "colleague")

@@ -72,10 +72,16 @@ public final class Member: Sendable {
         // The routers must exist before the first answer can come.
         routers = LoopRouters(count: group.makeIterator().reduce(0) { count, _ in count + 1 })
         let v2 = V2Service(configuration)
-        server = try await RPCServer(
-            group: group, methods: APITable.methods.map(\.rpc),
-            options: Member.serverOptions(configuration, logger: logger)
-        ) { [routers] eventLoop in routers.add(on: eventLoop, member: port, authority: authority, v2: v2) }
+        let methods = APITable.methods.map(\.rpc)
+        let times = CallTimes(
+            of: methods, timesAll: configuration.timesAllCalls, slowNanoseconds: configuration.slowCallNanoseconds,
+            logger: logger)
+        port.metrics.callTimes.withLock { $0 = times }
+        var options = Member.serverOptions(configuration, logger: logger)
+        options.timeCall = { times.observe($0, $1, nanoseconds: $2) }
+        server = try await RPCServer(group: group, methods: methods, options: options) { [routers] eventLoop in
+            routers.add(on: eventLoop, member: port, authority: authority, v2: v2)
+        }
         port.metrics.setSource(calls: server.counters)
         port.metrics.setSource(tls: tls)
         // All peers share one loop, so that passing a message on wakes no second loop.

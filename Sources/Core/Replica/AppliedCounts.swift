@@ -14,9 +14,25 @@ public struct AppliedCounts: Sendable, Equatable {
     }
 
     mutating func countEvents(_ events: [StoreEvent]) {
-        let deleted = events.reduce(0) { $0 + ($1.isDelete ? 1 : 0) }
-        deletes += deleted
-        puts += events.count - deleted
+        puts += events.count { !$0.isDelete }
+    }
+
+    /// As in etcd, a deletion counts once, however many keys it finds.
+    mutating func countDeletions(in outcome: CommandOutcome) {
+        func count(_ result: TransactionResult) -> Int {
+            result.responses.reduce(0) { sum, response in
+                switch response {
+                case .deleteRange: sum + 1
+                case .transaction(let nested): sum + count(nested)
+                case .range, .put: sum
+                }
+            }
+        }
+        switch outcome {
+        case .success(.deleteRange): deletes += 1
+        case .success(.transaction(let result)): deletes += count(result)
+        default: break
+        }
     }
 }
 

@@ -188,7 +188,10 @@ public struct ApplyMachine<History: HistoryLog> {
         guard try isNew(proposal, &batch), admits(proposal, &batch) else { return }
         switch proposal.command {
         case .store(let command):
+            // The end of a lease deletes its keys one by one.
+            if case .leaseRevoke(let lease) = command { batch.counts.deletes += store.leases.keyCount(of: lease.id) }
             let outcome = try store.apply(command)
+            batch.counts.countDeletions(in: outcome)
             if store.auth.isEnabled { try updateRoster(&batch) }
             batch.counts.commands.countCommand(CommandCounts.Kind(command), outcome)
             answer(proposal, .command(outcome), &batch)

@@ -9,7 +9,7 @@ public struct Assignment: Record {
     public var generation: Int
     /// false: keep the place and the logs, but run nothing.
     public var run: Bool
-    public var component: ComponentSpecification
+    @Boxed public var component: ComponentSpecification
     /// The assembly's revision that last changed how the component runs; nil for 1. When it changes, the agent ends the
     /// old run, forgets its failures or completion, and starts a new one in the same directory.
     public var revision: Int?

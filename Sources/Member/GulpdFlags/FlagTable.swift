@@ -16,7 +16,7 @@ extension Flag {
         ("Listeners", listeners + BrowserPolicy.flags),
         ("TLS", TransportSecurity.flags),
         ("Logins", LoginSettings.flags),
-        ("Log", LogSettings.flags + [slowApplies]),
+        ("Log", LogSettings.flags + timing),
         ("Backups", BackupSettings.flags),
         ("Discovery", DiscoverySettings.flags),
         ("Membership and self-repair", MembershipSettings.flags + AutopilotSettings.flags),
@@ -72,9 +72,14 @@ extension Flag {
         Flag("version", .boolean, "false", "Print the version and exit."),
     ]
 
-    private static let slowApplies = Flag(
-        "warning-apply-duration", .duration, "0s", "Warn when a batch of writes takes longer to apply; 0 for never."
-    ).onceExperimental
+    private static let timing: [Flag] = [
+        Flag(
+            "warning-apply-duration", .duration, "0s",
+            "Warn when a batch of writes, or a call on keys or leases, takes longer; 0 for never."
+        ).onceExperimental,
+        Flag("warning-unary-request-duration", .duration, "0s", "The same for calls alone.").onceExperimental,
+        Flag("metrics", .text, "basic", "With extensive, /metrics has the durations of all calls."),
+    ]
 
     private static let listeners: [Flag] = [
         Flag(
@@ -128,8 +133,6 @@ extension Flag {
         Flag("downgrade-check-time", .duration, "5s", idle: "a cluster cannot be downgraded").onceExperimental,
         Flag("wait-cluster-ready-timeout", .duration, "5s", idle: "a member listens before its cluster is ready")
             .onceExperimental,
-        Flag("metrics", .text, "basic", idle: "/metrics has one level of detail"),
-        Flag("warning-unary-request-duration", .duration, "300ms", idle: slowCalls).onceExperimental,
         Flag("logger", .text, "zap", idle: "there is one logger, which writes zap's formats"),
         Flag("enable-pprof", .boolean, "false", idle: "it is for profiles of Go programs"),
         Flag("enable-distributed-tracing", .boolean, "false", idle: noTraces).onceExperimental,
@@ -152,7 +155,6 @@ extension Flag {
     private static let otherStorage = "it tunes bbolt, which gulpd does not use"
     private static let ownCompaction = "a compaction works in short steps between other calls"
     private static let ownCheckpoints = "the remaining time of long leases is always stored"
-    private static let slowCalls = "slow calls show in /metrics and are not logged"
     private static let noTraces = "gulpd sends no traces"
     private static let noV2 = "etcd's v2 proxy is not served"
 

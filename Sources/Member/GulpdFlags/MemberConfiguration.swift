@@ -95,6 +95,10 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var log = LogSettings()
     /// A batch of writes that takes longer to apply is logged; 0 for none.
     public var slowApplyNanoseconds: Int64 = 0
+    /// A call on keys or leases that takes longer is logged; 0 for never.
+    public var slowCallNanoseconds: Int64 = 0
+    /// Whether `/metrics` has the durations of all calls (`--metrics extensive`).
+    public var timesAllCalls = false
 
     /// The agent that runs beside the member, or in its place; nil for none.
     public var agent: AgentSettings?

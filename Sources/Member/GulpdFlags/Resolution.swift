@@ -136,7 +136,10 @@ extension MemberConfiguration {
         logins = try LoginSettings(&settings)
         log = try LogSettings(&settings)
         slowApplyNanoseconds = settings.duration("warning-apply-duration")
-        try readListeners(settings)
+        let limits = [slowApplyNanoseconds, settings.duration("warning-unary-request-duration")]
+        slowCallNanoseconds = limits.filter { $0 > 0 }.min() ?? 0
+        timesAllCalls = settings.text("metrics") == "extensive"
+        try readListeners(&settings)
         try readTLS(&settings)
     }
 
@@ -157,7 +160,7 @@ extension MemberConfiguration {
         }
     }
 
-    private mutating func readListeners(_ settings: Settings) throws(ConfigurationError) {
+    private mutating func readListeners(_ settings: inout Settings) throws(ConfigurationError) {
         listenClientHTTPURLs = try settings.listenURLs("listen-client-http-urls")
         listenMetricsURLs = try settings.listenURLs("listen-metrics-urls")
         servesJSON = settings.isOn("enable-grpc-gateway")

@@ -3,8 +3,13 @@ extension Settings {
     private static let reservedPrefixes = ["/app/", "/camp/", "/gulp/", "/megam/", "/_etcd/"]
 
     /// Returns the prefix of the v2 API's keys, or nil if that API is off.
-    func v2Prefix() throws(ConfigurationError) -> String? {
+    mutating func v2Prefix() throws(ConfigurationError) -> String? {
         guard isOn("enable-v2") else { return nil }
+        if let stage = self["v2-deprecation"]?.text, stage != "not-yet" {
+            ignore(
+                "v2-deprecation",
+                because: "\(spelling("enable-v2")) serves the v2 API all the same; etcd would not start")
+        }
         var prefix = text("enable-v2v3")
         if prefix.isEmpty { return "/_v2" }
         while prefix.hasSuffix("/") { prefix.removeLast() }

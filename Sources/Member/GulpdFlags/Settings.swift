@@ -55,7 +55,7 @@ struct Settings {
         for flag in Flag.current {
             guard let former = flag.experimentalForm, var value = values[former.name] else { continue }
             if let present = values[flag.name], present.source == .flag || value.source != .flag {
-                if present.text != value.text { ignore(former.name, because: "\(spelling(flag.name)) is also given") }
+                ignore(former.name, because: "\(spelling(flag.name)) is also given")
                 continue
             }
             value.spelling = spelling(former.name)

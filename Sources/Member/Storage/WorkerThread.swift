@@ -39,8 +39,16 @@ package final class WorkerThread: Sendable {
         fclose(file)
     }
 
-    /// Lets the calling thread give way to those that serve writes. On Linux a priority belongs to one thread.
-    package static func lowerOwnPriority() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
+    /// Lets the calling thread give way to those that serve writes, but not to other programs. On Linux a priority belongs
+    /// to one thread.
+    ///
+    /// The thread gives up the raised priority of gulpd's units. As batch work, it no longer interrupts a thread when it wakes.
+    package static func lowerOwnPriority() {
+        let (thread, batch) = (__priority_which_t(PRIO_PROCESS.rawValue), 3 as CInt)
+        if getpriority(thread, 0) < 0 { setpriority(thread, 0, 0) }
+        var parameters = sched_param()
+        sched_setscheduler(0, batch, &parameters)
+    }
 
     package func join() { pthread_join(handle, nil) }
 

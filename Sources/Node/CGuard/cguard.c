@@ -102,7 +102,11 @@ int cguard_spawn(const char *path, char *const *argv, char *const *envp, int loc
     if (!error)
         error = posix_spawnattr_setflags(
             &attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
+    // A child inherits the priority of this thread, and must not get the raised one of gulpd's unit.
+    int niceness = getpriority(PRIO_PROCESS, 0);
+    if (niceness < 0) setpriority(PRIO_PROCESS, 0, 0);
     if (!error) error = posix_spawn(pid, path, &actions, &attributes, argv, envp);
+    if (niceness < 0) setpriority(PRIO_PROCESS, 0, niceness);
     // The guard has not started anything yet: it has not even been loaded.
     if (!error && given_files.rlim_max) prlimit(*pid, RLIMIT_NOFILE, &given_files, NULL);
     posix_spawnattr_destroy(&attributes);

@@ -3,7 +3,7 @@
 #endif
 
 /// Reads this process's use of resources from the system.
-enum ProcessFacts {
+package enum ProcessFacts {
     /// Resident and virtual memory in bytes.
     static var memory: (resident: Int, virtual: Int)? {
         let text = firstLine(of: "/proc/self/statm")
@@ -45,7 +45,7 @@ enum ProcessFacts {
         return count
     }
 
-    static var openFilesLimit: UInt? { limit(RLIMIT_NOFILE) }
+    package static var openFilesLimit: UInt? { limit(RLIMIT_NOFILE) }
 
     /// The limit in bytes; `UInt.max` if there is none.
     static var virtualMemoryLimit: UInt? { limit(RLIMIT_AS) }

@@ -31,6 +31,7 @@ final class RPCLoop {
     let methods: MethodTable
     let service: any RPCLoopService
     let counters: CallCounters
+    let timeCall: (@Sendable (Int, GRPCStatus.Code, Int64) -> Void)?
     let output = OutputBuffer()
     /// Stands in for a stream's body while that is written. All buffers without capacity share one storage, whose
     /// reference count the loops would fight over.
@@ -67,6 +68,7 @@ final class RPCLoop {
         counters = CallCounters(methodCount: methods.methods.count, versionField: options.clientVersionField)
         self.eventLoop = eventLoop
         self.options = options
+        timeCall = options.timeCall
         self.methods = methods
         self.service = service
         if options.pingInterval > .zero, options.pingTimeout > .zero { scheduleLookForSilence() }

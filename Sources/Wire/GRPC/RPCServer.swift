@@ -62,6 +62,8 @@ public struct RPCServerOptions: Sendable {
     public var prepareTransport: (@Sendable (any Channel) throws -> Void)?
     /// Keeps a greedy connection from delaying the others.
     public var fairShare = FairShareOptions()
+    /// Hears on the loop of each call that ends: its method's index, its code, and its nanoseconds.
+    public var timeCall: (@Sendable (Int, GRPCStatus.Code, Int64) -> Void)?
     /// Whether TCP listeners set SO_REUSEPORT.
     public var reusesPorts = false
     /// Called with each HTTP request before the service gets it. It returns false if it has answered the request itself.

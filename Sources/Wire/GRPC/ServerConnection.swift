@@ -119,6 +119,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         case .call(let method, let timeout):
             stream.method = method
             loop.counters.noteStart(method, version: head.clientVersion)
+            if loop.timeCall != nil { stream.start = .now() }
             head.moveMetadata(to: &stream.metadata)
             stream.isGzip = head.isGzip
             stream.body.renew(
@@ -332,7 +333,10 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
 
     /// The answer is decided: what the request still holds is let go.
     private func settle(_ stream: ServerStream, _ code: GRPCStatus.Code) {
-        if stream.method >= 0 { loop.counters.noteEnd(stream.method, code) }
+        if stream.method >= 0 {
+            loop.counters.noteEnd(stream.method, code)
+            loop.timeCall?(stream.method, code, (.now() - stream.start).nanoseconds)
+        }
         weigh(stream, 0)
         share.callEnded(stream)
         stream.isAnswered = true

@@ -13,6 +13,9 @@ final class ServerStream: HTTP2Stream, @unchecked Sendable {
     @exclusivity(unchecked) var metadata = Metadata()
     @exclusivity(unchecked) var body: RequestBody
     var method = -1
+    /// Set only if the server times its calls.
+    var start = NIODeadline.distantPast
+
     /// Set for a request that is no call.
     @exclusivity(unchecked) var plain: PlainRequest?
     /// The service has had an event of the call, so that it must hear of its end.

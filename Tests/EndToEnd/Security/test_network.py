@@ -148,8 +148,9 @@ def test_a_crowd_of_callers_gets_no_answer_by_a_cookie(fleet: NetworkFleet) -> N
     assert MARKER not in fleet.megam("exec", "-n", "theirs.process-vm2", "--", "sh", "-c", crowd)
     # From now on every answer is a cookie.
     inside(fleet.server, "sysctl", "net.ipv4.tcp_syncookies=2")
-    assert fleet.reached_from(fleet.outsider) == {"published"} and fleet.reached("theirs.process-vm2", fleet.places) <= {"published"}
+    reached = fleet.reached_from(fleet.outsider), fleet.reached("theirs.process-vm2", fleet.places)
     inside(fleet.server, "sysctl", "net.ipv4.tcp_syncookies=1")
+    assert reached == ({"published"}, set())
 
 
 def test_an_earlier_routing_rule_is_reported_and_leaks_nothing(fleet: NetworkFleet) -> None:

@@ -1,10 +1,14 @@
 """Every family of etcd 3.5.16 is served with real values, or docs/operate/monitoring.md says why it has no meaning here."""
 
+import contextlib
 import fnmatch
+import json
+import os
 import re
 import socket
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -119,3 +123,57 @@ def test_certificates_handshakes_and_logins_are_reported(make_cluster: MakeClust
     assert root.error("auth/authenticate", name="root", password="wrong") == BAD_LOGIN
     assert [metric(member, rf'gulpd_logins_total\{{outcome="{outcome}"\}}') for outcome in ("granted", "refused")] == [1, 1]
     assert metric(member, "etcd_debugging_auth_revision") == int(root.do("auth/status")["authRevision"]) > 1
+
+def test_deletions_count_as_in_etcd(pair: list) -> None:
+    def delete(key: bytes, end: bytes = b"") -> dict:
+        return {"key": key, "range_end": end}
+
+    members = [gateway.member for gateway in pair]
+    for member in members:
+        leases = rpc_pb2_grpc.LeaseStub(member.channel)
+        lease = leases.LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=600), timeout=30).ID
+        for key in (b"a1", b"a2", b"a3", b"l1", b"l2"):
+            member.kv.Put(rpc_pb2.PutRequest(key=key, lease=lease if key.startswith(b"l") else 0), timeout=30)
+        for request in (delete(b"missing"), delete(b"a", b"b")):
+            member.kv.DeleteRange(rpc_pb2.DeleteRangeRequest(**request), timeout=30)
+        member.kv.Txn(rpc_pb2.TxnRequest(success=[{"request_delete_range": delete(key)} for key in (b"x", b"y", b"z")]), timeout=30)
+        leases.LeaseRevoke(rpc_pb2.LeaseRevokeRequest(ID=lease), timeout=30)
+    for member in members:
+        wait_until(lambda: metric(member, "etcd_mvcc_delete_total") == 7, 20, f"the deletions of {member.name}")
+
+
+def test_calls_are_timed_and_slow_ones_logged_as_in_etcd(make_pair: Callable[..., list]) -> None:
+    members = [gateway.member for gateway in make_pair("--metrics=extensive", "--experimental-warning-apply-duration=1ns")]
+    for member in members:
+        for _ in range(3):
+            member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=30)
+        calls = r'grpc_server_handling_seconds_count\{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"\}'
+        assert metric(member, calls) >= 3
+        variables = json.loads(member.http("/debug/vars")[1])
+        assert variables["file_descriptor_limit"] > 0 and variables["raft.status"]["raftState"] == "StateLeader"
+        assert variables["raft.status"]["id"] == variables["raft.status"]["lead"]
+        log = member.processes.directory / f"{member.name}.log"
+        wait_until(lambda: re.search(r"(?i)took too long.*range|range.*took too long", log.read_text()), 20, f"the warning of {member.name}")
+    # These two came with etcd 3.6.
+    assert metric(members[0], r'etcd_network_known_peers\{Local="\w+",Remote="\w+"\}') == 1
+    assert metric(members[0], r'etcd_server_range_duration_seconds_count\{success="true"\}') >= 3
+
+
+def test_a_login_keeps_up_with_busy_neighbours(make_cluster: MakeCluster) -> None:
+    """Its thread must not have a lower priority than other programs."""
+    member = make_cluster(1, flags=["--bcrypt-cost=13"]).start().members[0]
+    tasks = Path(f"/proc/{member.process.pid}/task")
+
+    def niceness() -> dict[str, int]:
+        found = {}
+        for task in tasks.iterdir():
+            with contextlib.suppress(OSError):
+                found[(task / "comm").read_text().strip()] = int((task / "stat").read_text().rpartition(")")[2].split()[16])
+        return found
+
+    with ThreadPoolExecutor() as pool:
+        login, seen = pool.submit(enable_logins, member), set()
+        while not login.done():
+            seen |= {value for name, value in niceness().items() if name == "passwords"}
+        login.result()
+    assert seen == {os.getpriority(os.PRIO_PROCESS, member.process.pid)}

@@ -3,7 +3,7 @@ import GRPC
 import NIOCore
 import V2API
 
-/// Serves HTTP/1.1 on the client port: the health pages, `/version`, `/metrics`, discovery, the v2 API and the JSON API (``GatewayRoute``).
+/// Serves HTTP/1.1 on the client port: the health pages, `/version`, `/metrics`, `/debug/vars`, discovery, the v2 API and the JSON API (``GatewayRoute``).
 extension CallRouter {
     func handleHTTP(_ exchange: HTTPExchange) {
         let parts = exchange.uri.split(separator: "?", maxSplits: 1)
@@ -13,7 +13,7 @@ extension CallRouter {
         let configuration = calls.member.configuration
         if handleDiscovery(exchange, path: path, configuration, as: .member(configuration.ownEndpoint)) { return }
         let isHealth = ["/health", "/livez", "/readyz"].contains { path == $0 || path.hasPrefix($0 + "/") }
-        guard isHealth || ["/version", "/metrics"].contains(path) else { return notFound(exchange) }
+        guard isHealth || ["/version", "/metrics", "/debug/vars"].contains(path) else { return notFound(exchange) }
         guard exchange.method == "GET" || exchange.method == "HEAD" else {
             exchange.respond(405, "text/plain; charset=utf-8", "Method Not Allowed\n", [("Allow", "GET")])
             return
@@ -26,6 +26,9 @@ extension CallRouter {
             exchange.respond(
                 200, "application/json",
                 #"{"etcdserver":"\#(VersionText.etcd)","etcdcluster":"\#(calls.member.status.etcdClusterVersion)"}"#)
+        case "/debug/vars":
+            let page = calls.member.status.debugVariables(memberID: calls.member.memberID.hexText)
+            exchange.respond(200, "application/json; charset=utf-8", page)
         case "/metrics":
             calls.member.measureSize()
             let text = calls.member.metrics.page(

@@ -12,7 +12,9 @@ extension Metrics {
         addSecurity(to: &page)
         addDisk(to: &page)
         addSnapshots(to: &page)
-        addNetwork(to: &page)
+        addNetwork(to: &page, memberID: memberID)
+        addCallTimes(to: &page)
+
         addCalls(to: &page)
         addition.withLock { $0 }?(&page)
         page.addProcess()
@@ -184,7 +186,7 @@ extension Metrics {
             isDefragmenting.load(ordering: .relaxed) ? 1 : 0)
     }
 
-    private func addNetwork(to page: inout MetricsPage) {
+    private func addNetwork(to page: inout MetricsPage, memberID: String) {
         page.add(
             "etcd_network_client_grpc_received_bytes_total", .counter,
             "The total number of bytes received from grpc clients.", calls.reduce(0) { $0 + $1.receivedBytes })
@@ -192,6 +194,9 @@ extension Metrics {
             "etcd_network_client_grpc_sent_bytes_total", .counter, "The total number of bytes sent to grpc clients.",
             calls.reduce(0) { $0 + $1.sentBytes })
         let peers = peers.map { (name: $0.0.hexText, statistics: $0.1) }
+        page.add(
+            "etcd_network_known_peers", .gauge, "The current number of known peers.",
+            ([memberID] + peers.map(\.name)).map { ([("Local", memberID), ("Remote", $0)], 1) })
         page.add(
             "etcd_network_active_peers", .gauge, "The current number of active peer connections.",
             peers.map { ([("Remote", $0.name)], $0.statistics.isConnected ? 1 : 0) })
@@ -209,21 +214,36 @@ extension Metrics {
             roundTrips.labelled)
     }
 
+    private func addCallTimes(to page: inout MetricsPage) {
+        guard let times = callTimes.withLock({ $0 }) else { return }
+        page.add(
+            "etcd_server_range_duration_seconds", "The latency distributions of Range calls.",
+            [([("success", "false")], times.failedRanges), ([("success", "true")], times.ranges)])
+        page.add(
+            "grpc_server_handling_seconds", "The latency distributions of gRPC calls, until their end.",
+            zip(APITable.methods.indices, times.handling).map { (Self.labels(ofMethod: $0), $1) })
+    }
+
+    private static func labels(ofMethod index: Int) -> [(String, String)] {
+        let method = APITable.methods[index]
+        let names = method.path.split(separator: "/").map(String.init)
+        let type =
+            switch (method.isClientStream, method.isServerStream) {
+            case (true, _): "bidi_stream"
+            case (false, true): "server_stream"
+            case (false, false): "unary"
+            }
+        return [("grpc_method", names[1]), ("grpc_service", names[0]), ("grpc_type", type)]
+    }
+
     /// The counters of Go's gRPC middleware, which etcd's dashboards read.
     package func addCalls(to page: inout MetricsPage) {
         typealias Sample = ([(String, String)], UInt64)
         var (started, handled, received, sent) = ([Sample](), [Sample](), [Sample](), [Sample]())
         let loops = calls
-        for (index, method) in APITable.methods.enumerated() {
+        for index in APITable.methods.indices {
             let totals = loops.map { $0.totals(of: index) }
-            let names = method.path.split(separator: "/").map(String.init)
-            let type =
-                switch (method.isClientStream, method.isServerStream) {
-                case (true, _): "bidi_stream"
-                case (false, true): "server_stream"
-                case (false, false): "unary"
-                }
-            let labels = [("grpc_method", names[1]), ("grpc_service", names[0]), ("grpc_type", type)]
+            let labels = Self.labels(ofMethod: index)
             started.append((labels, totals.reduce(0) { $0 + $1.started }))
             received.append((labels, totals.reduce(0) { $0 + $1.received }))
             sent.append((labels, totals.reduce(0) { $0 + $1.sent }))

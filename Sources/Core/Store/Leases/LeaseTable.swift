@@ -55,6 +55,9 @@ public struct LeaseTable: Sendable {
 
     public func contains(_ id: Int64) -> Bool { leases[id] != nil }
 
+    /// 0 for an unknown lease.
+    public func keyCount(of id: Int64) -> Int { leases[id]?.keys.count ?? 0 }
+
     /// The keys attached, sorted: every member deletes them in the same order.
     public func keys(of id: Int64) -> [[UInt8]] {
         (leases[id]?.keys ?? []).sorted { compareBytes($0, $1) < 0 }

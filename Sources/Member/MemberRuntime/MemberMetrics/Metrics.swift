@@ -53,6 +53,8 @@ package final class Metrics: Sendable {
     private let sources = Mutex<(calls: [CallCounters], peers: (@Sendable () -> [MemberID: PeerStatistics])?)>(
         ([], nil))
 
+    /// nil in a proxy.
+    package let callTimes = Mutex<CallTimes?>(nil)
     package let roundTrips = RoundTrips()
     package let store = StoreMetrics()
     package let corruption = CorruptionMetrics()

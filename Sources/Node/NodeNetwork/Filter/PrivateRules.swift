@@ -65,8 +65,10 @@ struct PrivateRules {
         return ["ct direction original accept", "oifname \(Self.tunnel) accept"] + inside
             + rule(over: published) { "meta skuid . meta l4proto . th sport \($0) accept" }
             // The kernel may mistake the caller for the server if it has missed a connection's start.
-            + ["tcp flags & syn == 0 accept", FilterRules.checkingCookie]
+            + ["tcp flags & syn == 0 accept"]
             + rule(over: all.residents.map { "\($0.user)" }) { "meta skuid \($0) goto private_refuse" }
+            + rule(over: all.residents.flatMap(\.published).map(\.element)) { "meta l4proto . th sport \($0) accept" }
+            + [FilterRules.checkingCookie]
     }
 
     private var inside: [String] {

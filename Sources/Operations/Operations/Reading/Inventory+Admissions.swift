@@ -21,8 +21,10 @@ extension Inventory {
             return admissions.tokenLimit(on: node, created: createRevisions[key] ?? .max, assigned: token) != nil
         }
         for (name, stored) in nodes { checked.nodes[name]?.value = admissions.checked(stored.value, of: name) }
-        checked.reports = reports.filter { slot, _ in
-            counts(Keys.report(slot.node, slot.instance), about: slot.instance, on: slot.node)
+        // Usually all of them count, and the table is not copied.
+        for slot in reports.keys
+        where !counts(Keys.report(slot.node, slot.instance), about: slot.instance, on: slot.node) {
+            checked.reports[slot] = nil
         }
         for (node, records) in volumes {
             for (id, record) in records {

@@ -9,7 +9,7 @@ public struct Stored<Value: Record>: Sendable {
     public var value: Value
     public var createRevision: Int64
     public var modRevision: Int64
-    /// The value as it is stored, with the fields of newer releases.
+    /// The value as it is stored, with the fields of newer releases. It is empty for an assignment, which no user rewrites.
     var bytes: [UInt8] = []
 }
 
@@ -41,6 +41,8 @@ public struct Inventory: Sendable {
     public var nodes: [String: Stored<NodeRecord>] = [:]
     public var presences: [String: NodePresence] = [:]
     public var assignments: [Slot: Stored<Assignment>] = [:]
+    /// The newest of each component, by assembly. Its instances share it.
+    private var components: [String: [String: Boxed<ComponentSpecification>]] = [:]
     public var reports: [Slot: Report] = [:]
     public var engineStatus: Stored<EngineStatus>?
     private var engineCandidates: [[UInt8]: KeyValue] = [:]
@@ -96,6 +98,8 @@ public struct Inventory: Sendable {
             var assignment: Stored<Assignment> = try stored(kv)
             // Everything that people see is made from an inventory.
             assignment.value.registryLogin = nil
+            assignment.bytes = []
+            shareComponent(of: &assignment.value)
             assignments[Slot(instance: instance, node: node)] = assignment
         case .report(let node, let instance):
             reports[Slot(instance: instance, node: node)] = try Report(json: kv.value)
@@ -121,12 +125,21 @@ public struct Inventory: Sendable {
         }
     }
 
+    private mutating func shareComponent(of assignment: inout Assignment) {
+        let instance = assignment.instance
+        if let known = components[instance.assembly]?[instance.component], known == assignment.$component {
+            assignment.$component = known
+        } else {
+            components[instance.assembly, default: [:]][instance.component] = assignment.$component
+        }
+    }
+
     /// Takes a key's record out.
     public mutating func remove(_ key: [UInt8]) {
         let text = String(decoding: key, as: UTF8.self)
         createRevisions[text] = nil
         switch StoreKey(key: key) {
-        case .specification(let name): specifications[name] = nil
+        case .specification(let name): (specifications[name], components[name]) = (nil, nil)
         case .wanted(let name): wanted[name] = nil
         case .state(let name): states[name] = nil
         case .event(let name, let sequence): events.remove(sequence, under: name)

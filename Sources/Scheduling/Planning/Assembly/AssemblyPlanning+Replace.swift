@@ -16,7 +16,7 @@ extension AssemblyPlanning {
         let patience =
             directory.awaitingFollowers.contains(holding.instance.component) ? rule.healthyWithinMilliseconds : 0
         let mayEnd = draft.clocks.hasHeld(
-            .withdrawn(holding.instance, token: holding.token), for: max(rule.lingerMilliseconds, patience))
+            .withdrawn(holding.instance, token: holding.token), for: max(linger(of: holding, by: rule), patience))
         if nodes.busyTokens.contains(holding.token), holding.component.ports != nil,
             !draft.clocks.hasHeld(
                 .finishing(holding.instance, token: holding.token),
@@ -31,6 +31,15 @@ extension AssemblyPlanning {
                     of: holding, names: Array(behind.prefix(10)), milliseconds: Self.longestDoorMilliseconds))
         }
         return mayEnd
+    }
+
+    /// The clients of a component's only run have nowhere to go, so the usual wait would only prolong their outage.
+    private func linger(of holding: Holding, by rule: UpdateRule) -> Int64 {
+        guard rule.lingerMilliseconds == UpdateRule().lingerMilliseconds else { return rule.lingerMilliseconds }
+        let isAlone =
+            holding.instance.index == 0 && roster[holding.instance].count == 1
+            && !roster.holdings.keys.contains { $0.component == holding.instance.component && $0.index > 0 }
+        return isAlone ? 0 : rule.lingerMilliseconds
     }
 
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.

@@ -89,6 +89,13 @@ private func start(
         let both = try start(["--max-learners=3", former])
         #expect(both.configuration.membership.maxLearners == 3)
         #expect(both.warnings == ["--experimental-max-learners changes nothing: --max-learners is also given"])
+        #expect(try start(["--max-learners=2", former]).warnings == both.warnings)
+    }
+
+    @Test func theV2APIIsServedInSpiteOfItsDeprecation() throws {
+        let both = try start(["--enable-v2", "--v2-deprecation=write-only"])
+        #expect(both.configuration.v2Prefix != nil && both.warnings.map { $0.prefix(16) } == ["--v2-deprecation"])
+        #expect(try start(["--v2-deprecation=write-only"]).warnings.isEmpty)
     }
 
     @Test func anIgnoredSettingIsNamedAsItWasWritten() throws {
