@@ -85,6 +85,14 @@ struct NetworkInstaller {
         return report
     }
 
+    /// Lets the owner's own traffic reach the former peers of a revoked machine. The ports of its last runs stay closed.
+    consuming func leaveTunnel(_ state: NetworkState, _ residents: [InstanceID: Resident]) async {
+        var alone = state
+        alone.keepProofs(of: [:])
+        try? await installFilter(alone, residents)
+        try? await Tunnel.remove()
+    }
+
     /// A full disk must not keep the rules out of the kernel, so a failure is only tried again.
     private mutating func save(_ state: NetworkState) async {
         guard state != saved else { return }

@@ -71,10 +71,10 @@ package final class NetworkPart: AgentPart {
             group.addTask { await self.keepTime() }
             for await _ in changes.stream where knowledge.withLock({ $0.isKnown }) { await install(by: &installer) }
         }
-        // Its former peers no longer answer in the tunnel, and the owner's own traffic to them must go on.
-        if trust.isRevoked(.machine(trust.machine)), installer.hasTunnel {
-            await Task { try? await Tunnel.remove() }.value
-        }
+        guard trust.isRevoked(.machine(trust.machine)), installer.hasTunnel else { return }
+        let known = knowledge.withLock { $0 }
+        // This task is cancelled, and the programs must run all the same.
+        await Task { [installer] in await installer.leaveTunnel(known.state, known.residents) }.value
     }
 
     private func change(_ change: (inout NetworkState) -> Void) {

@@ -189,6 +189,7 @@ def test_why_names_a_missing_handshake_and_its_port(fleet: NetworkFleet) -> None
     began = time.monotonic()
     wait_until(explains, 240, "the finding")
     print(f"why reports the closed port after {time.monotonic() - began:.0f} s")
+    wait_until(lambda: "the private network is broken" in fleet.megam("incidents", check=False), 240, "the incident")
     inside(fleet.near, "nft", "delete table inet own")
     wait_until(lambda: "runs as wanted" in fleet.megam("why", "ours") and fleet.reached_from(fleet.near) == ALL, 180, "the handshake")
 

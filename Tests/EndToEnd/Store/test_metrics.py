@@ -12,6 +12,8 @@ from gateway import b64
 from harness import current_etcd, wait_until
 
 key = b64("key")
+# gulpd's own families, and those that came with etcd 3.6.
+FURTHER = ("gulpd_", "etcd_server_range_duration_seconds", "etcd_network_known_peers")
 
 
 def page(member):
@@ -40,8 +42,7 @@ def reference():
 
 def test_names_kinds_and_words_are_etcds(pair):
     (_, ours), (_, theirs) = (page(gateway.member) for gateway in pair)
-    # Its gauges of alarms are gulpd's own.
-    assert {name: head for name, head in ours.items() if not name.startswith("gulpd_")}.items() <= theirs.items()
+    assert {name: head for name, head in ours.items() if not name.startswith(FURTHER)}.items() <= theirs.items()
     assert len(ours) >= 45
 
 
@@ -53,7 +54,7 @@ def test_labels_and_buckets_are_etcds(pair):
             # Of a label its name counts, but of a bucket's bound the value too.
             shape = frozenset(label if label.startswith("le=") else label.split("=")[0] for label in labels)
             found.setdefault(name, set()).add(shape)
-    assert {name: shapes for name, shapes in ours.items() if not name.startswith("gulpd_")}.items() <= theirs.items()
+    assert {name: shapes for name, shapes in ours.items() if not name.startswith(FURTHER)}.items() <= theirs.items()
     buckets = {name.removesuffix("_bucket"): len(ours[name]) for name in ours if name.endswith("_bucket")}
     assert buckets == {
         "etcd_disk_wal_fsync_duration_seconds": 15,
@@ -62,6 +63,7 @@ def test_labels_and_buckets_are_etcds(pair):
         "etcd_mvcc_hash_duration_seconds": 16,
         "etcd_mvcc_hash_rev_duration_seconds": 16,
         "etcd_server_apply_duration_seconds": 21,
+        "etcd_server_range_duration_seconds": 21,
         "etcd_debugging_lease_ttl_total": 25,
         "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds": 14,
         "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds": 15,

@@ -153,6 +153,19 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(symptoms() == ["node-lost \(node) planned"])
     }
 
+    @Test mutating func aBrokenTunnelIsOneSymptomWhileItsPeerLives() throws {
+        cluster = SimulatedCluster.calm(nodes: 4, [part("web")])
+        for (name, peer) in [("n1", "n2"), ("n2", "n1"), ("n3", "gone")] {
+            var node: NodeRecord = try #require(cluster.store.value(Keys.node(name)))
+            node.network = NetworkReport(settings: NetworkSettings(privateNetwork: .on))
+            node.network?.silent = [peer]
+            cluster.store.put(Keys.node(name), node)
+        }
+        #expect(symptoms().map { $0.prefix(14) } == ["network-broken"])
+        cluster.store.delete([Keys.alive("n2")])
+        #expect(!symptoms().joined().contains("network-broken"))
+    }
+
     @Test mutating func aFillingDiskAndADarkRouteAreSymptoms() throws {
         var web = part("web")
         web.routes = [.init(address: "a.test")]

@@ -217,7 +217,7 @@ extension Metrics {
     private func addCallTimes(to page: inout MetricsPage) {
         guard let times = callTimes.withLock({ $0 }) else { return }
         page.add(
-            "etcd_server_range_duration_seconds", "The latency distributions of Range calls.",
+            "etcd_server_range_duration_seconds", "The latency distributions of txn.Range",
             [([("success", "false")], times.failedRanges), ([("success", "true")], times.ranges)])
         page.add(
             "grpc_server_handling_seconds", "The latency distributions of gRPC calls, until their end.",

@@ -47,7 +47,7 @@ struct Diagnosis {
             let instances = dryRun.view.assemblies[name]?.assignments.keys.sorted() ?? []
             for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
             for node in Set(instances.flatMap(dryRun.holdings).map(\.node)).sorted() where isPrivate(node) {
-                for cause in inventory.networkCauses(of: node) { add(.notReachable, cause) }
+                if let cause = inventory.networkCause(of: node) { add(.notReachable, cause) }
             }
         }
         examineRecord()

@@ -1,4 +1,5 @@
 import LaunchModel
+import Planning
 
 /// The private network and the walls of a cluster, as its live nodes report them.
 public struct NetworkStatus: Codable, Sendable {
@@ -52,7 +53,7 @@ public struct NetworkStatus: Codable, Sendable {
         let lags = " has not followed; if that lasts, upgrade its gulpd, and run it as root"
         if privateNetwork != .off {
             tunnelProblems = nodes.filter { $0.settings.privateNetwork == .off }.map { $0.name + lags }
-            tunnelProblems += live.flatMap { inventory.networkCauses(of: $0.key) }.map(\.sentence)
+            tunnelProblems += live.compactMap { inventory.networkCause(of: $0.key) }.map(\.sentence)
         }
         guard walls != .off else { return }
         let owners = Dictionary(
@@ -90,14 +91,8 @@ public struct NetworkStatus: Codable, Sendable {
 
 extension Inventory {
     /// Returns what keeps a node from reaching the other live ones through the private network.
-    func networkCauses(of node: String) -> [Cause] {
-        guard presences[node] != nil, let report = nodes[node]?.value.network, report.settings.privateNetwork != .off
-        else { return [] }
-        if let problem = report.tunnelProblem ?? report.filterProblem {
-            return [.networkFault(node: node, detail: problem.printable(limit: 300))]
-        }
-        let silent = (report.silent ?? []).prefix(NetworkReport.longestList).filter { presences[$0] != nil }
-        return silent.isEmpty ? [] : [.noHandshake(node: node, names: silent)]
+    func networkCause(of node: String) -> Cause? {
+        nodes[node]?.value.network?.cause(on: node) { presences[$0] != nil }
     }
 
     /// The instance at each port, by node.

@@ -65,6 +65,7 @@ struct ServerCreator {
     func build(_ start: ClusterRecord, on choice: Choice) async throws -> ClusterRecord {
         var builder = try builder(for: start)
         if start.servers == nil {
+            if choice.destinations.count == 2 { warnOfOneVote() }
             progress.tell("checking \(some(choice.destinations))")
             try await explaining {
                 try await builder.admit(choice.destinations, asVoters: true)
@@ -93,6 +94,7 @@ struct ServerCreator {
             }
             record.jump = desk.jump ?? record.jump
             record.order.packages = LaptopCreator.packages(packages, after: record)
+            if !asVoters, record.servers?.count(where: \.isVoter) == 2 { warnOfOneVote() }
             var builder = try builder(for: record)
             progress.tell("checking and installing \(some(choice.destinations))")
             added = try await explaining(outcome: "Repeat the command to go on.") {
@@ -125,6 +127,12 @@ struct ServerCreator {
                         ? "its data is deleted\n" : "each server keeps its data in \(ServerBuilder.keptFolder)\n")
             }
         }
+    }
+
+    private func warnOfOneVote() {
+        desk.console.complain(
+            "warning: of two voters only one gets a seat, so the cluster does not survive its loss; megam nodes add --voter adds a third"
+        )
     }
 
     private func builder(for record: ClusterRecord) throws -> ServerBuilder {

@@ -50,6 +50,7 @@ struct NetworkCommand: ParsableCommand {
         func run(in session: Session) async throws {
             // A closed UDP port would cut all nodes from each other, so they first shake hands.
             if wish.mode == .on, !wish.force, try await session.network.network().privateNetwork != .on {
+                session.console.complain("the nodes shake hands first, which takes up to a minute")
                 _ = try await set(.preview, in: session)
             }
             let status = try await set(wish.mode, in: session)

@@ -17,6 +17,7 @@ package struct Incident: Record {
         case nodeLost = "node-lost"
         case doorFailed = "door-failed"
         case diskFilling = "disk-filling"
+        case networkBroken = "network-broken"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"
         case poolBlocked = "pool-blocked"
@@ -40,7 +41,7 @@ package struct Incident: Record {
     /// The fault, and the organisation whose business it is.
     package struct Finding: Record {
         package var kind: Kind
-        /// The assembly, node, host name, pool or cloud, as the kind says; nil for the store and the cluster's backup.
+        /// The assembly, node, host name, pool or cloud, as the kind says; nil for the store, the network and the cluster's backup.
         package var name: String?
         /// nil for a fault of the cluster.
         package var organisation: String?
