@@ -33,6 +33,7 @@ ALONE = {
     "AgentParts": "the parts must not reach into the agent's loop",
     "ComposeFile": "it decides, and AssemblySources reads the disk",
     "DoorCore": "it decides, and the door acts",
+    "NodeNetwork": "the tunnel and the walls must not reach into the agent's loop, and need none of the other parts",
     "TOSCA": "it decides, and AssemblySources reads the disk",
     "TOSCAMapping": "it decides, and AssemblySources reads the disk",
 }

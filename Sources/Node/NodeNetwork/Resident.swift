@@ -11,7 +11,7 @@ struct Resident: Hashable, Sendable {
     var user: UInt32
     /// The ports at the node's address whose numbers its file names.
     var published: Set<NetworkPort> = []
-    /// Those whose numbers the agent has chosen.
+    /// The ports whose numbers the agent has chosen.
     var unpublished: Set<NetworkPort> = []
     var isOnBridge = false
     /// nil on the node's network, and for a container of an earlier release.
