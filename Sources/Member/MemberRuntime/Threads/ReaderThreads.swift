@@ -1,3 +1,4 @@
+import Glibc
 import NIOPosix
 import Storage
 import Synchronization
@@ -44,7 +45,10 @@ final class ReaderThreads: Sendable {
     private func run(on pool: NIOThreadPool, _ work: @escaping @Sendable () -> Void) {
         pool.submit { state in
             guard state == .active else { return }
-            WorkerThread.lowerOwnPriority()
+            // Under gulpd's units this is the priority of other programs. Elsewhere it is lower, or a few large reads would
+            // triple the latency of small calls.
+            let thread = __priority_which_t(PRIO_PROCESS.rawValue)
+            setpriority(thread, 0, getpriority(thread, id_t(getpid())) + 10)
             work()
         }
     }
