@@ -122,7 +122,7 @@ SHARDS = {
     "gateway": Shard(READY_FOR_LONG, [end_to_end("gateway", workers=3)], minutes=16),
     "clouds": Shard(READY_FOR_LONG, [end_to_end("clouds", workers=3)], minutes=13),
     "packages": Shard(READY_FOR_LONG, [packages("packages")], minutes=14),
-    "machines": Shard(READY_FOR_LONG, [packages("machines")], minutes=14),
+    "machines": Shard(READY_FOR_LONG, [packages("machines")], minutes=19),
     "clusters": Shard(READY_FOR_LONG, [packages("clusters")], minutes=17),
     "address": Shard(READY_FOR_LONG, [packages("address")], minutes=15),
     "rollouts": Shard(READY_FOR_LONG, [packages("rollouts")], minutes=16),
@@ -136,7 +136,7 @@ SHARDS = {
         READY, [Part("store", "python3 Tests/Planted/planted.py")], [Part("engine", "python3 Tests/Planted/planted_engine.py")],
         minutes=18),
     "debug": Shard([*READY, BUILD_DEBUG], unit_tests(".build-debug/debug")),
-    "walls": Shard(READY_FOR_LONG, [end_to_end("walls", workers=2)], minutes=10),
+    "walls": Shard(READY_FOR_LONG, [end_to_end("walls", workers=2)], minutes=13),
     "servers": Shard(READY_FOR_LONG, [packages("servers")], minutes=18),
     "upkeep": Shard(READY_FOR_LONG, [packages("upkeep")], minutes=12),
 }

@@ -6,14 +6,13 @@
 #   PACKAGES          where the packages go                       (.build/packages; what was there is replaced)
 #   PACKAGE_VERSION   their version                               (the program's own, and the time and name of the commit)
 #   DEBFULLNAME, DEBEMAIL   whom they name as maintainer
-#   PACKAGE_PACKING   how dpkg-deb packs them                     (-Zgzip -z6)
+#   PACKAGE_PACKING   how dpkg-deb packs them                     (-Zxz)
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 programs=${PROGRAMS:-.build/release}
 packages=${PACKAGES:-.build/packages}
-# Every new machine unpacks them. xz would make them a third smaller, and cost each machine ten more seconds of a core.
-read -ra packing <<<"${PACKAGE_PACKING:--Zgzip -z6}"
+read -ra packing <<<"${PACKAGE_PACKING:--Zxz}"
 maintainer="${DEBFULLNAME:-The gulp authors} <${DEBEMAIL:-gulp@example.org}>"
 architecture=$(dpkg --print-architecture)
 source=cluster/debian
@@ -122,8 +121,8 @@ Description: debug symbols for $package
 END
     # A program that has not changed has its debug information at the same path.
     [ "$package" != gulpd ] || printf '%s: gulp-dbgsym\n' Conflicts Replaces >>"$debug/DEBIAN/control"
-    # objcopy has compressed most of this already, so more effort would gain little.
-    if [ "${packing[0]}" = -Zgzip ]; then build "$package-dbgsym" -Zgzip -z1; else build "$package-dbgsym" "${packing[@]}"; fi
+    # objcopy has compressed most of this already, so xz would spend minutes for little.
+    if [ "${packing[0]}" = -Zxz ]; then build "$package-dbgsym" -Zgzip -z1; else build "$package-dbgsym" "${packing[@]}"; fi
 }
 
 # build PACKAGE OPTION …
