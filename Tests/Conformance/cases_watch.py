@@ -214,6 +214,7 @@ def two_streams(s):
     other.create("a")
     other.create("b")
     s.put("a")
+    one.events(1)
     one.cancel(0)
     s.put("a")
     s.put("b")
