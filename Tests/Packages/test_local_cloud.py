@@ -192,9 +192,10 @@ def test_a_node_reports_the_size_of_its_machine(packages: Packages, local_cloud:
 
 @pytest.mark.long("machines")
 def test_a_machine_survives_its_reboot(local_cloud: LocalCloud) -> None:
-    machine = boot(local_cloud, "m", userData="#cloud-config\nbootcmd: ['echo >>/boots; echo BOOTED-m-$(wc -l </boots)']\n")
+    machine = boot(local_cloud, "m", userData="#cloud-config\nbootcmd: ['echo >>/boots; echo BOOTED-m-$(wc -l </boots)-$( (nft list tables; ip link) | grep -c former)']\n")
+    machine.run("sh", "-ec", "nft add table inet former; ip link add former type bridge")
     machine.run("systemctl", "--no-block", "start", "reboot.target", check=False)
-    local_cloud.wait_for_console(machine, "BOOTED-m-2")
+    local_cloud.wait_for_console(machine, "BOOTED-m-2-0")
     assert local_cloud.call("get", id=machine.id)["machine"]["state"] == "running"
 
 

@@ -23,6 +23,7 @@ SOCKET_FOLDER = Path("/run/megam-local-host")
 NAMED_SIZES = {"small": "1x1G", "medium": "2x4G", "large": "4x8G"}
 # This runs with mounts and a network of its own, which end with its last process. With `volatile`, syncs cost nothing.
 # systemd-nspawn exits with 133 when the machine reboots. It passes controllers on only from a new group in which it is alone.
+# The network outlasts a reboot, so its rules and links are cleared. A port would otherwise lead to a container that is gone.
 # podman needs the network's sysctls, the keyring, bpf, and a folder that is no overlay.
 BOOT = """
     set -e
@@ -47,7 +48,10 @@ BOOT = """
                 --system-call-filter="@keyring bpf" --bind "$FOLDER/containers:/var/lib/containers" systemd.unit=multi-user.target
         )
         [ $? = 133 ]
-    do :; done </dev/null >>"$FOLDER/console" 2>&1 &
+    do
+        nft flush ruleset
+        for link in $(ip -brief link | cut -d " " -f 1 | cut -d @ -f 1 | grep -vx -e lo -e eth0); do ip link delete "$link"; done
+    done </dev/null >>"$FOLDER/console" 2>&1 &
 """
 # systemd-nspawn mounts the controllers of cgroup v1 read-only. The machine sees only its own groups in them.
 WRITABLE_CONTROLLERS = """\
