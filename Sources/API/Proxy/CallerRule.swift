@@ -60,12 +60,13 @@ struct CallerRule: Sendable {
     }
 
     /// Whether the caller may read `/metrics` and `/version`.
-    func showsPages(to holder: Identity?) -> Bool {
+    func showsPages(to holder: Identity?, isVersion: Bool) -> Bool {
         guard isClosed else { return true }
         switch holder {
         case .machine(let other): return other.role == .voter || other == machine
         case .program, .person: return true
-        case .component, nil: return false
+        case .component: return isVersion
+        case nil: return false
         }
     }
 }

@@ -44,7 +44,7 @@ final class ProxyPages: RPCLoopService {
         }
         if let probe {
             proceed(probe, exchange, excluded: query.all("exclude"), asksMember: !path.hasPrefix("/livez"))
-        } else if !callers.showsPages(to: exchange.clientIdentity?.holder) {
+        } else if !callers.showsPages(to: exchange.clientIdentity?.holder, isVersion: path == "/version") {
             exchange.respond(403, Self.plainText, "this page needs a certificate from `gulpctl credentials new`\n")
         } else if path == "/version" {
             exchange.respond(

@@ -293,7 +293,8 @@ def test_json_and_the_pages_follow_the_same_rights(world: World, kind: str) -> N
     if kind != "voter":
         # A proxy checks no password, and shows its figures to no other worker.
         readers -= {"viewer's password", "another worker"} | ({"worker"} if kind == "standby" else set())
-    assert served("/metrics") == served("/version") == readers
+    assert served("/metrics") == readers
+    assert served("/version") >= readers | {"component"} and not served("/version") & {"none", "wrong secret", "forged token", *CUT_OFF}
 
 
 @pytest.mark.parametrize("kind", ["voter", "standby", "worker"])

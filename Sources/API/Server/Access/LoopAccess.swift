@@ -157,7 +157,9 @@ final class LoopAccess {
 
     /// Returns the refusal of a request for `/metrics` or `/version`. A closed member shows them to every identity and
     /// user, except components.
-    func refusal(ofPage exchange: HTTPExchange) -> (status: Int, text: String)? {
+    ///
+    /// - Parameter isVersion: components get this one too. Clients such as Patroni choose their API by it.
+    func refusal(ofPage exchange: HTTPExchange, isVersion: Bool) -> (status: Int, text: String)? {
         refresh()
         guard isClosed, let identities else { return nil }
         func caller(token: UnsafeRawBufferPointer?) -> Caller {
@@ -174,7 +176,7 @@ final class LoopAccess {
             return (401, "this page needs a certificate of the cluster or a token; see `gulpctl credentials new`")
         }
         guard isEnabled else { return (503, GRPCStatus.noLeader.message) }
-        guard author.principal?.isComponent != true, refusal(of: .status, by: author) == nil else {
+        guard isVersion || author.principal?.isComponent != true, refusal(of: .status, by: author) == nil else {
             return (403, AuthError.permissionDenied.message)
         }
         return nil

@@ -18,7 +18,7 @@ extension CallRouter {
             exchange.respond(405, "text/plain; charset=utf-8", "Method Not Allowed\n", [("Allow", "GET")])
             return
         }
-        if !isHealth, let refusal = calls.access.refusal(ofPage: exchange) {
+        if !isHealth, let refusal = calls.access.refusal(ofPage: exchange, isVersion: path == "/version") {
             return exchange.respond(refusal.status, "text/plain; charset=utf-8", refusal.text + "\n")
         }
         switch path {
