@@ -541,8 +541,8 @@ addWing(
         .library(
             "Accounts",
             imports: """
-                AccountModel AssemblySources ByteCoding CArgon2 CPostgres CloudModel EtcdClient GRDB LaunchModel Logging
-                REST Refusals Retry Trust
+                AccountModel AssemblySources Bundles ByteCoding CArgon2 CPage CPostgres CloudModel EtcdClient GRDB LaunchModel
+                Logging REST Refusals Retry Trust
                 """),
         .library(
             "Analytics",

@@ -72,6 +72,7 @@ public enum AssemblyFile {
         var specification = AssemblySpecification(
             name: name, inputs: reader.inputs, components: try reader.components(components))
         try reader.share(fields, among: &specification.components)
+        specification.resolveReplicaBindings()
         specification.declaredSecrets = reader.declaredSecrets.isEmpty ? nil : reader.declaredSecrets
         specification.policies = try reader.policies(fields["policies"], of: specification)
         specification.keepRevisions = try reader.quantity(fields["keep-revisions"], Quantity.wholeNumber)

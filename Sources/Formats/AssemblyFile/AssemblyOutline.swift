@@ -24,7 +24,7 @@ extension AssemblyFile {
             if key == "name" { outline.name = try reader.literalText(field) }
             guard key == "inputs" else { continue }
             for (name, value) in try reader.entries(of: field) {
-                let declaration = try reader.declaration(ofInput: value)
+                let declaration = try reader.declaration(ofInput: name, value)
                 outline.inputs.updateValue(declaration.defaultValue, forKey: name)
                 outline.declaredSecrets[name] = declaration.isSecret
                 outline.descriptions[name] = declaration.description

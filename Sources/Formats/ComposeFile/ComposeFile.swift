@@ -132,14 +132,14 @@ public struct ComposeFile {
     public func converted() -> (text: String, required: [String]) {
         let references = body.lines().flatMap { $0.text.split(separator: "${").dropFirst() }
         let used = Set(references.map { String($0.prefix { $0 != "}" }) })
-        var declared = inputs.filter { used.contains($0.key) }
+        var declared = inputs.filter { used.contains($0.key) || $0.value.isGenerated }
         for (name, input) in declared where input.isFromOutside {
             if SecretInputs.holdsSecret(name, value: input.value, declared: input.isSecret) {
                 declared[name]?.value = nil
             }
         }
         let text = lines(declaring: declared).map { $0.text + "\n" }.joined()
-        return (text, declared.filter { $0.value.value == nil }.keys.sorted())
+        return (text, declared.filter { $0.value.value == nil && !$0.value.isGenerated }.keys.sorted())
     }
 
     private func lines(declaring declared: [String: Variables.Input]) -> [(text: String, origin: Place)] {
@@ -148,7 +148,8 @@ public struct ComposeFile {
         for (name, input) in declared.sorted(by: { $0.key < $1.key }) {
             let origin = Place(file: file, path: name)
             var details = OwnForm()
-            if let value = input.value { details.set("default", .text(value), from: origin) }
+            if input.isGenerated { details.set("generate", .text("true"), from: origin) }
+            if let value = input.value, !input.isGenerated { details.set("default", .text(value), from: origin) }
             if input.isSecret == true { details.set("secret", .text("true"), from: origin) }
             let short = input.isSecret == true ? nil : input.value.map(OwnForm.Value.text)
             head.set(["inputs", name], short ?? .map(details), from: origin)

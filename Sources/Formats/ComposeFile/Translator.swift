@@ -1,5 +1,6 @@
 import AssemblyFile
 import LaunchModel
+import SecretHiding
 
 /// Translates one compose file, and collects its refusals and warnings. The folder `Services` has the keys of a service.
 final class Translator {
@@ -84,14 +85,18 @@ final class Translator {
                 list.error("no service is active; add one, or name a profile by --input COMPOSE_PROFILES=NAME"))
         }
         let own = entries(of: top["x-megam"])
-        needsNames = attempt { try truth(own.first { $0.key == "names" }?.value) ?? (active.count > 1) } ?? false
+        for entry in entries(of: own.first { $0.key == "inputs" }?.value) { attempt { try declareGenerated(entry) } }
+        // With names, a binding to another assembly keeps its address through a failover.
+        let binds = active.contains { (try? $0.keys["x-megam"]?.entries())?.contains { $0.key == "binds" } == true }
+        needsNames =
+            attempt { try truth(own.first { $0.key == "names" }?.value) ?? (active.count > 1 || binds) } ?? false
         translate(active, all: Set(try list.entries().map(\.key)))
         var body = OwnForm()
         if needsNames { body.set("names", .text("true"), from: list.place) }
         body.set("components", .map(components), from: list.place)
-        for (key, value) in own {
+        for (key, value) in own where key != "inputs" {
             attempt {
-                guard !["name", "inputs", "components"].contains(key) else {
+                guard !["name", "components"].contains(key) else {
                     throw value.error(
                         "follows from the compose file; a component's fields go into its service's x-megam")
                 }
@@ -167,6 +172,15 @@ final class Translator {
         return Service(name: entry.key, component: component, place: entry.value.place, keys: keys)
     }
 
+    private func declareGenerated(_ input: Element.Entry) throws {
+        guard input.value.isMap, try truth(keys(of: input.value, known: ["generate"])["generate"]) == true else {
+            throw input.value.error("follows from the compose file; only `{generate: true}` can be written here")
+        }
+        guard SecretID(assembly: "any", name: input.key) != nil, input.key.unicodeScalars.allSatisfy(Template.isInName)
+        else { throw input.value.error("must be a variable's name of at most 63 characters that begins with a letter") }
+        variables.generated.insert(input.key)
+    }
+
     /// Every variable in the file is an input, also in an inactive service, so that an update keeps a value for it.
     private func declareInputs(of root: Element) {
         root.forEachScalar { text in
@@ -175,7 +189,11 @@ final class Translator {
             }
             namedVariables += template.references.map(\.name)
         }
-        variables.declare(namedVariables)
+        variables.declare(namedVariables + variables.generated)
+        for name in variables.generated {
+            variables.inputs[name]?.isSecret = true
+            variables.inputs[name]?.isGenerated = true
+        }
         for name in given.keys.filter({ variables.inputs[$0] == nil }).sorted().prefix(10) {
             let hint = Spelling.nearest(to: name, among: variables.inputs.keys.sorted()).map { "did you mean \($0)?" }
             errors.append(
@@ -222,7 +240,9 @@ final class Translator {
         }
         var map = OwnForm()
         for (key, value) in try element.entries() {
-            map.set(key, try ownValue(value, isCommand: ["before", "command"].contains(key)), from: value.place)
+            map.set(
+                key, try ownValue(value, isCommand: ["before", "command", "hand-over"].contains(key)), from: value.place
+            )
         }
         return .map(map)
     }

@@ -1,4 +1,5 @@
 import AssemblyFile
+import LaunchModel
 
 /// Puts variables into texts, and turns each into an input.
 ///
@@ -11,6 +12,7 @@ final class Variables {
         var isFromOutside = false
         /// nil if the name decides.
         var isSecret: Bool?
+        var isGenerated = false
     }
 
     private let given: [String: String]
@@ -23,6 +25,8 @@ final class Variables {
     /// The value of `COMPOSE_PROJECT_NAME`, which is no input.
     var projectName: String?
     var inputs: [String: Input] = [:]
+    /// The variables that get a generated value if they are unset or empty.
+    var generated: Set<String> = []
     /// An error for each required variable that is not set.
     private(set) var missing: [String: AssemblyFileError] = [:]
     /// A warning for each other variable that is not set and has no default.
@@ -33,7 +37,10 @@ final class Variables {
         self.shell = shell
     }
 
-    func value(of name: String) -> String? { given[name] ?? shell(name) ?? dotenv[name]?.value }
+    func value(of name: String) -> String? {
+        let value = given[name] ?? shell(name) ?? dotenv[name]?.value
+        return generated.contains(name) && value ?? "" == "" ? GeneratedInputs.placeholder(for: name) : value
+    }
 
     func readDotenv(_ entries: [EnvFile.Entry]) throws {
         for entry in entries {

@@ -32,6 +32,10 @@ public struct Assignment: Record {
     public var scheduled: ScheduledStart?
     /// The content that its volumes get before the first run. The engine removes it when they have it.
     public var seed: VolumeSeed?
+    /// The run is the primary, and is to run its command `hand-over`; nil for false.
+    public var handsOver: Bool?
+    /// The other organisations that bind the component. The engine keeps them up to date, which restarts nothing.
+    public var guests: Guests?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {

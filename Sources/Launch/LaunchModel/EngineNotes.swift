@@ -21,6 +21,10 @@ extension Assignment {
         public var stableSince: Timestamp?
         /// The instance serves while the component's only other one is replaced. See ``ComponentSpecification/standIn``.
         public var standsIn: Bool?
+        /// The instance has left its volumes behind, because they are copies.
+        public var startsEmpty: Bool?
+        /// An event has named it as the primary, and none has named another since.
+        public var isNamedPrimary: Bool?
 
         public init() {}
     }

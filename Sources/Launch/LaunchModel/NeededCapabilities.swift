@@ -23,7 +23,14 @@ extension ComponentSpecification {
             needed += [(field, .namesInEngine), (field, .names)]
         }
         if let field = fieldOfRelease04 { needed += [(field, .composeFieldsInEngine), (field, .composeFields)] }
+        if let field = fieldOfPrimaries { needed += [(field, .primariesInEngine), (field, .primaries)] }
         return needed
+    }
+
+    private var fieldOfPrimaries: String? {
+        if primary != nil { return "primary" }
+        if offer != nil { return "offer" }
+        return binds?.contains { $0.ownProvider != $0.component } == true ? "binds" : nil
     }
 
     /// The first field that release 0.3 would drop or refuse. It may drop those that only add care, such as `inherit`.

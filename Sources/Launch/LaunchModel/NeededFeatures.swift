@@ -4,6 +4,7 @@ extension ComponentSpecification {
         let fields = [
             ("kind", kind != .process), ("health", health != nil), ("volumes", volumes != nil), ("files", files != nil),
             ("secrets", secrets != nil), ("ports", ports != nil), ("binds", binds != nil), ("names", hasNames == true),
+            ("primary", primary != nil), ("offer", offer != nil),
         ]
         return fields.first { $0.1 }?.0
     }

@@ -86,7 +86,13 @@ public struct Capability: Hashable, Sendable {
     /// The engine opens incidents, and sends their messages.
     public static let incidents = Capability(name: "incidents", program: .engine)
 
+    /// The agent knows `primary`, `offer`, and bindings to other assemblies. Release 0.3 lacks this too.
+    public static let primaries = Capability(name: "primaries", program: .agent)
+    /// The engine heeds these, and volumes that are copies.
+    public static let primariesInEngine = Capability(name: "primaries", program: .engine)
+
     private static let all = [
+        primaries, primariesInEngine,
         offsite, upkeep, incidents,
         composeFields, composeFieldsInEngine,
         limits, limitsInEngine,

@@ -26,6 +26,8 @@ public struct NameRecord: Record {
         public var targets: [Target]
         /// It has no targets, but may run on a node that does not report. Agents then keep the last targets.
         public var isUnreported: Bool?
+        /// Its target is the primary, so connections to any other instance must end; nil for false.
+        public var isExclusive: Bool?
 
         public init(name: String, aliases: [String]? = nil, targets: [Target] = []) {
             self.name = name

@@ -36,8 +36,7 @@ public struct WallTag: RawRepresentable, Codable, Hashable, Comparable, Sendable
 
     /// Stored containers and other nodes depend on this function, so it must never change.
     public init(organisation: String) {
-        let hash = organisation.utf8.reduce(0x811C_9DC5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
-        rawValue = UInt16(hash % 65_534) + 2
+        rawValue = UInt16(organisation.stableHash % 65_534) + 2
     }
 
     public static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }

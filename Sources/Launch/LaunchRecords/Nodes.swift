@@ -139,6 +139,8 @@ public struct Report: Record {
     public var isOpenRun: Bool?
     /// The instance's directory holds the data of its image's `VOLUME`s, so an update should keep it on its node.
     public var hasImageData: Bool?
+    /// The run passes its component's check `primary`; nil for false.
+    public var isPrimary: Bool?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

@@ -1,4 +1,7 @@
 extension String {
+    /// FNV-1a, which gives the same number in every process. Stored containers and other nodes depend on its values.
+    package var stableHash: UInt32 { utf8.reduce(0x811C_9DC5) { ($0 ^ UInt32($1)) &* 0x0100_0193 } }
+
     package var hasNul: Bool { utf8.contains(0) }
 
     /// Whether the text is not empty, and has only ASCII letters, digits and these signs.

@@ -152,7 +152,10 @@ public final class Agent: Sendable {
                     try await self.listenAndRegister(context, runtimes, parts + [metrics], isolation, network) { news in
                         let news = news.movingLogins(to: &context.registryLogins)
                         self.noteSecrets(in: news)
-                        if let (wishes, areAll) = news.wishes { context.noteTenants(wishes, areAll: areAll) }
+                        if let (wishes, areAll) = news.wishes {
+                            context.noteTenants(wishes, areAll: areAll)
+                            network?.noteGuests()
+                        }
                         inbox.post(.news(news))
                         preflights.receive(news)
                         if let (wishes, areAll) = news.wishes { volumes.receive(wishes, areAll: areAll) }

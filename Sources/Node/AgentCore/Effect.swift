@@ -11,6 +11,9 @@ package enum Effect: Hashable, Sendable {
     /// Probe a run until `endChecks`. `health` follows with each change.
     case check(RunKey, HealthJudge, ProbeTarget?)
     case endChecks(RunKey)
+    /// Probe a run's role until `endPrimaryWatch`. `role` follows with each change.
+    case watchPrimary(RunKey, PrimaryWatch)
+    case endPrimaryWatch(RunKey)
     /// Replace the file of a run's bound variables, and then send the signals. `rebound` follows.
     case rebind(RunKey, Rebinding)
     /// Create and launch a run, and watch it: `started` and `ended` follow, or `startFailed`.

@@ -29,7 +29,7 @@ extension InstanceMachine {
         record.revision = assignment.revision
         record.restart = assignment.restart
         record.boundVersion = assignment.boundVersion
-        record.bound = assignment.component.binds == nil ? nil : assignment.bound(after: record.bound)
+        record.bound = assignment.component.boundNames.isEmpty ? nil : assignment.bound(after: record.bound)
         record.rebinding = nil
         self.record = record
     }

@@ -5,7 +5,7 @@ extension InstanceMachine {
     /// Compares the wish with the state and returns the effects to perform now, in order.
     mutating func settle(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate) -> [Effect] {
         var effects = advance(now, authority, volumes, fate)
-        effects += settleChecks(now)
+        effects += settleChecks(now) + settleRole()
         // A start sets the flag, so a run without it was adopted from the open cluster.
         let isOpenRun = record?.isOpenRun ?? true
         record?.isOpenRun = authority.isolates && state.run != nil ? isOpenRun : nil

@@ -40,6 +40,8 @@ struct InstanceMachine: Sendable {
     var notes = RunNotes()
     /// The run whose health is being probed, and how many of its ports with routes were open by then.
     var checked: (key: RunKey, openRoutePorts: Int)?
+    /// The run whose role is being probed, and whether it has the order to hand over.
+    var watchedRole: (key: RunKey, handsOver: Bool)?
     var state = InstanceState.idle
     var store = StoreKnowledge()
     /// The part that outlives the agent; nil if the instance has no history on this node.
@@ -164,6 +166,7 @@ extension InstanceMachine {
         failedStarts = 0
         defer { self.record = record }
         record.pid = nil
+        record.isPrimary = nil
         record.unhealthy = nil
         record.lastEnd = outcome.end
         record.lastEnd?.lastLines = notes.lastLines

@@ -51,6 +51,8 @@ package struct InstanceRecord: Record {
     var volumes: [String]?
     /// The answer of a health check that fails.
     var unhealthy: String?
+    /// The live run passes the check `primary`; nil for false.
+    var isPrimary: Bool?
     /// Set from the preparation of a run to its start. The end of the last attempt has been handled then.
     var isPreparing: Bool?
     /// The number of consecutive preparations that failed.
@@ -94,6 +96,7 @@ package struct InstanceRecord: Record {
         (report.revision, report.restart, report.boundVersion) = (revision, restart, boundVersion)
         report.ports = ports
         report.unhealthy = unhealthy
+        report.isPrimary = isPrimary
         report.crashes = crashes
         report.refusals = refusals
         report.isOpenRun = isOpenRun

@@ -16,7 +16,7 @@ extension Assignment {
     /// ones: it most likely returns at the same address, and a restart without any would help nobody.
     func bound(after last: BoundVariables?) -> BoundVariables {
         var variables: BoundVariables = [:]
-        for name in (component.binds ?? []).map(\.component) {
+        for name in component.boundNames {
             variables[name] = bound?[name]?.isEmpty == false ? bound?[name] : last?[name]
         }
         return variables

@@ -22,24 +22,13 @@ extension ComponentSpecification {
         for variable in templatedVariables ?? [] {
             let template = EnvironmentTemplate(environment[variable] ?? "")
             values[variable] = try template.expanded { reference throws(MissingVariable) in
-                let value =
-                    isBound(to: reference.source)
-                    ? bound[reference.source]?[reference.variable] : secrets[reference.field]
+                let value = binding(of: reference).map { bound[$0]?[reference.variable] } ?? secrets[reference.field]
                 guard let value, !value.utf8.contains(0) else {
                     throw MissingVariable(variable: variable, reference: reference)
                 }
-                // An IPv6 address needs brackets where a port follows.
-                let needsBrackets =
-                    reference.field == "host" && value.contains(":") && template.hasColon(after: reference)
-                return needsBrackets ? "[\(value)]" : value
+                return template.bracketed(value, at: reference)
             }
         }
         return values
-    }
-}
-
-extension EnvironmentTemplate {
-    fileprivate func hasColon(after reference: Reference) -> Bool {
-        zip(references, literals.dropFirst()).contains { $0 == reference && $1.hasPrefix(":") }
     }
 }

@@ -1,5 +1,6 @@
 import EtcdClient
 import Foundation
+import LaunchModel
 import NIOCore
 import NodeKit
 import Synchronization
@@ -39,6 +40,7 @@ final class Bridge: Sendable {
             guard let outside = run.ports[port.name] else { continue }
             settings.publish(port.inside ?? outside, at: address, port: outside, isUDP: port.isUDP == true)
             run.ports[port.name] = port.inside ?? outside
+            run.variables["MEGAM_NODE_PORT_\(Names.variable(port.name))"] = String(outside)
         }
         for port in run.exposedPorts {
             guard let outside = run.ports["\(port)"] else { continue }

@@ -51,6 +51,14 @@ extension Layout {
         differences(to: other).map(\.name)
     }
 
+    /// Returns the commands that end the connections to the primaries that `next` lacks. They suit any worker, also an old one.
+    package func commands(endingPrimariesBefore next: Layout) -> [Command] {
+        differences(to: next).filter { backend, name, _ in
+            let own = String(name.dropFirst(backend.count + 1))
+            return servers[backend]?[own]?.isExclusive == true && !next.servers.values.contains { $0[own] != nil }
+        }.map { Command("shutdown sessions server \($0.name)") }
+    }
+
     /// Returns the commands that bring a process with the old layout as close to this one as its backends allow.
     ///
     /// Servers come before their routes and go after them, so no request finds a backend empty that should not be. The

@@ -15,6 +15,8 @@ package struct Layout: Record {
         package var token: Int64
         /// `IP:PORT`.
         package var address: String
+        /// It is a primary, whose connections end when it leaves the routes; nil for false.
+        package var isExclusive: Bool?
 
         /// Reads a server's name, which is `INSTANCE_TOKEN_IP:PORT`.
         static func run(named name: String) -> (instance: String, token: Int64)? {
@@ -194,7 +196,7 @@ package struct Layout: Record {
             // The name has the address, so a server that moves is another one.
             servers["\(server.instance)_\(server.token)_\(host):\(server.port)"] = Server(
                 instance: server.instance, token: server.token,
-                address: HostAndPort(host: host, port: server.port).description)
+                address: HostAndPort(host: host, port: server.port).description, isExclusive: target.isExclusive)
         }
         return servers.isEmpty ? nil : servers
     }

@@ -7,10 +7,12 @@ package struct Tenant: Sendable {
     package let launch: Int64
     /// nil in an open cluster.
     package let organisation: String?
+    package let guests: Guests?
 
     package init(_ assignment: Assignment) {
         launch = assignment.launch
         organisation = assignment.organisation
+        guests = assignment.guests
     }
 }
 

@@ -58,6 +58,15 @@ package final class NetworkPart: AgentPart {
         }
     }
 
+    /// Lets new guests in at once. The next look shuts former ones out.
+    package func noteGuests() {
+        let guests = context.tenants.compactMapValues(\.guests)
+        let isNews = knowledge.withLock { known in
+            known.isOn && guests.contains { known.residents[$0.key]?.guests != $0.value }
+        }
+        if isNews { changes.continuation.yield() }
+    }
+
     package func run() async {
         var installer = NetworkInstaller(context, identity: trust.key)
         if let saved = installer.saved {
@@ -111,6 +120,7 @@ package final class NetworkPart: AgentPart {
         if isOn, isLook { await survey(Array(assigned.keys)) }
         let revocations = trust.revocationCounts
         let known = knowledge.withLock { known in
+            for instance in known.residents.keys { known.residents[instance]?.guests = assigned[instance]?.guests }
             known.state.keepProofs(of: known.state.claims(revocations: revocations))
             return known
         }

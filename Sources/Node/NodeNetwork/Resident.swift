@@ -19,6 +19,10 @@ struct Resident: Hashable, Sendable {
 
     /// Whether it listens on the node's network as its assembly's user.
     var listensAsUser = false
+    /// The numbers of its TCP ports at the node's address, by name.
+    var numbers: [String: Int] = [:]
+    /// The organisations that may call some of these.
+    var guests: Guests?
 
     var ports: Set<NetworkPort> { published.union(unpublished) }
 
@@ -27,6 +31,7 @@ struct Resident: Hashable, Sendable {
     var walledPorts: Set<NetworkPort> { unpublished.union(published.filter { $0.isUDP || !listensAsUser }) }
 
     mutating func giveUp(_ ports: Set<NetworkPort>) {
+        numbers = numbers.filter { !ports.contains(NetworkPort($0.value)) }
         published.subtract(ports)
         unpublished.subtract(ports)
     }
@@ -40,6 +45,7 @@ extension Resident {
         for (name, number) in numbers where (1...65_535).contains(number) {
             let declared = component.ports?.first { $0.name == name }
             let port = NetworkPort(number, isUDP: declared?.isUDP ?? NetworkPort(name)?.isUDP ?? false)
+            if !port.isUDP { self.numbers[name] = number }
             if declared?.number == nil { unpublished.insert(port) } else { published.insert(port) }
         }
     }

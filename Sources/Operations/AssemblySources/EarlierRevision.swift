@@ -96,7 +96,8 @@ public struct EarlierRevision: Sendable {
         let defaults = try open(text: file.text).outline().inputs
         let differing = specification.inputs.filter { name, value in
             // The default of a template or of a compose file may be computed from other inputs.
-            file.package == nil && file.compose == nil ? defaults[name] != value : defaults[name] == .some(nil)
+            if defaults[name] == GeneratedInputs.placeholder(for: name) { return false }
+            return file.package == nil && file.compose == nil ? defaults[name] != value : defaults[name] == .some(nil)
         }
         earlier.givenInputs = (earlier.givenInputs ?? []) + differing.keys
         return earlier
@@ -138,7 +139,10 @@ extension SourceFile {
         loaded.basis = earlier.specification.revisionNumber
         if loaded.file?.text == kept.text {
             loaded.file = kept
-            loaded.keepsBuilds = loaded.specification.inputs != earlier.specification.inputs
+            let generated = loaded.specification.inputsToGenerate
+            loaded.keepsBuilds =
+                loaded.specification.inputs.filter { !generated.contains($0.key) }
+                != earlier.specification.inputs.filter { !generated.contains($0.key) }
         } else {
             loaded.warnings += carried.warnings
         }

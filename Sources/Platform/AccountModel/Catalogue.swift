@@ -14,6 +14,8 @@ public struct CatalogueEntry: Codable, Sendable {
     public var inputs: [CheckResult.Input]
     public var by: String
     public var updatedAt: Timestamp
+    /// It comes with the gateway, and every organisation has it; nil for false.
+    public var isShipped: Bool?
     /// The content, in the form that a launch takes. Lists leave it out.
     public var file: Upload?
 

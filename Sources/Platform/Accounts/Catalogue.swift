@@ -15,7 +15,8 @@ extension Accounts {
         let (one, both) = ("/v2/catalogue/{organisation}/{name}", [organisationInPath, entryInPath])
         return [
             .json(
-                .get, "/v2/catalogue", "Lists the catalogue.", parameters: [organisationFilter] + Paging.parameters,
+                .get, "/v2/catalogue", "Lists the catalogue.",
+                parameters: [organisationFilter, withShipped] + Paging.parameters,
                 handler: listEntries),
             .json(
                 .post, "/v2/catalogue", addSummary, access: .role(.operator), body: NewCatalogueEntry.self, status: 201,
@@ -48,13 +49,31 @@ extension Accounts {
         }
     }
 
+    private var withShipped: Parameter<Bool> { .flag("shipped", "Also the entries that come with the gateway.") }
+
     private func listEntries(_ call: Call) async throws -> Listing<CatalogueEntry> {
         let visible: Statement = call.caller.isAdmin ? "TRUE" : "organisation IN \(list: call.caller.roles.keys)"
         let wanted: Statement = call[organisationFilter].map { "organisation = \($0)" } ?? "TRUE"
         let rows = try await database.read {
             try $0.run("SELECT summary FROM catalogue WHERE \(sql: visible) AND \(sql: wanted)")
         }
-        return try call.page(rows.map(summary), by: { "\($0.organisation) \($0.name)" })
+        let own = try rows.map(summary)
+        return try await call.page(
+            own + shippedEntries(for: call, besides: own), by: { "\($0.organisation) \($0.name)" })
+    }
+
+    /// Lists the shipped entries once: in the organisation that is asked for, or else in the caller's usual one.
+    private func shippedEntries(for call: Call, besides own: [CatalogueEntry]) async throws -> [CatalogueEntry] {
+        let caller = call.caller
+        let usual = ([Ownership.standard] + caller.roles.keys.sorted()).first { caller.may(.operator, in: $0) }
+        guard call[withShipped], let organisation = call[organisationFilter] ?? usual ?? caller.roles.keys.min(),
+            caller.may(.viewer, in: organisation),
+            try await database.read({ try $0.hasOrganisation(organisation) })
+        else { return [] }
+        var entries = try await ShippedCatalogue.entries(in: organisation)
+        entries.removeAll { entry in own.contains { $0.organisation == organisation && $0.name == entry.name } }
+        for index in entries.indices { entries[index].file = nil }
+        return entries
     }
 
     private func addEntry(_ call: Call, _ new: NewCatalogueEntry) async throws -> CatalogueEntry {
@@ -89,7 +108,13 @@ extension Accounts {
     private func showEntry(_ call: Call) async throws -> CatalogueEntry {
         let (condition, missing) = try addressedEntry(call)
         let rows = try await database.read { try $0.run("SELECT * FROM catalogue WHERE \(sql: condition)") }
-        guard let row = rows.first else { throw missing }
+        guard let row = rows.first else {
+            let organisation = try call.organisation(requiring: .operator)
+            try await database.read { try $0.requireOrganisation(organisation) }
+            let shipped = try await ShippedCatalogue.entries(in: organisation)
+            guard let entry = shipped.first(where: { $0.name == call[entryInPath] }) else { throw missing }
+            return entry
+        }
         var entry = try summary(in: row)
         let main = try row.optionalText("entry")
         let name = SealedColumns.name(ofEntry: try row.text("name"), in: try row.text("organisation"))

@@ -113,7 +113,7 @@ extension Transaction {
         }
     }
 
-    fileprivate func hasOrganisation(_ name: String) throws -> Bool {
+    func hasOrganisation(_ name: String) throws -> Bool {
         try finds("SELECT 1 FROM organisations WHERE name = \(name)")
     }
 }

@@ -21,6 +21,9 @@ static const page_file files[] = {
     {"docs/backups.md", (const unsigned char[]){
 #embed "../../../docs/operate/backups.md"
     , 0}},
+    {"docs/bindings.md", (const unsigned char[]){
+#embed "../../../docs/reference/bindings.md"
+    , 0}},
     {"docs/booting.md", (const unsigned char[]){
 #embed "../../../docs/operate/booting.md"
     , 0}},
@@ -158,6 +161,12 @@ static const page_file files[] = {
     , 0}},
     {"docs/pools.md", (const unsigned char[]){
 #embed "../../../docs/operate/pools.md"
+    , 0}},
+    {"docs/postgres.md", (const unsigned char[]){
+#embed "../../../docs/guides/postgres.md"
+    , 0}},
+    {"docs/primaries.md", (const unsigned char[]){
+#embed "../../../docs/reference/primaries.md"
     , 0}},
     {"docs/provisioners.md", (const unsigned char[]){
 #embed "../../../docs/operate/provisioners.md"

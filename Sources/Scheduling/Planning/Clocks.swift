@@ -24,6 +24,10 @@ struct Clocks: Sendable {
         case unprepared(InstanceID, revision: Int)
         /// An agent of the first release has no run of an instance.
         case halted(InstanceID)
+        /// A primary has the order to hand over.
+        case handingOver(InstanceID, token: Int64)
+        /// The node of an instance whose volumes are copies is lost.
+        case lostCopy(InstanceID, token: Int64)
         /// A scheduled run has not ended.
         case running(InstanceID, token: Int64)
     }

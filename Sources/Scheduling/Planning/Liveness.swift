@@ -64,7 +64,8 @@ struct Liveness: Sendable {
         return NodesNow(
             alive: alive, lost: lost, seeminglyDead: dead, isBraked: isBraked, heldByBrake: heldByBrake,
             draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty,
-            doors: view.doorRevisions, busyTokens: view.busyTokens)
+            doors: view.doorRevisions, busyTokens: view.busyTokens, drainingWithData: view.drainsWithData,
+            rebooting: view.rollout?.value?.step.flatMap { $0.hasDrained ? $0.node : nil })
     }
 
     func forgetNodes(_ view: ClusterView, _ ledger: Ledger, _ now: Planner.Time) -> [Step] {
@@ -104,6 +105,10 @@ struct NodesNow: Sendable {
     var doors: [String: Int64] = [:]
     /// The tokens of the withdrawn runs at which some door has requests under way.
     var busyTokens: Set<Int64> = []
+    /// The drained nodes whose instances take their volumes along.
+    var drainingWithData: Set<String> = []
+    /// The node that is drained only for its reboot.
+    var rebooting: String?
 
     /// Returns nil if the node's record is missing or unreadable.
     func address(_ node: String) -> String? { records[node]?.value?.address }

@@ -69,6 +69,7 @@ public struct Planner: Sendable {
     private var liveness: Liveness
     private var ledger = Ledger()
     private var agenda = Agenda()
+    private var bindings = BindingGraph()
     /// The verdict of the last call on the absent nodes.
     private var lastVerdict: (lost: Set<String>, heldByBrake: Set<String>, isBraked: Bool)?
     /// The assemblies whose reservations the ledger includes.
@@ -149,12 +150,15 @@ public struct Planner: Sendable {
                 agenda.checkRoom(at: now.uptime + configuration.reasonInterval)
             }
         }
+        var partners: Set<String> = []
+        for name in changed { partners.formUnion(bindings.update(name, view.assemblies[name])) }
         for name in changed.sorted() {
             // A partly placed assembly comes first, so that no other takes the room for its remaining instances.
             let assembly = view.assemblies[name]
             let isUnderWay = assembly?.record?.value?.state == .initializing && assembly?.assignments.isEmpty == false
             if isUnderWay { agenda.addFirst(name) } else { agenda.add(name) }
         }
+        for name in partners.sorted() { agenda.add(name) }
     }
 
     private mutating func planAssembly(
@@ -175,6 +179,7 @@ public struct Planner: Sendable {
             draft, nodes: nodes, placement: ledger.placement,
             allowance: Allowance(of: name, in: cluster, ledger: ledger), notesRemovals: cluster.admissions.since != nil,
             queue: RequestQueue(claim: claim, now: now.wall, awaitsMachines: nodes.awaitsMachines),
+            partners: cluster.hasPartners ? Partners(of: name, in: cluster, bindings, nodes, configuration) : nil,
             configuration: configuration)
         plan.rounds += 1
         (clocks[name], blockers[name]) = (round.draft.clocks.starts, round.outcome?.blockers)

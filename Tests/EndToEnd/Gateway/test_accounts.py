@@ -385,6 +385,7 @@ def test_the_catalogue_gives_back_what_it_took(platform: Platform, tmp_path: Pat
     run(*add, "--name", "big")
     assert base64.b64decode(client.ok("GET", f"/v2/catalogue/{name}/big")["file"]["base64"]) == archive.read_bytes()
     assert [entry["format"] for entry in client.items("/v2/catalogue", limit=1)] == ["tosca", "assembly"]
+    assert [entry["name"] for entry in client.items("/v2/catalogue", shipped="true") if entry.get("isShipped")] == ["postgres", "redis"]
     assert invite(platform)[1].items("/v2/catalogue", organisation=name) == []
 
     assert "entries in the catalogue" in platform.admin.delete(f"/v2/organisations/{name}").text

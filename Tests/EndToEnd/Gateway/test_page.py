@@ -250,6 +250,9 @@ def test_a_dropped_csar_goes_through_the_catalogue(page: Browser, tmp_path: Path
     assert page.value("File") == TEMPLATE
     page.confirm("Catalogue", "Remove… packed", "Remove")
     page.see_no("packed", "main")
+    page.press("Launch… postgres")
+    page.see("archive-url")
+    page.see_no("tobegenerated", "main")
 
 
 @pytest.mark.long("gateway")

@@ -55,6 +55,8 @@ def test_a_limited_key_deploys_its_assembly_and_does_nothing_else(platform: Plat
     assert [row["name"] for row in json.loads(job("list -o json").out)] == [own]
     assert "lacks the verb destroy" in job(f"destroy {own}", None).text
     assert "is limited to" in job(f"launch own.yaml --name {own}-2", None).text
+    (platform.directory / "own.yaml").write_text(upload(own, binds=[f"web.{other}"])["text"])
+    assert "is limited to" in job("update own.yaml", 1).text
     assert {entry["keyName"] for entry in platform.admin.items("/v2/audit", subject=own)} == {"ci"}
     assert "(key ci)" in admin(f"audit --subject {own}").out
 

@@ -37,6 +37,12 @@ KEPT = {
     "health.path": {"ports": ["http"], "health": {"http": f"/{S}", "interval": "200ms", "grace": "0s"}},
     "health.host": {"ports": ["http"], "health": {"http": "/", "host": S, "interval": "200ms", "grace": "0s"}},
     "health.headers": {"ports": ["http"], "health": {"http": "/", "headers": {"A": S}, "interval": "200ms", "grace": "0s"}},
+    "primary.check.command": {"primary": {"command": SAY}},
+    "primary.check.path": {"ports": ["http"], "primary": {"http": f"/{S}"}},
+    "primary.check.host": {"ports": ["http"], "primary": {"http": "/", "host": S}},
+    "primary.check.headers": {"ports": ["http"], "primary": {"http": "/", "headers": {"A": S}}},
+    "primary.handOver": {"primary": {"command": ["false"], "hand-over": SAY}},
+    "offer.environment": {"command": SAY, "offer": {"env": {"A": S}}},
     "backup.before": backup(before=["sh", "-c", 'touch "$MEGAM_VOLUME_DATA/row"; test ! -e broken || { echo "cannot use $0"; exit 1; }', S]),
     "volumes.path": {**CONTAINER, "command": SAY, "volumes": {"data": f"/{S}"}},
     "routes.password.hash": {"command": SAY, "ports": ["http"], "routes": [{"host": "fields.example", "password": S}]},
@@ -56,6 +62,8 @@ REFUSED = {
     "requirements.labels": {"requirements": {"labels": {"disk": S}}},
     "requirements.machine": {"requirements": {"machine": S}},
     "health.port": {"health": {"tcp": S}},
+    "primary.check.port": {"primary": {"tcp": S}},
+    "offer.organisations": {"offer": {"organisations": [S]}},
     "ports.name": {"ports": [S]},
     "volumes.name": {"volumes": [S]},
     "secrets.variable": {"secrets": {S: {"secret": "a"}}},
@@ -105,7 +113,7 @@ REFUSED = {
 }
 #: The platform writes these itself: digests, names of inputs and variables, and the note of a revision.
 DERIVED = """files.digest container.digest container.imageId container.imageBuild.architecture container.imageBuild.context.digest
-    container.imageBuild.archive.digest volumes.content.digest volumes.holder templatedVariables top.givenInputs top.revision"""
+    container.imageBuild.archive.digest volumes.content.digest volumes.holder binds.replicasOf templatedVariables top.givenInputs top.revision"""
 #: These have tests of their own: the inputs below, builds in test_compose.py, and templates in test_sealing.py.
 ELSEWHERE = "top.inputs container.imageBuild.args scriptInputs top.outputs top.workflows"
 

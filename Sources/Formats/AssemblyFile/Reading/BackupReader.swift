@@ -21,7 +21,9 @@ extension FileReader {
         if fields["to"] != nil || fields["password"] != nil {
             backup.to = try text(required("to", "node:NAME or s3:https://HOST/BUCKET"))
         }
-        if !backup.isOffsite || fields["password"] != nil {
+        // If an input chooses the place, the file has a password for the places that need one.
+        let isChosen = try fields["to"].map(literalText) != backup.to
+        if !backup.isOffsite || (fields["password"] != nil && !isChosen) {
             backup.password = try secretName(required("password", "{secret: backup-password}"))
         }
         backup.timeZone = try optionalText(fields["time-zone"])

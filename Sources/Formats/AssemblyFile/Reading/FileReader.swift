@@ -187,8 +187,11 @@ final class FileReader {
                 throw complaint(
                     at: value.mark, value.path, "an input's name is made of letters, digits, hyphens and underscores")
             }
-            let declaration = try declaration(ofInput: value)
-            guard let text = given[name] ?? declaration.defaultValue else {
+            let declaration = try declaration(ofInput: name, value)
+            // A form or a file of inputs leaves a value empty to have it generated.
+            let isGenerated = declaration.defaultValue == GeneratedInputs.placeholder(for: name)
+            let own = isGenerated && given[name] == "" ? nil : given[name]
+            guard let text = own ?? declaration.defaultValue else {
                 throw complaint(
                     at: value.mark, value.path, "has no default; give it at the launch: --input \(name)=VALUE")
             }

@@ -1,7 +1,7 @@
 import LaunchModel
 import YAMLInput
 
-/// Reads the fields by which components find each other: `names`, `aliases`, `expose`, and `env` with its references.
+/// Reads the fields by which components find each other: `names`, `aliases`, `expose`, `offer`, and `env` with its references.
 extension FileReader {
     /// Reads `true` or `false`. The result is nil for false, as a specification stores it.
     func flag(_ field: Field?) throws(AssemblyFileError) -> Bool? {
@@ -29,6 +29,19 @@ extension FileReader {
             ports.append(port)
         }
         component.container?.exposedPorts = ports.isEmpty ? nil : ports
+    }
+
+    func offer(_ field: Field) throws(AssemblyFileError) -> Offer {
+        let fields = try fields(of: field.node, path: field.path, known: ["env", "organisations"])
+        let environment = Dictionary(try variables(fields["env"]).map { ($0, $1.text) }) { _, later in later }
+        var names: [String] = []
+        if let list = fields["organisations"], case .scalar = list.node {
+            // One input can then name several.
+            names = try optionalText(list)?.split { $0 == "," || $0 == " " }.map(String.init) ?? []
+        } else {
+            names = try textList(fields["organisations"]) ?? []
+        }
+        return Offer(environment: environment.isEmpty ? nil : environment, organisations: names.isEmpty ? nil : names)
     }
 
     /// Applies the top-level `names` and `env` to the components. A shared value with references goes only to those that

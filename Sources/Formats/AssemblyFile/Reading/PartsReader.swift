@@ -9,7 +9,7 @@ extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
         "aliases", "expose", "shm-size", "mounts",
-        "routes", "backup", "build", "options", "inherit",
+        "routes", "backup", "build", "options", "inherit", "primary", "offer",
     ]
 
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
@@ -17,6 +17,8 @@ extension FileReader {
         component.container = try container(fields)
         if component.container == nil { component.processLimits = try limits(fields["limits"]) }
         component.health = try fields["health"].map(health)
+        component.primary = try fields["primary"].map(primary)
+        component.offer = try fields["offer"].map(offer)
         component.volumes = try named(fields["volumes"]) {
             [owner = component.name] name, field throws(AssemblyFileError) in
             try volume(name, field, of: owner)
@@ -82,9 +84,30 @@ extension FileReader {
     }
 
     private func health(_ field: Field) throws(AssemblyFileError) -> HealthCheck {
+        try check(fields(of: field.node, path: field.path, known: Self.checkNames + ["grace"]), in: field)
+    }
+
+    private static let checkNames = [
+        "command", "http", "tcp", "port", "host", "headers", "interval", "timeout", "threshold",
+    ]
+
+    private func primary(_ field: Field) throws(AssemblyFileError) -> PrimaryRule {
         let fields = try fields(
             of: field.node, path: field.path,
-            known: ["command", "http", "tcp", "port", "host", "headers", "interval", "timeout", "threshold", "grace"])
+            known: Self.checkNames + ["hand-over", "hand-over-within", "rebuild-after"])
+        var rule = PrimaryRule(try check(fields, in: field))
+        if fields["interval"]?.isNull != false {
+            rule.check.intervalMilliseconds = PrimaryRule.usualIntervalMilliseconds
+        }
+        if let command = fields["hand-over"], !command.isNull { rule.handOver = try words(of: command) }
+        rule.handOverWithinMilliseconds =
+            try quantity(fields["hand-over-within"], Quantity.duration) ?? rule.handOverWithinMilliseconds
+        rule.rebuildAfterMilliseconds =
+            try quantity(fields["rebuild-after"], Quantity.duration) ?? rule.rebuildAfterMilliseconds
+        return rule
+    }
+
+    private func check(_ fields: [String: Field], in field: Field) throws(AssemblyFileError) -> HealthCheck {
         let kinds = HealthCheck.Kind.allCases.filter { fields[$0.rawValue] != nil }
         guard kinds.count == 1, let value = fields[kinds[0].rawValue] else {
             throw complaint(
@@ -115,7 +138,7 @@ extension FileReader {
         guard case .mapping = field.node else { return VolumeSpecification(name: name, path: try optionalText(field)) }
         let fields = try fields(
             of: field.node, path: field.path,
-            known: ["path", "from-image", "from-folder", "read-only", "shared", "named"])
+            known: ["path", "from-image", "from-folder", "read-only", "shared", "named", "copy"])
         var volume = VolumeSpecification(name: name, path: try optionalText(fields["path"]))
         volume.isFilledFromImage = try flag(fields["from-image"])
         volume.content = try fields["from-folder"].flatMap { field throws(AssemblyFileError) in
@@ -123,6 +146,7 @@ extension FileReader {
         }
         volume.isReadOnly = try flag(fields["read-only"])
         volume.isNamed = try flag(fields["named"])
+        volume.isCopy = try flag(fields["copy"])
         if try flag(fields["shared"]) == true {
             volume.holder = volumeHolders[name] ?? component
             volumeHolders[name] = volume.holder

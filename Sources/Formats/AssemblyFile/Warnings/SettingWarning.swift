@@ -30,7 +30,10 @@ extension AssemblyFile {
     ) -> [AssemblyFileError] {
         guard let root = try? YAMLDocument.compose(bytes, file: file) else { return [] }
         let written = WrittenFields(root, unknownInputs: unknownInputs)
-        var found = specification.inputs.keys.filter { !written.usedInputs.contains($0) }.map {
+        // A generated input may serve only as a stored secret, such as a backup's password.
+        let unused = Set(specification.inputs.keys).subtracting(written.usedInputs).subtracting(
+            specification.inputsToGenerate + specification.components.compactMap(\.backup?.password))
+        var found = unused.map {
             SettingWarning(field: "inputs.\($0)", text: "is never used; write ${\($0)} where it belongs, or remove it")
         }
         let awaited = Set(specification.components.flatMap(\.prerequisites))

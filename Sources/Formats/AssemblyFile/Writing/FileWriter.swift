@@ -135,7 +135,7 @@ package struct FileWriter {
                 ("from-image", flag(volume.isFilledFromImage)),
                 ("from-folder", volume.content.map { .text($0.reference) }),
                 ("read-only", flag(volume.isReadOnly)), ("shared", flag(volume.isShared)),
-                ("named", flag(volume.isNamed)),
+                ("named", flag(volume.isNamed)), ("copy", flag(volume.isCopy)),
             ]
             let isShort = details.allSatisfy { $0.1 == nil }
             return (
@@ -155,7 +155,8 @@ package struct FileWriter {
             ("network", choice(own.container?.network, unless: .host)),
             ("pull", own.container?.imageBuild == nil ? choice(own.container?.pull, unless: .missing) : nil),
             ("limits", group(resources(own.limits))), ("ports", ports),
-            ("health", own.health.map(health)), ("volumes", volumes), ("secrets", secrets), ("binds", binds),
+            ("health", own.health.map { .mapping(check($0)) }), ("primary", own.primary.map(primary)),
+            ("offer", own.offer.map(offer)), ("volumes", volumes), ("secrets", secrets), ("binds", binds),
             ("files", own.files.map { .text($0.reference) }), ("update", own.update.map(update)),
             ("backup", own.backup.map(backup)), ("routes", own.writtenRoutes.map { .list($0.map(route)) }),
         ]
@@ -195,7 +196,22 @@ package struct FileWriter {
         return .mapping(place + work)
     }
 
-    private func health(_ own: HealthCheck) -> YAMLText {
+    private func primary(_ own: PrimaryRule) -> YAMLText {
+        let rest: Entries = [
+            ("hand-over", list(own.handOver ?? [])), ("hand-over-within", duration(own.handOverWithinMilliseconds)),
+            ("rebuild-after", duration(own.rebuildAfterMilliseconds)),
+        ]
+        return .mapping(check(own.check, usualInterval: PrimaryRule.usualIntervalMilliseconds) + rest)
+    }
+
+    private func offer(_ own: Offer) -> YAMLText {
+        let variables: Entries = (own.environment ?? [:]).sorted(by: <).map { ($0.key, .template($0.value)) }
+        return .mapping([
+            ("env", group(variables)), ("organisations", .list((own.organisations ?? []).map { .text($0) })),
+        ])
+    }
+
+    private func check(_ own: HealthCheck, usualInterval: Int64? = nil) -> Entries {
         let usual = HealthCheck(own.kind)
         let target: Entries =
             switch own.kind {
@@ -204,12 +220,12 @@ package struct FileWriter {
             case .tcp: [("tcp", value(own.port) ?? .null)]
             }
         let times: Entries = [
-            ("interval", duration(own.intervalMilliseconds, unless: usual.intervalMilliseconds)),
+            ("interval", duration(own.intervalMilliseconds, unless: usualInterval ?? usual.intervalMilliseconds)),
             ("timeout", duration(own.timeoutMilliseconds, unless: usual.timeoutMilliseconds)),
             ("threshold", number(own.threshold, unless: usual.threshold)),
             ("grace", duration(own.graceMilliseconds, unless: usual.graceMilliseconds)),
         ]
-        return .mapping(target + [("host", value(own.host)), ("headers", values(own.headers ?? [:]))] + times)
+        return target + [("host", value(own.host)), ("headers", values(own.headers ?? [:]))] + times
     }
 
     private func update(_ own: UpdateRule) -> YAMLText {

@@ -44,6 +44,8 @@ public struct VolumeSpecification: Record {
     public var holder: String?
     /// The volume follows its name to another component, as one of Compose does; nil for false.
     public var isNamed: Bool?
+    /// The component fills it from its primary, so it may start empty on another node; nil for false.
+    public var isCopy: Bool?
 
     public init(name: String, path: String? = nil) {
         self.name = name
@@ -87,7 +89,10 @@ public struct SecretReference: Record {
 /// Gives a component the addresses and outputs of another one, which must run before it starts.
 public struct Binding: Record {
     public enum Reaction: String, Codable, Sendable, CaseIterable { case restart, signal, ignore }
+    /// A component of the same assembly, the name of its replicas, or a ``ForeignComponent``.
     public var component: String
+    /// Set if ``component`` names the replicas of this one.
+    public var replicasOf: String?
     public var onChange: Reaction
     /// For `signal`: a name that ``StopSignal`` knows; nil for SIGHUP.
     public var signal: String?

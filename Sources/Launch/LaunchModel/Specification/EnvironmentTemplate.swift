@@ -41,6 +41,14 @@ package struct EnvironmentTemplate: Hashable, Sendable {
         return text
     }
 
+    /// Returns the value of a reference. An IPv6 address gets brackets where a port follows.
+    package func bracketed(_ value: String, at reference: Reference) -> String {
+        guard reference.variable.hasSuffix("_HOST"), value.contains(":"),
+            zip(references, literals.dropFirst()).contains(where: { $0 == reference && $1.hasPrefix(":") })
+        else { return value }
+        return "[\(value)]"
+    }
+
     /// Returns the text with its references, and with the pieces between them changed.
     package func mappingLiterals(_ change: (String) -> String) -> String {
         zip(literals, references.map(\.description) + [""]).map { change($0) + $1 }.joined()
@@ -61,11 +69,15 @@ package struct EnvironmentTemplate: Hashable, Sendable {
 }
 
 extension ComponentSpecification {
-    package func isBound(to component: String) -> Bool { binds?.contains { $0.component == component } == true }
+    /// Returns the name of the binding that a reference means. That of another assembly has dots, as in `${db.shop.host}`.
+    package func binding(of reference: EnvironmentTemplate.Reference) -> String? {
+        let path = "\(reference.source).\(reference.field)"
+        return binds?.map(\.component).filter { path.hasPrefix($0 + ".") }.max { $0.count < $1.count }
+    }
 
     /// Whether the component has the binding or the secret that a reference names.
     package func provides(_ reference: EnvironmentTemplate.Reference) -> Bool {
-        if isBound(to: reference.source) { return true }
+        if binding(of: reference) != nil { return true }
         return reference.source == EnvironmentTemplate.secrets
             && secrets?.contains { $0.variable == reference.field } == true
     }

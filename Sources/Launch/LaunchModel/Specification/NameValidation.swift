@@ -40,7 +40,8 @@ extension AssemblySpecification {
         for component in components {
             for variable in component.templatedVariables ?? [] {
                 for reference in EnvironmentTemplate(component.environment[variable] ?? "").references {
-                    guard component.isBound(to: reference.source), let known = ports[reference.source] else { continue }
+                    guard component.binding(of: reference) == reference.source, let known = ports[reference.source]
+                    else { continue }
                     let fields = known.isEmpty ? [] : ["port"] + known.map { "port.\($0.name)" }
                     guard (reference.field + ".").hasPrefix("port."), !fields.contains(reference.field) else {
                         continue

@@ -9,7 +9,9 @@ extension ComponentSpecification {
         try checkContainer()
         try checkLimits()
         try checkPorts()
-        try checkHealth()
+        if let health { try check(health, as: "health") }
+        try checkPrimary()
+        try checkOffer()
         try checkVolumes()
         try checkBackup()
         try checkSecrets()
@@ -40,7 +42,7 @@ extension ComponentSpecification {
         for name in names { try require(seen.insert(name).inserted, field, "\(name) is there twice; remove one") }
     }
 
-    private func requireDuration(_ milliseconds: Int64, atLeast least: Int64, _ field: String)
+    func requireDuration(_ milliseconds: Int64, atLeast least: Int64, _ field: String)
         throws(SpecificationComplaint)
     {
         try require(
@@ -101,50 +103,50 @@ extension ComponentSpecification {
         }
     }
 
-    private func checkHealth() throws(SpecificationComplaint) {
-        guard let health else { return }
+    /// - Parameter owner: the field that has the check.
+    func check(_ health: HealthCheck, as owner: String) throws(SpecificationComplaint) {
         if health.kind == .command {
             let words = health.command ?? []
             try require(
-                words.first?.isEmpty == false && !words.contains(where: \.hasNul), "health.command",
+                words.first?.isEmpty == false && !words.contains(where: \.hasNul), "\(owner).command",
                 "needs a program to run, without the character NUL")
         } else {
             let names = ports?.map(\.name) ?? []
             let isKnown = health.port.map { names.contains($0) || (1...65_535).contains(Int($0) ?? 0) }
             try require(
-                isKnown ?? !names.isEmpty, health.kind == .tcp ? "health.tcp" : "health.port",
+                isKnown ?? !names.isEmpty, health.kind == .tcp ? "\(owner).tcp" : "\(owner).port",
                 "must be a number from 1 to 65535, or the name of one of the component's `ports`"
                     + (names.isEmpty ? ", and it has none" : ": \(names.joined(separator: ", "))"))
             let checked = ports?.first { health.port == nil || $0.name == health.port }
             try require(
-                checked?.isUDP != true, health.kind == .tcp ? "health.tcp" : "health.port",
+                checked?.isUDP != true, health.kind == .tcp ? "\(owner).tcp" : "\(owner).port",
                 "the port \(checked?.name ?? "") is UDP; name a TCP port, or check by `command`")
         }
         if let path = health.path {
             try require(
-                path.hasPrefix("/") && path.utf8.allSatisfy { (0x21...0x7E).contains($0) }, "health.http",
+                path.hasPrefix("/") && path.utf8.allSatisfy { (0x21...0x7E).contains($0) }, "\(owner).http",
                 "\"\(path)\" must be a path such as /health, in ASCII and without spaces; `port` names the port")
         }
-        try checkRequest(of: health)
-        try requireDuration(health.intervalMilliseconds, atLeast: 100, "health.interval")
-        try requireDuration(health.timeoutMilliseconds, atLeast: 1, "health.timeout")
-        try requireDuration(health.graceMilliseconds, atLeast: 0, "health.grace")
-        try require((1...1_000).contains(health.threshold), "health.threshold", "must be between 1 and 1000")
+        try checkRequest(of: health, as: owner)
+        try requireDuration(health.intervalMilliseconds, atLeast: 100, "\(owner).interval")
+        try requireDuration(health.timeoutMilliseconds, atLeast: 1, "\(owner).timeout")
+        try requireDuration(health.graceMilliseconds, atLeast: 0, "\(owner).grace")
+        try require((1...1_000).contains(health.threshold), "\(owner).threshold", "must be between 1 and 1000")
     }
 
     /// Refuses any text that could end its header, or change how the request is framed.
-    private func checkRequest(of health: HealthCheck) throws(SpecificationComplaint) {
+    private func checkRequest(of health: HealthCheck, as owner: String) throws(SpecificationComplaint) {
         if let host = health.host {
-            try require(health.kind != .command, "health.host", "belongs to `http` or `tcp`; remove it")
+            try require(health.kind != .command, "\(owner).host", "belongs to `http` or `tcp`; remove it")
             try require(
-                host.consists(ofLettersDigitsAnd: "-._:[]") && host.utf8.count <= 260, "health.host",
+                host.consists(ofLettersDigitsAnd: "-._:[]") && host.utf8.count <= 260, "\(owner).host",
                 "\"\(host)\" must be a name or an address, such as shop.example.com, without a scheme or a path")
         }
         guard let headers = health.headers else { return }
-        try require(health.kind == .http, "health.headers", "belongs to `http`; remove it")
-        try requireDistinct(headers.keys.map { $0.lowercased() }.sorted(), "health.headers")
+        try require(health.kind == .http, "\(owner).headers", "belongs to `http`; remove it")
+        try requireDistinct(headers.keys.map { $0.lowercased() }.sorted(), "\(owner).headers")
         for (name, value) in headers.sorted(by: { $0.key < $1.key }) {
-            let field = "health.headers.\(name)"
+            let field = "\(owner).headers.\(name)"
             try require(
                 name.consists(ofLettersDigitsAnd: "!#$%&'*+-.^_`|~") && name.utf8.count <= 256, field,
                 "a header needs a name of at most 256 letters, digits and hyphens, such as X-Forwarded-Proto")
@@ -197,6 +199,10 @@ extension ComponentSpecification {
     private func checkBindings() throws(SpecificationComplaint) {
         try requireDistinct(binds?.map(\.component) ?? [], "binds")
         for binding in binds ?? [] {
+            try require(
+                binding.ownProvider != nil || binding.foreign != nil, "binds.\(binding.component)",
+                "write COMPONENT.ASSEMBLY, or in another organisation COMPONENT.ASSEMBLY.ORGANISATION, in at most 63 characters"
+            )
             guard let signal = binding.signal else { continue }
             try require(
                 StopSignal.number(of: signal) != nil, "binds.\(binding.component)",

@@ -90,6 +90,8 @@ extension ComponentSpecification {
         other.dependsOn = dependsOn
         other.awaitsStartOf = awaitsStartOf
         other.aliases = aliases
+        // Only a component with an offer gets the file that lists its clients.
+        if offer != nil, other.offer != nil { other.offer = offer }
         for (index, volume) in (volumes ?? []).prefix(other.volumes?.count ?? 0).enumerated() {
             other.volumes?[index].isNamed = volume.isNamed
             other.volumes?[index].content = volume.content
@@ -114,6 +116,8 @@ extension ComponentSpecification {
 
     /// The components that must run before this one starts.
     public var prerequisites: [String] {
-        dependsOn + (binds ?? []).map(\.component).filter { !dependsOn.contains($0) }
+        guard let binds else { return dependsOn }
+        var seen = Set(dependsOn)
+        return dependsOn + binds.compactMap(\.ownProvider).filter { seen.insert($0).inserted }
     }
 }

@@ -81,6 +81,10 @@ public struct ComponentSpecification: Record {
     /// The most that all processes of an instance may use together; nil for no limit. A container has its own.
     public var processLimits: Resources?
     public var health: HealthCheck?
+    /// Set if one instance at a time is the primary, and the others are its replicas.
+    public var primary: PrimaryRule?
+    /// The terms on which other assemblies bind it.
+    public var offer: Offer?
     public var volumes: [VolumeSpecification]?
     public var backup: BackupSpecification?
     /// The files that travel with the component. `MEGAM_FILES` has their path.

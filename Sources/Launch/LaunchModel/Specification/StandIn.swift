@@ -3,7 +3,7 @@
 extension ComponentSpecification {
     /// Whether a stand-in may run beside one of its runs.
     public var allowsStandIn: Bool {
-        guard isJob != true, schedule == nil, onDisconnect == .keep, requirements.machine == nil,
+        guard isJob != true, schedule == nil, primary == nil, onDisconnect == .keep, requirements.machine == nil,
             // A program on the node's network may not heed a port other than its fixed one.
             fixedPorts.isEmpty || container?.network == .bridge, volumes?.allSatisfy(\.isShared) != false
         else { return false }

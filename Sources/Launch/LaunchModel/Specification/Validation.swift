@@ -32,7 +32,7 @@ extension AssemblySpecification {
                 )
             }
         }
-        if let nameComplaint { return nameComplaint }
+        if let complaint = nameComplaint ?? replicasComplaint ?? ownBindingComplaint { return complaint }
         let total = components.reduce(0) { $0 + $1.count }
         if total > Self.maximumInstances {
             return SpecificationComplaint(
@@ -49,6 +49,15 @@ extension AssemblySpecification {
         do { try checkRoutes() } catch { return error }
         do { try checkSchedules() } catch { return error }
         do { try checkPolicies() } catch { return error }
+        return nil
+    }
+
+    private var ownBindingComplaint: SpecificationComplaint? {
+        for component in components {
+            guard let own = component.foreignBindings.first(where: { $0.assembly == name }) else { continue }
+            return SpecificationComplaint(
+                component: component.name, field: "binds", "\(own) is of this assembly; write \(own.component)")
+        }
         return nil
     }
 

@@ -42,11 +42,11 @@ extension Cause {
         case .noNodes: [NextStep(.startAgent)]
         case .nodeDown: [NextStep(.restoreNode, node: node), NextStep(.forgetNode, node: node)]
         case .foreignNode: [NextStep(.adoptNode, node: node)]
-        case .cutOff: [NextStep(.restoreNode, node: node)]
+        case .cutOff, .waitsToRebuild, .awaitsSuccessor: [NextStep(.restoreNode, node: node)]
         case .notReported: [NextStep(.readAgentLog, node: node)]
         case .crashLoop, .failing, .failsCheck, .jobNotDoneInTime, .recentCrashes: logs + [update]
         case .failed, .hasFailed, .policyGivesUp: logs + [update, NextStep(.start, assembly: instance?.assembly)]
-        case .runFailed, .runTimedOut: logs
+        case .runFailed, .runTimedOut, .notHandedOver: logs
         case .noHandshake: [NextStep(.openTunnelPort, node: node, port: NetworkSettings.port)]
         case .networkFault: [NextStep(.readAgentLog, node: node)]
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]

@@ -160,6 +160,22 @@ extension Cause {
         case .waitsToMove: "\(subject) waits for \(part) before it moves"
         case .waitsForOtherMove: "\(subject) waits for another instance to move first"
         case .waitsForTurn: "\(subject) waits for other instances of \(part) (max-unavailable: \(number))"
+        case .noPrimary: "no instance of \(part) passes the check `primary`"
+        case .becomesPrimary: "\(subject) is the primary"
+        case .awaitsSuccessor: "\(subject) is lost, and no other instance of \(part) has become the primary yet"
+        case .primaryGoesLast: "\(subject) is the primary, and waits for the other instances of \(part)"
+        case .handsOver: "\(subject) hands over as the primary"
+        case .notHandedOver: "no other instance has become the primary \(duration) after \(who) began to hand over"
+        case .waitsToRebuild:
+            "\(subject) is lost; its volumes are copies, so it starts empty elsewhere if its node stays lost for \(duration) (primary.rebuild-after)"
+        case .startsEmpty:
+            "\(subject) starts with empty volumes, since \(other) is the primary; the former ones stay on \(from ?? "their node")"
+        case .unknownProvider:
+            "\(part) binds \(named), which is not launched, or is not offered to its organisation"
+        case .waitsForProvider: "\(part) waits until \(named) is ready for it"
+        case .bindingRefused: "\(part) cannot bind \(named)\(details)"
+        case .bindingSecretUnusable:
+            "\(part) needs the secret \(named) for its binding, of at most \(number) letters and digits; set it by megam secrets set"
         case .waitsForFormerRun: "\(who) waits for its former run on \(place) to end"
         case .hasImageData: "it keeps data in a VOLUME of its image, so it stays on its node"
         case .stopsFirstByRule: "its update.order is stop-first"

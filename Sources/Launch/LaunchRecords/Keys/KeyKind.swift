@@ -93,7 +93,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .event: Row("/megam/assemblies/NAME/events/SEQUENCE", "AssemblyEvent", by: .engine, workers: .ofAssembly)
         case .ownership: Row("/megam/assemblies/NAME/organisation", "Ownership", by: .user, workers: .ofAssembly)
         case .plan: Row("/megam/assemblies/NAME/camp", nil, by: .user)
-        case .formerSecrets: Row("/megam/assemblies/NAME/former-secrets", "FormerSecrets", by: .user)
+        case .formerSecrets: Row("/megam/assemblies/NAME/former-secrets", "FormerSecrets", by: .user, .engine)
         case .secret: Row("/megam/secrets/NAME/SECRET", "SecretRecord", by: .user, workers: .ofAssembly)
         // Workers read this prefix in every release, and no assembly can have that name.
         case .network: Row("/megam/names/_network", "NetworkSettings", by: .user, workers: .all)

@@ -24,6 +24,8 @@ public struct PublishedRoutes: Record {
         public var port: String
         public var routes: [RouteSpecification]
         public var servers: [Server]
+        /// Its server is the primary, so connections to a former one must end; nil for false.
+        public var isExclusive: Bool?
 
         public init(component: String, port: String, routes: [RouteSpecification], servers: [Server] = []) {
             self.component = component

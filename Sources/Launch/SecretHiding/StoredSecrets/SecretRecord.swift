@@ -20,11 +20,19 @@ public struct SecretRecord: Record {
     }
 }
 
-/// The replaced and removed values of a launched assembly's secrets, the newest first.
+/// The values that stay hidden for a launched assembly, the newest first: its replaced and removed secrets, and those that it
+/// shares with another assembly by a binding.
 public struct FormerSecrets: Record {
     public private(set) var values: [String] = []
 
     public init() {}
+
+    /// Adds the values that are missing, as far as the ``SecretBudget`` has room for all of them.
+    package mutating func keep(_ needed: Set<String>) {
+        guard !needed.isSubset(of: values) else { return }
+        values = needed.sorted() + values.filter { !needed.contains($0) }
+        while values.count > 1, !SecretBudget.holds(values) { values.removeLast() }
+    }
 
     /// Adds a value, and drops the oldest ones beyond the ``SecretBudget``.
     public mutating func add(_ value: String) {

@@ -33,7 +33,8 @@ final class HealthMonitor: Sendable {
             // The random parts keep the probes of many runs apart, also after a restart of the agent.
             var pause = judge.pause(.now) * Double.random(in: 0...1)
             while (try? await Task.sleep(for: pause)) != nil {
-                let failure = await Self.probe(key, judge, network, runtime).map(redaction.excerpt)
+                let failure = await Self.probe(key, judge.check, hasPassed: judge.health == .healthy, network, runtime)
+                    .map(redaction.excerpt)
                 if !Task.isCancelled, let health = judge.count(failure: failure, .now) {
                     logger.info("a health check has news", metadata: key.metadata.with("result", failure ?? "passes"))
                     emit(.health(key, health))
@@ -49,10 +50,11 @@ final class HealthMonitor: Sendable {
     func close() { for key in tasks.withLock({ Array($0.keys) }) { end(key) } }
 
     /// Returns nil if the check passes, and otherwise the failure in words.
-    private static func probe(
-        _ key: RunKey, _ judge: HealthJudge, _ network: NetworkProbe?, _ runtime: any Runtime
+    ///
+    /// - Parameter hasPassed: the verdict so far, which a fault of the node does not change.
+    static func probe(
+        _ key: RunKey, _ check: HealthCheck, hasPassed: Bool, _ network: NetworkProbe?, _ runtime: any Runtime
     ) async -> String? {
-        let check = judge.check
         guard check.kind == .command else {
             guard let network else { return "the number of its port is not known" }
             return await network.failure()
@@ -66,7 +68,7 @@ final class HealthMonitor: Sendable {
             failure = answer ?? "did not end within \(check.timeoutMilliseconds) ms"
         } catch {
             // The node is at fault, for example a container engine that restarts. That makes no run unhealthy.
-            failure = judge.health == .healthy ? nil : "could not be run: \(error)"
+            failure = hasPassed ? nil : "could not be run: \(error)"
         }
         return failure.map { "the command \($0)" }
     }

@@ -29,7 +29,7 @@ struct RunSetup: Sendable {
             try makeDirectory(path, mode: 0o755)
             try run.takeOver(path)
         }
-        if component.binds != nil {
+        if !component.boundNames.isEmpty {
             // The agent writes here, so the component must not own it. A container's group is not known.
             let folder = bindingsFolder(key)
             try makeDirectory(folder, mode: 0o750)

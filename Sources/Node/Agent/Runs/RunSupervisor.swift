@@ -21,6 +21,7 @@ final class RunSupervisor: Sendable {
     private let setup: RunSetup
     private let preparer: Preparer
     private let health: HealthMonitor
+    private let primaries: PrimaryMonitor
     private let volumes: VolumeStore
     private let instances: InstanceStore
     private let farewells: Farewells
@@ -69,6 +70,7 @@ final class RunSupervisor: Sendable {
                 emit(event)
             }
         }
+        primaries = PrimaryMonitor(context, emit: emit)
         volumes = VolumeStore(data: data)
         farewells = Farewells(context, queue: queue)
         instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
@@ -99,6 +101,7 @@ final class RunSupervisor: Sendable {
         isClosed.withLock { $0 = true }
         await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
         health.close()
+        primaries.close()
         farewells.close()
         collection.close()
         await preparer.close()
@@ -169,6 +172,8 @@ final class RunSupervisor: Sendable {
         case .cancelPreparation(let instance): preparer.cancel(instance)
         case .check(let key, let judge, let target): health.begin(key, judge, target, runtimes.of(key))
         case .endChecks(let key): health.end(key)
+        case .watchPrimary(let key, let watch): primaries.begin(key, watch, runtimes.of(key))
+        case .endPrimaryWatch(let key): primaries.end(key)
         case .rebind(let key, let rebinding): rebind(key, rebinding)
         case .start(let key, let assignment, let deadline):
             defer { catchUp(key, startedWith: deadline) }

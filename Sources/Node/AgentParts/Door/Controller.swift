@@ -100,7 +100,7 @@ struct Controller {
         let pem = pageCertificate.pem(for: news?.wishes.hosts.pageAddresses ?? [])
         if exchange(&findings.pageCertificate, with: pem) != pem { followed.number = 0 }
         if let news, news.number != followed.number || (followed.until <= .now && dependsOnMachine) {
-            try await follow(news, processes.worker)
+            try await follow(news, processes)
         }
         if !isSaved {
             try await save()
@@ -199,7 +199,8 @@ struct Controller {
 
     // MARK: Changes
 
-    private mutating func follow(_ news: StoreLink.News, _ worker: Int32) async throws {
+    private mutating func follow(_ news: StoreLink.News, _ processes: Processes) async throws {
+        let worker = processes.worker
         try await examineMachine(for: news.wishes)
         // Until the layout is complete, an error leaves the worker in an unknown state.
         let wasUnknown = exchange(&mustReload, with: true)
@@ -210,6 +211,9 @@ struct Controller {
             files.setChanging(true)
             mayBeBusy = mayBeBusy || !layout.servers(missingIn: next).isEmpty
             let isFollowed = try await command(next, worker)
+            for command in layout.commands(endingPrimariesBefore: next) {
+                _ = await ask(command.text, of: [worker] + processes.oldWorkers)
+            }
             needsReload = needsReload || !isFollowed || next.needsReload(after: layout)
             (layout, isSaved) = (next, false)
         }

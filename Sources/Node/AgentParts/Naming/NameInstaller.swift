@@ -18,6 +18,8 @@ struct NameInstaller: Sendable {
     /// The first processes of the containers that can reach their own names.
     private var hairpinned: Set<Int32> = []
 
+    var formerPrimaries = FormerPrimaries()
+
     private static let largestHostsFile = 4 << 20
 
     private var statePath: String { "\(context.data.path)/names" }
@@ -54,7 +56,8 @@ struct NameInstaller: Sendable {
         // A container's call to its own name must leave the bridge where it came in, which Docker does not allow by itself.
         let onBridge = Set(places.values.filter { $0.address != nil }.compactMap(\.pid))
         hairpinned = onBridge.filter { [hairpinned] in hairpinned.contains($0) || cguard_enable_hairpin($0) == 0 }
-        let wanted = NameRules(state, on: node).script(table: table)
+        let rules = NameRules(state, on: node)
+        let wanted = rules.script(table: table)
         if again || wanted != script {
             guard cguard_route_to_loopback(UInt32(Naming.network) << 24, 0xFF00_0000) == 0 else {
                 throw AgentError(cannot: "add a route to", Naming.range)
@@ -62,6 +65,7 @@ struct NameInstaller: Sendable {
             try PacketFilter.load(wanted, keepingAt: statePath)
             script = wanted
         }
+        formerPrimaries.note(rules, among: Set(state.addresses.values), containers: onBridge)
         try writeHostsFiles(of: state, places)
         guard state != saved else { return }
         try replaceFile(statePath, state.json)

@@ -38,6 +38,8 @@ struct NameRules: Hashable {
     private(set) var services: [IPAddress: Service] = [:]
     /// For each virtual address, the lost nodes to which it no longer leads.
     private(set) var abandoned: [IPAddress: [IPAddress]] = [:]
+    /// The only destinations of each virtual address that leads to a primary.
+    private(set) var exclusive: [IPAddress: Service] = [:]
     /// By organisation.
     private(set) var fences: [String: Fence] = [:]
 
@@ -55,6 +57,7 @@ struct NameRules: Hashable {
                     service.add(target, at: state.address(ofHost: target.host), on: node)
                 }
                 if service != Service() { services[address] = service }
+                if service != Service(), component.isExclusive == true { exclusive[address] = service }
                 // Two nodes may share an address, and a node may be lost while its runs answer.
                 let lost = Set((record.lostHosts ?? []).compactMap(state.address))
                     .subtracting(component.targets.compactMap { state.address(ofHost: $0.host) }).subtracting(
@@ -88,9 +91,14 @@ struct NameRules: Hashable {
         }
         // The kernel translates at priority -100, so these see only packets that have no destination.
         // A connection to a lost node is reset at its next packet, so that the client need not wait for TCP's timeouts.
-        let resets = abandoned.sorted { $0.key < $1.key }.map { address, lost in
+        let toLostNodes = abandoned.sorted { $0.key < $1.key }.map { address, lost in
             "ct original ip daddr \(address) ip daddr { \(lost.map(\.description).joined(separator: ", ")) } jump refuse"
         }
+        // So is one to a former primary.
+        let toFormerPrimaries = exclusive.sorted { $0.key < $1.key }.map { address, service in
+            "ct direction original ct original ip daddr \(address) \(service.mismatch) jump refuse"
+        }
+        let resets = toLostNodes + toFormerPrimaries
         for hook in ["output", "forward"] {
             chain("refuse_\(hook)", hook: "filter hook \(hook) priority -10", ["\(isVirtual) jump refuse"] + resets)
         }
@@ -125,6 +133,13 @@ extension NameRules.Service {
                 return "\(match) \(left > 1 ? "numgen random mod \(left) 0 " : "")dnat ip to \(destination)"
             }
         }
+    }
+
+    /// Matches the packets that go to none of its destinations.
+    fileprivate var mismatch: String {
+        if let whole = otherPorts.first { return "ip daddr != \(whole.address)" }
+        let places = Set(ports.values.joined().map { "\($0.address) . \($0.port ?? 0)" }).sorted()
+        return "meta l4proto { tcp, udp } ip daddr . th dport != { \(places.joined(separator: ", ")) }"
     }
 
     /// A UDP socket that keeps sending would keep its destination for ever. The kernel tracks each zone apart, so a zone

@@ -44,8 +44,3 @@ struct IPAddress: Hashable, Comparable, Codable, Sendable, CustomStringConvertib
 
     static func < (a: Self, b: Self) -> Bool { a.bits < b.bits }
 }
-
-extension String {
-    /// FNV-1a, which gives the same number in every process.
-    var stableHash: UInt32 { utf8.reduce(0x811C_9DC5) { ($0 ^ UInt32($1)) &* 0x0100_0193 } }
-}

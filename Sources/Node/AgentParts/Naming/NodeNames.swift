@@ -172,7 +172,7 @@ package final class NodeNames: AgentPart {
     /// Returns whether a container has yet to start.
     @discardableResult
     private func install(again: Bool = false) async throws -> Bool {
-        try await queue.result { [self] in
+        let (awaitsContainer, commands) = try await queue.result { [self] in
             resolveHosts(again: again)
             let state = knowledge.withLock { known in
                 known.state.assignAddresses()
@@ -180,9 +180,11 @@ package final class NodeNames: AgentPart {
             }
             return try installer.withLock { installer in
                 try installer.install(state, again: again)
-                return installer.awaitsContainer
+                return (installer.awaitsContainer, installer.formerPrimaries.takeCommands())
             }
         }
+        await FormerPrimaries.run(commands)
+        return awaitsContainer
     }
 
     /// Looks up the nodes that are known by host names. A name that fails keeps its last address.

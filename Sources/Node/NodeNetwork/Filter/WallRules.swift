@@ -60,7 +60,7 @@ struct WallRules {
             .init(
                 "ports",
                 // A file may declare the port of a service that listens only on loopback, such as the machine's resolver.
-                (all.place == nil ? [] : ["ip daddr 127.0.0.0/8 return", "ip6 daddr ::1 return"])
+                (all.place == nil ? [] : ["ip daddr 127.0.0.0/8 return", "ip6 daddr ::1 return"]) + guestRules
                     + rule(over: ports.map { "\($0.element) : jump port_of_\($1.rawValue)" }) {
                         "meta l4proto . th dport vmap \($0)"
                     }),
@@ -81,6 +81,18 @@ struct WallRules {
         ]
     }
 
+    /// A guest's connection to a port that it may call takes the owner's tag, so that its answers pass too.
+    private var guestRules: [String] {
+        all.residents.flatMap { resident in
+            let ports = (resident.guests?.ports ?? []).compactMap { resident.numbers[$0] }.map(String.init)
+            return (resident.guests?.organisations ?? []).flatMap { guest in
+                rule(over: ports) {
+                    "ct mark & 0xffff == \(WallTag(organisation: guest).rawValue) tcp dport \($0) goto guest_of_\(resident.tag.rawValue)"
+                }
+            }
+        }.sorted()
+    }
+
     private func chains(of tag: WallTag) -> [FilterRules.Chain] {
         let number = tag.rawValue
         let isOwn = "ct mark & 0xffff == \(number) return"
@@ -93,6 +105,10 @@ struct WallRules {
             .init(
                 "user_of_\(number)",
                 [isOwn, "update @\(Self.byUser) { ct mark . meta skuid }"] + cut(FilterRules.refusingAnswer)),
+            // The bridge sees no connections, so the packet itself gets the flag.
+            .init(
+                "guest_of_\(number)",
+                [Self.marking(number), "\(all.isBridge("iif")) meta mark set meta mark | \(Self.flag)"]),
             .init("container_of_\(number)", [isOwn, "goto container_crossed"]),
         ]
     }
@@ -163,7 +179,8 @@ struct WallRules {
         }
         let walled = tags.map(MACPrefix.init) + [.metadata]
         let rules =
-            ["ether type arp accept", "tcp flags & (syn | ack) != syn accept"] + allowed
+            ["ether type arp accept", "tcp flags & (syn | ack) != syn accept", "meta mark & \(Self.flag) != 0 accept"]
+            + allowed
             + rule(over: walled.map(\.description)) { "meta l4proto { tcp, udp } \(destination) \($0) goto crossed" }
         return [
             .init("crossed", ["update @\(Self.byFrame) { ether saddr . ether daddr }"] + cut(["drop"])),

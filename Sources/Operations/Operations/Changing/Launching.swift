@@ -23,20 +23,27 @@ extension LaunchStore {
         prepare: () async throws -> Void = {}
     ) async throws -> Launched {
         let name = specification.name
+        var specification = specification
+        let newSecrets = try await fillGeneratedInputs(of: &specification, organisation: organisation)
         try await requireSealedSecrets(in: specification, from: source, replacing: nil)
-        var specification = try await namingRoutes(of: specification, after: nil)
+        specification = try await namingRoutes(of: specification, after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)
         try specification.requireSound()
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
         if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
         try await requireCapabilities(for: specification)
         try await requireRules(for: specification, organisation: organisation, replacing: nil)
-        let secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
+        var secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
         let addresses = try await addresses(of: specification)
         let userWarnings = try await imageUserWarnings(about: specification, organisation: organisation, replacing: nil)
         let portWarnings = try await doorPortWarnings(about: specification)
+        let bindingWarnings = try await providerWarnings(about: specification, organisation: organisation)
         try await prepare()
+        if !newSecrets.isEmpty {
+            try await store(newSecrets)
+            secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
+        }
         try await buildImages(of: &specification, for: organisation)
         let pinWarnings = try await pinImages(of: &specification, replacing: nil, organisation: organisation)
 
@@ -76,7 +83,8 @@ extension LaunchStore {
         }
         return Launched(
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
-            request: submitted, warnings: pinWarnings + userWarnings + portWarnings + warnings, addresses: addresses)
+            request: submitted, warnings: pinWarnings + userWarnings + portWarnings + bindingWarnings + warnings,
+            addresses: addresses)
     }
 
     private func nameTaken(_ name: String) async throws -> OperationError {

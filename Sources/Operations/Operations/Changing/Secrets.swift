@@ -49,12 +49,20 @@ extension LaunchStore {
     /// - Parameter organisation: the organisation that must have the assembly's name, or gets it; nil for the one that
     ///   has it, and else `default`.
     public func setSecret(_ id: SecretID, to value: String, organisation: String?) async throws -> ListedSecret {
+        ListedSecret(id, try await storeSecret(id, value, organisation: organisation, replaces: true))
+    }
+
+    /// - Parameter replaces: if false, a secret that exists is returned as it is.
+    func storeSecret(_ id: SecretID, _ value: String, organisation: String?, replaces: Bool) async throws
+        -> SecretRecord
+    {
         while true {
             let state = try await secretState(id)
             let owner = organisation ?? state.owners.first ?? Ownership.standard
             let record = SecretRecord(organisation: owner, time: .now, by: caller, given: value)
             try Self.check(value, record)
             if let other = state.owners.first(where: { $0 != owner }) { throw foreign(id.assembly, of: other) }
+            if !replaces, let present = state.records[id] { return present }
             // A key without a record was written by hand, so nothing says whose it is.
             if verified == true, state.owners.isEmpty, state.hasValue {
                 throw OperationError(
@@ -69,7 +77,7 @@ extension LaunchStore {
             }
             let write = state.replacement(of: id).then(
                 .put(id.valueKey, Array(value.utf8)), .put(id.recordKey, record.json))
-            if try await client.change(write).succeeded { return ListedSecret(id, record) }
+            if try await client.change(write).succeeded { return record }
         }
     }
 
@@ -81,6 +89,7 @@ extension LaunchStore {
             let state = try await secretState(id)
             let own = state.records.filter { organisation == nil || $0.value.organisation == organisation }
             guard let record = own[id] else { throw Self.missing(id, among: own.keys.map(\.name)) }
+            try await requireUnbound(id)
             let write = state.replacement(of: id).then(.delete(.key(id.valueKey)), .delete(.key(id.recordKey)))
             if try await client.change(write).succeeded { return ListedSecret(id, record) }
         }
@@ -125,7 +134,7 @@ extension LaunchStore {
         }
     }
 
-    private static func records(among keys: [KeyValue]) -> [SecretID: SecretRecord] {
+    static func records(among keys: [KeyValue]) -> [SecretID: SecretRecord] {
         var records: [SecretID: SecretRecord] = [:]
         for key in keys {
             guard let id = SecretID(recordKey: key.keyText) else { continue }

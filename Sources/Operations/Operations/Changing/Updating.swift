@@ -12,8 +12,14 @@ extension LaunchStore {
         inputsFrom earlier: AssemblySpecification? = nil, prepare: () async throws -> Void = {}
     ) async throws -> Revised {
         var specification = specification
-        let isPrepared = try await buildImages(ofUpdate: &specification, prepare: prepare)
-        func prepareOnce() async throws { if !isPrepared { try await prepare() } }
+        let organisation = try await assembly(specification.name).organisation
+        let newSecrets = try await fillGeneratedInputs(of: &specification, organisation: organisation)
+        func prepareAll() async throws {
+            try await prepare()
+            try await store(newSecrets)
+        }
+        let isPrepared = try await buildImages(ofUpdate: &specification, prepare: prepareAll)
+        func prepareOnce() async throws { if !isPrepared { try await prepareAll() } }
         return try await writeRevision(of: specification.name, cause: .update, prepare: prepareOnce) { assembly in
             if let earlier, ![earlier.inputs, specification.inputs].contains(assembly.specification.inputs) {
                 throw OperationError(
@@ -60,6 +66,7 @@ extension LaunchStore {
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)
         draft.warnings += try await doorPortWarnings(about: file)
+        draft.warnings += try await providerWarnings(about: file, organisation: assembly.organisation)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }
         if hasNewValue, changes.allSatisfy({ $0.field.hasPrefix("inputs.") }) {

@@ -52,7 +52,18 @@ extension LaunchStore {
     }
 
     /// Destroys an assembly, and its volumes and its keys under `/app/` if that is asked for.
-    public func destroy(_ name: String, withVolumes: Bool = false) async throws -> WantedChange {
+    ///
+    /// - Parameter evenIfUsed: without it, an assembly that others bind is refused.
+    public func destroy(_ name: String, withVolumes: Bool = false, evenIfUsed: Bool = false) async throws
+        -> WantedChange
+    {
+        let clients = evenIfUsed ? [] : try await clients(of: name)
+        guard clients.isEmpty else {
+            throw OperationError(
+                .refused,
+                "\(name) is still used by \(clients.joined(separator: ", ")); remove their `binds` first, or give --even-if-used",
+                cause: .init(.inUse, .assembly, name))
+        }
         let cluster = try await inventory([.prefix(Keys.volumes)] + Inventory.engineRanges)
         if withVolumes, let engine = cluster.oldEngine {
             throw OperationError(

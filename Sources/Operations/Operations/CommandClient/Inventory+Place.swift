@@ -2,7 +2,7 @@ import AgentCalls
 import LaunchModel
 
 extension Inventory {
-    /// Chooses the instance for a command: a healthy one before others, then the lowest index, then the newest assignment.
+    /// Chooses the instance for a command: a healthy one before others, then the primary, the lowest index, and the newest assignment.
     func place(for request: CommandRequest, of specification: AssemblySpecification) throws(OperationError)
         -> (slot: Slot, token: Int64)
     {
@@ -25,7 +25,9 @@ extension Inventory {
         let candidates = placed.compactMap { slot, assignment -> Candidate? in
             guard presences[slot.node] != nil else { return nil }
             let report = reports[slot].flatMap { $0.token == assignment.createRevision ? $0 : nil }
-            return Candidate(slot: slot, token: assignment.createRevision, state: report?.state)
+            return Candidate(
+                slot: slot, token: assignment.createRevision, state: report?.state, isPrimary: report?.isPrimary == true
+            )
         }
         guard let best = candidates.min(by: { $0.rank < $1.rank }) else {
             throw OperationError(
@@ -39,10 +41,11 @@ extension Inventory {
         let slot: Slot
         let token: Int64
         let state: Report.State?
+        let isPrimary: Bool
 
-        var rank: (Int, Int, Int64) {
+        var rank: (Int, Int, Int, Int64) {
             let health = state == .running ? 0 : state == .starting ? 1 : state != nil ? 2 : 3
-            return (health, slot.instance.index, -token)
+            return (health, isPrimary ? 0 : 1, slot.instance.index, -token)
         }
     }
 }

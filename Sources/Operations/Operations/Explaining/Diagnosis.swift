@@ -142,7 +142,10 @@ struct Diagnosis {
     private mutating func examine(_ holding: Holding) {
         let component = holding.component
         guard isAlive(holding.node) || holding.latest?.isFinal == true else {
-            let cause = component.hasVolumes ? Cause.waitsForVolumes(of: holding) : Cause.cutOff(of: holding)
+            let blocker = assembly.record?.blockers?["\(holding.instance)"]
+            let rebuild = blocker?.first(.waitsToRebuild) ?? blocker?.first(.awaitsSuccessor)
+            let isTied = component.hasVolumes && !holding.hasCopyElsewhere(in: dryRun.view)
+            let cause = rebuild ?? (isTied ? Cause.waitsForVolumes(of: holding) : Cause.cutOff(of: holding))
             let isSaved = assembly.steered.saver(of: component) != nil
             let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []
             return add(.notReachable, cause, steps: restore + cause.nextSteps)

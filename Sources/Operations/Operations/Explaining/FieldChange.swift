@@ -28,6 +28,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
         (old.aliases, old.routes) = (new.aliases, new.routes)
         old.backup = new.backup
+        if old.offer != nil, new.offer != nil { old.offer = new.offer }
         return between(old.fields, new.fields, in: "").map(\.field)
     }
 
@@ -115,14 +116,16 @@ extension JSONTree {
         "isFilledFromImage": "from-image", "isAutomatic": "auto", "isReadOnly": "read-only", "isNamed": "named",
         "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
         "inherits": "inherit",
-        "awaitsStartOf": "only-started",
+        "awaitsStartOf": "only-started", "check": "", "isCopy": "copy",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {
         switch self {
         case .object(let children):
-            let hasUsersKeys = ["env", "requirements.labels", "build.args", "options.tmpfs", "options.sysctls"]
-                .contains(parent)
+            let hasUsersKeys = [
+                "env", "offer.env", "requirements.labels", "build.args", "options.tmpfs", "options.sysctls",
+            ]
+            .contains(parent)
             for (key, child) in children {
                 let place = path(parent, hasUsersKeys ? key : Self.spelling(of: key))
                 if case .whole(let number) = child {

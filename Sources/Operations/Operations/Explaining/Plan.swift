@@ -58,10 +58,12 @@ extension LaunchStore {
         try file.requireSound()
         let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges + CloudView.ranges)
         var plan = Plan(name: file.name)
-        var (goal, novelty) = (file, file.firstNewerField)
         let current = Assembly(file.name, in: inventory)
-        try await requireSealedSecrets(in: file, from: source, replacing: current?.specification)
         let owner = current == nil ? organisation : current?.organisation
+        var file = file
+        _ = try await fillGeneratedInputs(of: &file, organisation: owner, draws: false)
+        var (goal, novelty) = (file, file.firstNewerField)
+        try await requireSealedSecrets(in: file, from: source, replacing: current?.specification)
         if let assembly = current {
             try assembly.wanted?.refuseDestroyed(file.name)
             let draft = try await draft(file, replacing: assembly, keepingBuilds: source.keepsBuilds)
@@ -79,6 +81,7 @@ extension LaunchStore {
             plan.warnings += try await keepVolumes(of: &goal, after: nil)
             plan.warnings += try await imageUserWarnings(about: goal, organisation: owner, replacing: nil)
             plan.warnings += try await doorPortWarnings(about: goal)
+            plan.warnings += try await providerWarnings(about: goal, organisation: owner)
         }
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
         if let complaint = try await capabilityComplaint(about: goal) { plan.warnings.append(complaint) }

@@ -15,6 +15,8 @@ public struct AssemblyDetail: Codable, Sendable {
         public var revision: Int?
         /// Whether its health check passes; nil without a check or a verdict.
         public var healthy: Bool?
+        /// It passes its component's check `primary`; nil for false.
+        public var isPrimary: Bool?
         /// `HOST:PORT` by the port's name.
         public var addresses: [String: String]?
         public var report: Report?
@@ -79,6 +81,7 @@ extension AssemblyDetail.Instance {
         } else if report?.state == .running, assignment?.value.component.health != nil {
             healthy = true
         }
+        isPrimary = report?.state == .running ? report?.isPrimary : nil
         guard let host = inventory.nodes[slot.node]?.value.address else { return }
         // Only other components reach an exposed port.
         addresses = report?.ports?.filter { NetworkPort($0.key) == nil }.mapValues {

@@ -13,3 +13,6 @@ const page_file *_Nonnull page_files(size_t *_Nonnull count);
 
 /// Returns the pages of the manual, and their number in `count`.
 const page_file *_Nonnull manual_files(size_t *_Nonnull count);
+
+/// Returns the files of the shipped catalogue, and their number in `count`.
+const page_file *_Nonnull catalogue_files(size_t *_Nonnull count);

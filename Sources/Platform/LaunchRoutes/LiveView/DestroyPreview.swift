@@ -6,12 +6,16 @@ public struct DestroyPreview: Codable, Sendable {
     public var name: String
     public var deletes: [String] = []
     public var keeps: [String] = []
+    /// The assemblies that bind it; nil for none.
+    public var usedBy: [String]?
     public var volumes: [NodeData]
     /// The working directories that instances have left behind, which are always deleted.
     public var directories: [NodeData]
 
     public init(of name: String, withVolumes: Bool, in snapshot: ClusterSnapshot) {
         self.name = name
+        let clients = snapshot.inventory.clients(of: name)
+        usedBy = clients.isEmpty ? nil : clients
         let data = snapshot.data.filter { $0.instance.assembly == name && $0.state != .foreign }
         volumes = data.filter { $0.kind == .volume }
         directories = data.filter { $0.kind == .directory }

@@ -25,7 +25,7 @@ extension Launches {
             .json(.post, "\(one)/cancel", "Calls an update off.", access: access, parameters: name, handler: cancel),
             .json(
                 .delete, one, "Destroys an assembly.", access: access,
-                parameters: [Parameters.name, Parameters.volumes], handler: destroy),
+                parameters: [Parameters.name, Parameters.volumes, Self.evenIfUsed], handler: destroy),
             .json(
                 .post, "/v2/instances/{id}/move", "Moves an instance to another node.", access: access,
                 parameters: [Self.instance], body: InstanceMove.self, handler: move),
@@ -76,10 +76,13 @@ extension Launches {
         try await change(call) { try await $0.cancelUpdate($1) }
     }
 
+    private static let evenIfUsed = Parameter.flag("evenIfUsed", "Also if other assemblies bind it.")
+
     private func destroy(_ call: Call) async throws -> WantedChange {
+        let evenIfUsed = call[Self.evenIfUsed]
         let withVolumes = call[Parameters.volumes]
         call.audit(detail: withVolumes ? "with its volumes" : nil)
-        return try await change(call) { try await $0.destroy($1, withVolumes: withVolumes) }
+        return try await change(call) { try await $0.destroy($1, withVolumes: withVolumes, evenIfUsed: evenIfUsed) }
     }
 
     private func move(_ call: Call, _ destination: InstanceMove) async throws -> Moving {

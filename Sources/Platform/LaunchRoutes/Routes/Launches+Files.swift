@@ -38,6 +38,7 @@ extension Launches {
     public func launch(_ loaded: LoadedAssembly, organisation: String?, as caller: Caller) async throws -> Launched {
         let (specification, organisation) = (loaded.specification, try await choose(organisation, for: caller))
         try requireAvailable(specification.name, to: caller, in: await snapshot())
+        try caller.requireProviders(of: specification, after: nil)
         return try await explaining(hiding: Redaction([specification])) {
             var warnings = loaded.warnings
             var launched = try await store(as: caller).launch(
@@ -190,6 +191,8 @@ extension Launches {
         var file = file
         file.upload.name = grant.name
         let (loaded, _) = try await load(file) { _ in grant }
+        try call.caller.requireProviders(
+            of: loaded.specification, after: grant.assemblySnapshot().assembly.specification)
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var warnings = loaded.warnings
             var revised = try await store.update(
@@ -260,5 +263,15 @@ extension Launches {
             "inputs",
             "this text is written from values and does not use the input \(name); "
                 + "change the values in its components, or update with the assembly's own file")
+    }
+}
+
+extension Caller {
+    /// A binding brings its provider's secrets, so a limited key adds one only to the assemblies that it is for.
+    fileprivate func requireProviders(of next: AssemblySpecification, after current: AssemblySpecification?) throws {
+        let bound = Set(current?.components.flatMap(\.foreignBindings) ?? [])
+        for provider in next.components.flatMap(\.foreignBindings) where !bound.contains(provider) {
+            try requireAssembly(provider.assembly)
+        }
     }
 }

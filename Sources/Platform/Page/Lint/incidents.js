@@ -12,5 +12,5 @@
  * @typedef {{voters: number, votersLeft: number, keepsQuorum: boolean, keepsEngine: boolean, keepsDoor: boolean, deadAddresses: string[],
  *   moves: {instance: string, to: string}[], stranded: {instance: string, text: string, getsMachine: boolean}[],
  *   machines: {pool: string, size: string, count: number}[], routes: {address: string, staysDark: boolean}[],
- *   volumes: {volume: string, lastBackup?: string, hours: number}[], backups: string[]}} LossForecast
+ *   volumes: {volume: string, lastBackup?: string, hours: number}[], backups: string[], copies?: string[]}} LossForecast
  */

@@ -36,7 +36,7 @@
  * @typedef {{since: string, startedAt?: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,
  *   lastEnd?: {time: string, text: string}}} Run
  * @typedef {{instance: string, node?: string, state: string, revision?: number, addresses?: Values, report?: Run,
- *   token?: number, placement?: string}} Instance
+ *   token?: number, placement?: string, isPrimary?: boolean}} Instance
  * @typedef {{from: string, until: string, days?: string[], timeZone?: string, minimum: number, maximum?: number}} TimeSpan
  * @typedef {{metric?: string, target?: number, isPercent?: boolean, minimum: number, maximum: number, schedules?: TimeSpan[],
  *   windowMilliseconds: number, graceMilliseconds: number, upCooldownMilliseconds: number, downCooldownMilliseconds: number}} Scaling
@@ -92,7 +92,8 @@
  * @typedef {{id: string, name: string, signs: boolean, expiresAt?: string, lastUsedAt?: string, assemblies?: string[],
  *   verbs?: string[]}} Key
  * @typedef {{id: string, name: string, type: string, fingerprint: string}} SSHKey
- * @typedef {{organisation: string, name: string, description: string, format: string, by: string, updatedAt: string}} Entry
+ * @typedef {{organisation: string, name: string, description: string, format: string, by: string, updatedAt: string,
+ *   isShipped?: boolean}} Entry
  * @typedef {{id: number, time: string, by: string, action: string, subject?: string, organisation?: string, address?: string,
  *   detail?: string, outcome: string, keyName?: string}} Deed
  */

@@ -13,13 +13,16 @@ struct CatalogueCommand: ParsableCommand {
         static let configuration = command("list", "List the entries.")
 
         @Option(help: "Only this organisation's.") var organisation: String?
+        @Flag(help: "Also postgres and redis, which come with the gateway.") var shipped = false
         @OptionGroup var global: GlobalOptions
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
-            let rows: [CatalogueEntry] = try await gateway.list(["catalogue"], query: ["organisation": organisation])
+            let rows: [CatalogueEntry] = try await gateway.list(
+                ["catalogue"], query: ["organisation": organisation, "shipped": shipped ? "true" : nil])
             try session.print(rows, in: Table("ENTRY", "FORMAT", "INPUTS", "DESCRIPTION")) { table, row in
                 table.add(
-                    "\(row.organisation)/\(row.name)", row.format, row.inputs.map(\.name).joined(separator: ", "),
+                    "\(row.organisation)/\(row.name)", row.format,
+                    Words.shortened(row.inputs.map(\.name).joined(separator: ", "), to: 60),
                     row.description)
             }
         }
@@ -66,6 +69,7 @@ struct CatalogueCommand: ParsableCommand {
         @Argument(help: "ORGANISATION/NAME, or NAME in the organisation default.") var entry: String
         @Option(help: "The assembly's name (default: that of the entry).") var name: String?
         @OptionGroup var given: InputOptions
+        @OptionGroup var waiting: WaitOptions
         @OptionGroup var global: GlobalOptions
 
         func validate() throws { try given.validate(besides: nil) }
@@ -75,9 +79,20 @@ struct CatalogueCommand: ParsableCommand {
             let inputs = try given.values(for: found.inputs.map(\.name))
             var upload = found.file ?? Upload()
             (upload.name, upload.organisation, upload.inputs) = (name ?? found.name, found.organisation, inputs)
-            let launched: Launched = try await gateway.send(.post, ["assemblies"], body: upload)
+            let show: @Sendable (String) -> Void = { session.progress(printable($0)) }
+            let launched: Launched = try await waitingForBuilds(show) {
+                try await gateway.send(.post, ["assemblies"], body: upload)
+            }
             for warning in launched.warnings { session.console.complain("warning: \(warning)") }
-            session.report(launched, "launched \(launched.name); follow it by megam show \(launched.name)")
+            if waiting.wait {
+                try await AssemblyWait(
+                    session: session, name: launched.name, launch: launched.launch, goal: .running(generation: 1)
+                )
+                .run(after: launched.launch, limit: waiting.waitTimeout)
+            }
+            session.report(
+                launched,
+                "launched \(launched.name)" + (waiting.wait ? "" : "; follow it by megam show \(launched.name)"))
         }
     }
 

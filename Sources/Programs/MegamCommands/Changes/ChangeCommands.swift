@@ -74,11 +74,14 @@ struct DestroyCommand: StoreCommand {
     @Flag(help: "Also delete its volumes, and its keys and queues under /app/NAME/.")
     var volumes = false
 
+    @Flag(help: "Also if other assemblies still bind it.")
+    var evenIfUsed = false
+
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
-        let change = try await session.cluster.destroy(name, withVolumes: volumes)
+        let change = try await session.cluster.destroy(name, withVolumes: volumes, evenIfUsed: evenIfUsed)
         let fates = (change.volumes ?? []).map {
             $0.state == .deleting
                 ? "deleting volume \($0.directory) on \($0.node)\n"

@@ -47,7 +47,7 @@ public protocol Cluster: SecretAccess, RegistryAccess, OrganisationAccess, Workf
     func schedules(of name: String) async throws -> ScheduleList
     func stop(_ name: String) async throws -> WantedChange
     func start(_ name: String, again: [String]) async throws -> WantedChange
-    func destroy(_ name: String, withVolumes: Bool) async throws -> WantedChange
+    func destroy(_ name: String, withVolumes: Bool, evenIfUsed: Bool) async throws -> WantedChange
 
     // MARK: Following
 

@@ -45,8 +45,11 @@ struct RemoteCluster: Cluster {
         try await post(name, "start", StartOrder(again: again))
     }
 
-    func destroy(_ name: String, withVolumes: Bool) async throws -> WantedChange {
-        try await gateway.send(.delete, ["assemblies", name], query: ["volumes": "\(withVolumes)"])
+    func destroy(_ name: String, withVolumes: Bool, evenIfUsed: Bool) async throws -> WantedChange {
+        // An earlier gateway refuses a parameter that it does not know.
+        try await gateway.send(
+            .delete, ["assemblies", name],
+            query: ["volumes": "\(withVolumes)", "evenIfUsed": evenIfUsed ? "true" : nil])
     }
 
     func engineWarning() async -> String? {

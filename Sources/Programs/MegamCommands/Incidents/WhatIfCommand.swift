@@ -52,7 +52,11 @@ extension LossForecast {
             ),
             ("buys", machines.map { "\(Words.count($0.count, "machine")) of size \($0.size) for the pool \($0.pool)" }),
             ("routes", lines(doorLines + routeLines, else: "none goes dark")),
-            ("data", lines(data, else: "none is lost")),
+            (
+                "data",
+                lines(data, else: "none is lost")
+                    + (copies ?? []).map { "the volumes of \($0) have copies on other nodes" }
+            ),
         ]
     }
 }

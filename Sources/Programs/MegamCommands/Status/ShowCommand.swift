@@ -82,6 +82,7 @@ extension AssemblyDetail {
             let isUp = report?.state == .running || report?.state == .starting
             var notes = (report?.outputs ?? [:]).sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
             notes += (place.addresses ?? [:]).sorted { $0.key < $1.key }.map { "port \($0.key): \($0.value)" }
+            if place.isPrimary == true { notes.insert("primary", at: 0) }
             if place.healthy != nil { notes.append("health: \(report?.unhealthy ?? "passes")") }
             if let hindrance = state?.hindrances?["\(place.instance)"] { notes.append("waits: \(hindrance)") }
             if let reason = report?.reason { notes.append("reason: \(reason)") }

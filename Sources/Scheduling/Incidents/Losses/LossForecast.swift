@@ -52,6 +52,8 @@ package struct LossForecast: Codable, Sendable {
     package var machines: [Purchase] = []
     package var routes: [DarkRoute] = []
     package var volumes: [LostVolume] = []
+    /// The instances whose volumes would be gone, and have copies on other nodes.
+    package var copies: [InstanceID]?
     /// The instances on other nodes whose backups would be gone.
     package var backups: [InstanceID] = []
 
@@ -62,6 +64,7 @@ package struct LossForecast: Codable, Sendable {
         shown.stranded.removeAll { !sees($0.instance.assembly) }
         shown.routes.removeAll { !sees($0.assembly) }
         shown.volumes.removeAll { !sees($0.instance.assembly) }
+        shown.copies?.removeAll { !sees($0.assembly) }
         shown.backups.removeAll { !sees($0.assembly) }
         return shown
     }

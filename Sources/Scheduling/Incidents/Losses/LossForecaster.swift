@@ -141,6 +141,10 @@ package struct LossForecaster: Sendable {
         let lost = Set(forecast.nodes)
         var seen: Set<VolumeRecord.ID> = []
         for holding in holdings {
+            if holding.hasCopyElsewhere(in: view, without: lost) {
+                forecast.copies = (forecast.copies ?? []) + [holding.instance]
+                continue
+            }
             // A volume that only takes a dump for the backup has nothing of its own.
             let dumps = Set(holding.component.backedUpVolumes.compactMap(\.copy))
             for id in holding.component.volumeIDs(of: holding.instance) where !dumps.contains(id.name) {

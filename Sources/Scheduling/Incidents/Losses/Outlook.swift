@@ -54,6 +54,7 @@ package struct Outlook: Codable, Sendable {
         return risks
             + forecast.stranded.filter {
                 !$0.getsMachine && volumes[$0.instance] == nil && $0.cause.kind != .lostWithVolumes
+                    && forecast.copies?.contains($0.instance) != true
             }.map {
                 Risk(kind: .unplaced, node: node, instance: $0.instance)
             }

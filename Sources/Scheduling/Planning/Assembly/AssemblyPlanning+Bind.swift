@@ -52,7 +52,7 @@ extension AssemblyPlanning {
         var names: Set<String> = []
         for component in goal.specification.components + roster.holdings.values.joined().map(\.component) {
             if component.ports?.isEmpty == false { names.insert(component.name) }
-            names.formUnion(component.binds?.map(\.component) ?? [])
+            names.formUnion(component.binds?.filter { $0.ownProvider != nil }.map(\.component) ?? [])
         }
         draft.unpublish(except: names)
         for component in names.sorted() {

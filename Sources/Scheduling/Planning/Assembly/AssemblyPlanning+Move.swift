@@ -69,8 +69,13 @@ extension AssemblyPlanning {
             }
             return false
         }
-        if let tie = tie(of: old, component, against: departure) {
-            progress.blockers[instance] = Cause.cannotMove(because: [reason, tie])
+        var primary: Holding?
+        if case .drain = departure, old.component.hasVolumes {
+            if handOverForDrain(old, &turn) { return true }
+            if old.component.hasCopies, leavesCopies(on: old.node) { primary = original(for: instance, component) }
+        }
+        if primary == nil, let tie = tie(of: old, component, against: departure) {
+            progress.blockers[instance] = progress.blockers[instance] ?? Cause.cannotMove(because: [reason, tie])
             return false
         }
         // Sharers start again only when all have left, so none waits for another before it leaves.
@@ -91,6 +96,9 @@ extension AssemblyPlanning {
             return false
         case .success(let node):
             relocate(old, to: node, as: component, &turn, isUpdate: false, because: reason)
+            if let primary, let new = roster[instance].last, new.node == node {
+                startEmpty(new, from: old.node, after: primary)
+            }
             return true
         }
     }
@@ -124,7 +132,23 @@ extension AssemblyPlanning {
         else { return }
         let instance = old.instance
         let component = turn.awaited == nil ? turn.component : old.component
-        let pin = pin(of: old, component)
+        var pin = pin(of: old, component)
+        var primary: Holding?
+        if pin == old.node, old.component.hasCopies, let patience = component.primary?.rebuildAfterMilliseconds {
+            let isDue = draft.clocks.hasHeld(.lostCopy(instance, token: old.token), for: patience)
+            primary = original(for: instance, component)
+            if primary != nil { pin = nil }
+            // A failover takes a while, and is no error.
+            let mayFailOver = roster.runs(of: instance.component).contains {
+                $0.instance != instance && nodes.alive.contains($0.node)
+            }
+            if !isDue, primary != nil || mayFailOver {
+                progress.blockers[instance] =
+                    primary == nil
+                    ? Cause.awaitsSuccessor(of: old) : Cause.waitsToRebuild(of: old, milliseconds: patience)
+                return
+            }
+        }
         guard pin != old.node, objectionToJoining(instance, component) == nil else {
             progress.refusals[instance] = Cause.lostWithVolumes(
                 of: old, because: volumesStay(of: instance, on: old.node))
@@ -151,6 +175,7 @@ extension AssemblyPlanning {
                 ? Cause.rescuedBeside(instance: instance, node: node, from: old.node)
                 : Cause.rescued(instance: instance, node: node, from: old.node)
             roster.emit(of: new, event)
+            if let primary { startEmpty(new, from: old.node, after: primary) }
         }
     }
 }

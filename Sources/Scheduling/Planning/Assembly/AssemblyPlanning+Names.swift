@@ -25,14 +25,22 @@ extension AssemblyPlanning {
         guard wanted.contains(where: { $0.hasNames == true }) || held.contains(where: { $0.component.hasNames == true })
         else { return nil }
         let instances = Dictionary(grouping: roster.holdings.keys.sorted(), by: \.component)
-        let components = Set(instances.keys).union(wanted.map(\.name)).sorted().map { name in
+        let components = Set(instances.keys).union(wanted.map(\.name)).sorted().flatMap { name in
             let runs = instances[name, default: []].map { roster[$0].filter(\.assignment.run) }
-            var component = NameRecord.Component(
-                name: name, aliases: goal.components[name]?.aliases, targets: targets(among: runs))
-            if component.targets.isEmpty, runs.joined().contains(where: { $0.token != 0 && $0.isUnreported }) {
-                component.isUnreported = true
+            let roles = Roles(runs)
+            var names = [
+                NameRecord.Component(
+                    name: name, aliases: goal.components[name]?.aliases, targets: targets(among: roles.leading))
+            ]
+            names[0].isExclusive = roles.isExclusive ? true : nil
+            if let replicas = roles.replicasName ?? goal.components[name]?.replicasName {
+                names.append(NameRecord.Component(name: replicas, targets: targets(among: roles.replicas)))
             }
-            return component
+            let isUnreported = runs.joined().contains { $0.token != 0 && $0.isUnreported }
+            for index in names.indices where names[index].targets.isEmpty && isUnreported {
+                names[index].isUnreported = true
+            }
+            return names
         }
         let hosts = Set(held.compactMap { nodes.address($0.node) }).sorted()
         var record = NameRecord(organisation: allowance.organisation, components: components, hosts: hosts)

@@ -75,7 +75,10 @@ extension AssemblyPlanning {
         let plain = goal.wanted.moves?["\(instance)"].flatMap { $0.withoutData && $0.token == volume?.token ? $0 : nil }
         let order =
             seedOrder(for: instance, component) ?? volumeGroups[component.name]?.pendingOrders[instance] ?? plain
-        let pin = order == nil ? home(of: instance, component) : nil
+        let home = order == nil ? home(of: instance, component) : nil
+        let isAbandoned = home.map { nodes.lost.contains($0) || leavesCopies(on: $0) } == true
+        let primary = isAbandoned ? original(for: instance, component) : nil
+        let pin = primary == nil ? home : nil
         let left = order != nil && order?.node == nil ? volume?.node : nil
         switch findNode(for: instance, component, only: pin ?? order?.node ?? preferred, leaving: left) {
         case .failure(let refusal):
@@ -84,6 +87,7 @@ extension AssemblyPlanning {
         case .success(let node):
             let new = create(instance, component, on: node, after: nil)
             allowance.charge(instance, for: [new])
+            if let primary { startEmpty(new, from: home, after: primary) }
             guard draft.notes.removedJobs?.contains(instance) == true else { return true }
             let isExcused = goal.isRestoring && component.restart.when != .always
             roster.change(new) {

@@ -5,6 +5,7 @@ extension AssemblyPlanning {
     /// Withdraws a run's address, and returns whether the run may end now. It waits until the doors have dropped it. Then
     /// it finishes its requests and lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
     mutating func letGo(_ holding: Holding) -> Bool {
+        guard handOver(holding) else { return false }
         let isCalled = holding.component.ports?.isEmpty == false || holding.component.hasNames == true
         guard holding.isServing, isCalled else { return true }
         roster.change(holding) { $0.notes.isWithdrawn = true }
@@ -45,6 +46,10 @@ extension AssemblyPlanning {
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.
     mutating func admit(_ holding: Holding, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
         if goal.wanted.moveOrder(for: holding)?.groupSince != nil { return true }
+        if mustGoLast(holding, turn, ignoringStuck: ignoringStuck) {
+            progress.waits[holding.instance] = Cause.primaryGoesLast(of: holding)
+            return false
+        }
         if !holding.isServing || turn.admit(holding.instance, ignoringStuck: ignoringStuck) { return true }
         waitForTurn(holding, turn)
         return false

@@ -66,6 +66,7 @@ extension AssemblyPlanning {
         guard let instance = pending.first(where: { progress.waits[$0] == nil }) ?? pending.first else {
             let ending = surplus.first ?? view.reports.keys.filter { !nodesWithFormerRun(of: $0).isEmpty }.min()
             return ending.map { Cause.oldRunEnding(instance: $0) }
+                ?? goal.specification.components.first(where: lacksPrimary).map { Cause.noPrimary(component: $0.name) }
         }
         if let reason = progress.refusals[instance] ?? progress.waits[instance] { return reason }
         if let preparation = progress.preparations[instance] { return preparation }

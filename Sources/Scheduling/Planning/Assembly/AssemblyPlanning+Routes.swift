@@ -25,18 +25,29 @@ extension AssemblyPlanning {
     private func targets(of component: ComponentSpecification) -> [PublishedRoutes.Target] {
         guard let routes = component.routes else { return [] }
         let instances = roster.holdings.keys.filter { $0.component == component.name }.sorted()
+        let roles = Roles(instances.map { roster[$0] })
+        // A run without a report keeps its place in the routes, unless another one is the primary.
+        let runs =
+            roles.isExclusive
+            ? roles.leading
+            : zip(instances, roles.leading).map { instance, leading in
+                roster[instance].filter { run in run.isUnreported || leading.contains { $0.node == run.node } }
+            }
         let byPort = Dictionary(grouping: routes) { component.port(of: $0)?.name ?? "" }
         return byPort.inOrder.map { port, routes in
             let isFirst = routes.allSatisfy { $0.port == nil }
-            var servers = instances.compactMap { server(of: $0, port: port, orFirst: isFirst) }
+            var servers = runs.compactMap { server(among: $0, port: port, orFirst: isFirst) }
             if servers.isEmpty { servers = remainingServers(of: routes[0]) }
-            return PublishedRoutes.Target(component: component.name, port: port, routes: routes, servers: servers)
+            var target = PublishedRoutes.Target(component: component.name, port: port, routes: routes, servers: servers)
+            target.isExclusive = component.primary == nil ? nil : true
+            return target
         }
     }
 
     /// - Parameter orFirst: an old run without a port of this name serves at its first one.
-    private func server(of instance: InstanceID, port: String, orFirst: Bool) -> PublishedRoutes.Server? {
-        let held = roster[instance].filter { $0.notes.isWithdrawn != true }
+    private func server(among runs: [Holding], port: String, orFirst: Bool) -> PublishedRoutes.Server? {
+        guard let instance = runs.first?.instance else { return nil }
+        let held = runs.filter { $0.notes.isWithdrawn != true }
         guard let holding = held.first(where: \.isServing) else {
             // An agent that has registered again has not reported yet.
             return held.first { $0.isUnreported && nodes.alive.contains($0.node) }.flatMap { holding in
@@ -59,7 +70,8 @@ extension AssemblyPlanning {
             roster[server.instance].contains { holding in
                 guard holding.token == server.token, holding.notes.isWithdrawn != true else { return false }
                 if holding.isUnreported { return holding.component.onDisconnect == .keep }
-                return holding.isServing && holding.runReport?.ports?.values.contains(server.port) == true
+                return holding.isServing && (holding.component.primary == nil || holding.claimsPrimary)
+                    && holding.runReport?.ports?.values.contains(server.port) == true
             }
         }
     }

@@ -15,14 +15,18 @@ extension AssemblyPlanning {
             let instances = component.instances(of: name)
             for instance in instances { passOnOrders(to: instance) }
             var turn = beginTurn(of: component, instances)
-            for instance in instances {
+            if let provider = missingProvider(of: component, instances) {
+                turn.missing = turn.missing ?? provider
+                turn.awaited = turn.awaited ?? provider
+            }
+            for instance in primaryLast(instances, of: component) {
                 advance(instance, &turn)
                 followBindings(of: instance, &turn)
                 replaceOpenRun(of: instance, &turn)
                 start(instance, turn)
             }
             directory.refresh(component.name, from: roster, adding: instances)
-            if instances.allSatisfy({ roster[$0].contains(where: \.isSatisfied) }) {
+            if instances.allSatisfy({ roster[$0].contains(where: \.isSatisfied) }), !lacksPrimary(component) {
                 progress.running.insert(component.name)
             }
             if isAwaitedOnlyToStart.contains(component.name), component.isJob != true,
@@ -96,6 +100,10 @@ extension AssemblyPlanning {
                 turn.busy.insert(instance)
                 roster.change(holding) { $0.notes.isWithdrawn = nil }
             }
+            for holding in held where holding.wasHandingOver {
+                turn.busy.insert(instance)
+                roster.change(holding) { $0.assignment.handsOver = nil }
+            }
             if held.count == 1, held[0].isUp, !isUnproven(held[0]) { continue }
             if held.isEmpty, isUpdated(instance) { continue }
             turn.busy.insert(instance)
@@ -152,6 +160,8 @@ extension AssemblyPlanning {
             resolve(old: held[0], new: newest, turn)
         } else if let reason = reasonToRejoin(newest) {
             return remove(newest, because: reason)
+        } else if let home = homeToReturnTo(newest) {
+            return remove(newest, because: volumesStay(of: instance, on: home))
         } else if !depart(newest, &turn), goal.isOutdated(newest) {
             update(newest, &turn)
         }
@@ -197,12 +207,19 @@ extension AssemblyPlanning {
             for instance in instances {
                 let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnTrial($0)) }
                 // The withdrawal restarts the components that bind this one, which must not call it off again.
-                let hasBegun = roster[instance].contains { $0.wasWithdrawn && $0.notes.dismissedBy == goal.number }
+                let hasBegun = roster[instance].contains {
+                    ($0.wasWithdrawn || $0.wasHandingOver) && $0.notes.dismissedBy == goal.number
+                }
                 let isStandingIn = roster[instance].contains {
                     $0.notes.standsIn == true && $0.isUnreported && nodes.alive.contains($0.node) && !isTime
                 }
                 if progress.standIns.contains(instance) || isStandingIn { continue }
-                if isIdle || hasBegun || progress.inTheWay.contains(instance) || (isTime && !needed.contains(name)) {
+                // A primary could otherwise hand over to an instance that is ending too.
+                let goesLater =
+                    component.primary != nil && roster[instance].contains(where: \.claimsPrimary)
+                    && hasOtherSurplus(beside: instance)
+                let isDue = isTime && !needed.contains(name) && !goesLater
+                if isIdle || hasBegun || progress.inTheWay.contains(instance) || isDue {
                     dismiss(instance)
                 } else {
                     followBindings(of: instance, &turn)

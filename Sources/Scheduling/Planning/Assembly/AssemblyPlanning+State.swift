@@ -32,6 +32,11 @@ extension AssemblyPlanning {
             }
             isAllSatisfied = false
         }
+        for component in goal.specification.components where isAllSatisfied && lacksPrimary(component) {
+            waiting = Cause.noPrimary(component: component.name)
+            progress.blockers[InstanceID(assembly: name, component: component.name, index: 0)] = waiting
+            isAllSatisfied = false
+        }
         if let first = stuck.first {
             let more = stuck.count - 1
             let cause =

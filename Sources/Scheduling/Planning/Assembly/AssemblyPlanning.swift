@@ -60,7 +60,7 @@ struct AssemblyPlanning {
 
     init(
         _ draft: StepDraft, goal: Goal, nodes: NodesNow, placement: Placement, allowance: Allowance,
-        configuration: Planner.Configuration
+        partners: Partners? = nil, configuration: Planner.Configuration
     ) {
         self.allowance = allowance
         view = draft.view
@@ -71,7 +71,7 @@ struct AssemblyPlanning {
         self.placement = placement
         self.placement.follow(goal.specification)
         roster = Roster(view, alive: nodes.alive)
-        directory = Directory(roster, nodes: nodes)
+        directory = Directory(roster, nodes: nodes, goal: goal, partners: partners)
         volumeGroups = findVolumeGroups()
     }
 
@@ -105,10 +105,13 @@ struct AssemblyPlanning {
         }
         passOnPermissions()
         passOnLogins()
+        passOnGuests()
+        announcePrimaries()
         var outcome = runOutcome()
         describeRollout(&outcome, wayBack)
         emitHealth(&outcome)
         // Endpoints come first. If the edits need several steps, an address is then withdrawn early, never late.
+        hideSharedSecrets()
         publishEndpoints()
         let edits = roster.edits
         draft.edits += edits

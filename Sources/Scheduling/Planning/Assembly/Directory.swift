@@ -8,6 +8,9 @@ struct Directory {
     static let maximumBindingBytes = 64 << 10
 
     private let nodes: NodesNow
+    private let goal: Goal
+    /// nil in a dry run.
+    let partners: Partners?
     private var members: [String: Set<InstanceID>] = [:]
     private(set) var endpoints: [String: Endpoints] = [:]
     /// The variables that some assignment has of each component.
@@ -17,8 +20,10 @@ struct Directory {
     /// The components of which some healthy run in the store still has older variables.
     private(set) var awaitingFollowers: Set<String> = []
 
-    init(_ roster: Roster, nodes: NodesNow) {
+    init(_ roster: Roster, nodes: NodesNow, goal: Goal, partners: Partners?) {
         self.nodes = nodes
+        self.goal = goal
+        self.partners = partners
         for instance in roster.holdings.keys { members[instance.component, default: []].insert(instance) }
         for component in members.keys { refresh(component, from: roster) }
         let consumers = roster.holdings.values.joined().filter { $0.component.binds != nil }
@@ -27,7 +32,7 @@ struct Directory {
         for holding in consumers where holding.assignment.run && holding.latest?.state == .running {
             let isBehind = holding.latest?.boundVersion ?? 0 < holding.assignment.boundVersion ?? 0
             let bindings = isBehind ? holding.component.binds ?? [] : changedBindings(of: holding)
-            awaitingFollowers.formUnion(bindings.filter { $0.onChange != .ignore }.map(\.component))
+            awaitingFollowers.formUnion(bindings.filter { $0.onChange != .ignore }.compactMap(\.ownProvider))
         }
     }
 
@@ -35,15 +40,32 @@ struct Directory {
     mutating func refresh(_ component: String, from roster: Roster, adding instances: [InstanceID] = []) {
         members[component, default: []].formUnion(instances)
         computed[component] = nil
-        // A stand-in would restart the components that bind this one twice more.
-        let found = members[component, default: []].sorted().compactMap { instance in
-            roster[instance].first { $0.isUp && $0.notes.isWithdrawn != true && $0.notes.standsIn != true }.flatMap(
-                endpoint)
-        }
-        endpoints[component] = Endpoints(instances: found.filter { !$0.host.isEmpty })
+        let roles = Roles(members[component, default: []].sorted().map { roster[$0] })
+        endpoints[component] = Self.endpoints(among: roles.leading, nodes: nodes)
+        guard let name = roles.replicasName else { return }
+        computed[name] = nil
+        endpoints[name] = Self.endpoints(among: roles.replicas, nodes: nodes)
     }
 
-    private func endpoint(of holding: Holding) -> Endpoints.Instance? {
+    /// Finds the endpoints of one component of any assembly.
+    static func endpoints(of component: String, in roster: Roster, nodes: NodesNow) -> Endpoints {
+        let instances = roster.holdings.keys.filter { $0.component == component }.sorted()
+        return endpoints(among: Roles(instances.map { roster[$0] }).leading, nodes: nodes)
+    }
+
+    private static func endpoints(among runs: [[Holding]], nodes: NodesNow) -> Endpoints {
+        // A stand-in would restart the components that bind this one twice more.
+        let found = runs.compactMap { held in
+            held.first { $0.isUp && $0.notes.isWithdrawn != true && $0.notes.standsIn != true }
+                .flatMap { endpoint(of: $0, nodes: nodes) }
+        }
+        return Endpoints(instances: found.filter { !$0.host.isEmpty })
+    }
+
+    /// Whether some assignment has the variables of a binding.
+    func hasHandedOut(_ name: String) -> Bool { handedOut[name] != nil }
+
+    private static func endpoint(of holding: Holding, nodes: NodesNow) -> Endpoints.Instance? {
         guard !holding.isExcused, let report = holding.runReport else { return holding.notes.completion }
         let first = holding.component.ports?.first
         return Endpoints.Instance(
@@ -54,22 +76,41 @@ struct Directory {
 
     /// Returns the result of the job's last completion; nil if it has never completed.
     func completion(of holding: Holding) -> Endpoints.Instance? {
-        holding.isCompleted ? endpoint(of: holding) : holding.notes.completion
+        holding.isCompleted ? Self.endpoint(of: holding, nodes: nodes) : holding.notes.completion
     }
 
     /// Returns the variables of a component's bindings. A binding without a healthy instance keeps its last ones.
     mutating func bound(for component: ComponentSpecification, lastKnown: [String: [String: String]]?)
         -> [String: [String: String]]?
     {
-        guard let binds = component.binds, !binds.isEmpty else { return nil }
-        let limit = min(Self.maximumBindingBytes, Self.maximumBytes / binds.count)
+        let binds = component.binds ?? []
+        let limit = min(Self.maximumBindingBytes, Self.maximumBytes / max(1, binds.count))
         var bound: [String: [String: String]] = [:]
+        if component.hasOwnBinding {
+            bound[ComponentSpecification.ownBinding] =
+                ownVariables(of: component.name) ?? lastKnown?[ComponentSpecification.ownBinding]
+        }
         for name in binds.map(\.component) {
-            let variables = computed[name]?[limit] ?? variables(of: name, limit: limit)
+            var variables = computed[name]?[limit] ?? variables(of: name, limit: limit)
             computed.set(name, limit, to: variables)
+            if case .ready(let named, let plain)? = partners?.links[name] {
+                variables = component.hasNames == true ? named : plain
+            }
             bound[name] = variables.isEmpty ? lastKnown?[name] ?? handedOut[name] : variables
         }
         return bound.isEmpty ? nil : bound
+    }
+
+    private func ownVariables(of name: String) -> [String: String]? {
+        guard let partners, let component = goal.components[name] else { return nil }
+        var variables = ["MEGAM_COUNT": String(component.count)]
+        guard component.offer?.hasLogins == true else { return variables }
+        var logins: [String: JSONTree] = [:]
+        for client in partners.clients[name] ?? [] where client.name.utf8.count <= Offer.longestClientName {
+            logins[client.name] = client.password.map(JSONTree.text)
+        }
+        variables["MEGAM_CLIENTS"] = String(decoding: JSONTree.object(logins).json, as: UTF8.self)
+        return variables
     }
 
     private func variables(of name: String, limit: Int) -> [String: String] {

@@ -11,6 +11,10 @@ package struct Holding: PlacedInstance, Sendable {
     package var latest: Report?
     /// The store shows the address as withdrawn.
     var wasWithdrawn = false
+    /// The store shows the order to hand over.
+    var wasHandingOver = false
+    /// The revision that last wrote ``latest``.
+    var reportRevision: Int64 = 0
 
     package var instance: InstanceID { assignment.instance }
     package var component: ComponentSpecification { assignment.component }
@@ -98,7 +102,8 @@ extension AssemblyView {
         else { return nil }
         return Holding(
             node: node, assignment: assignment, token: stored.createRevision, modRevision: stored.modRevision,
-            latest: report(of: instance, on: node), wasWithdrawn: assignment.notes?.isWithdrawn == true)
+            latest: report(of: instance, on: node), wasWithdrawn: assignment.notes?.isWithdrawn == true,
+            wasHandingOver: assignment.handsOver == true, reportRevision: reports[instance]?[node]?.modRevision ?? 0)
     }
 }
 

@@ -10,7 +10,7 @@ struct Round {
     /// - Parameter notesRemovals: the cluster is secure, so each removed assignment leaves a note.
     init(
         _ empty: StepDraft, nodes: NodesNow, placement: Placement, allowance: Allowance, notesRemovals: Bool,
-        queue: RequestQueue,
+        queue: RequestQueue, partners: Partners?,
         configuration: Planner.Configuration
     ) {
         draft = empty
@@ -32,8 +32,7 @@ struct Round {
         } else if let specification = view.specification?.value, let wanted = view.wanted?.value {
             var planning = AssemblyPlanning(
                 draft, goal: Goal(specification, wanted, view), nodes: nodes, placement: placement,
-                allowance: allowance,
-                configuration: configuration)
+                allowance: allowance, partners: partners, configuration: configuration)
             var planned = planning.plan()
             if nodes.awaitsMachines, let error = planned.error {
                 planned.reason = error.awaitingMachine

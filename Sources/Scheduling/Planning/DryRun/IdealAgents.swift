@@ -41,10 +41,31 @@ struct IdealAgents {
                 changes.append((Keys.report(holding.node, holding.instance), .put(report.json, createRevision: 1)))
             }
         }
+        if changes.isEmpty { changes = elections(in: view) }
         guard !changes.isEmpty else { return false }
         for (key, change) in changes { view.apply(key, change, at: view.revision + 1) }
         view.advance(to: view.revision + 1)
         return true
+    }
+
+    /// Returns the reports by which each component gets a primary, if it has none or that one hands over.
+    private func elections(in view: ClusterView) -> [(key: String, change: ClusterView.Change)] {
+        var changes: [(key: String, change: ClusterView.Change)] = []
+        for assembly in assemblies.compactMap({ view.assemblies[$0] }) {
+            let candidates = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter {
+                $0.component.primary != nil && $0.isServing && view.alive[$0.node] != nil
+            }
+            for runs in Dictionary(grouping: candidates, by: \.instance.component).values {
+                guard runs.primary?.wasHandingOver != false, let heir = runs.first(where: { !$0.wasHandingOver })
+                else { continue }
+                for run in runs {
+                    guard var report = run.latest else { continue }
+                    report.isPrimary = run.instance == heir.instance && run.node == heir.node ? true : nil
+                    changes.append((Keys.report(run.node, run.instance), .put(report.json, createRevision: 1)))
+                }
+            }
+        }
+        return changes
     }
 
     private mutating func nextReport(

@@ -19,6 +19,7 @@ package struct LossPlayer: Sendable {
         self.now = now
         view = cluster
         view.hasDoorReports = false
+        view.hasPartners = false
         view.markAllChanged()
         planner = Planner(leader: "", since: now, claim: "", configuration: DryRun.configuration)
         _ = planner.plan(&view, limit: 0, at: Planner.Time(wall: now, uptime: 0))

@@ -34,7 +34,8 @@ struct DrainJudge {
                     } else {
                         isMoving = true
                     }
-                } else if let tie = holding.component.hasVolumes
+                } else if let tie =
+                    holding.component.hasVolumes && !(holding.component.hasCopies && blocker.isForLackOfNode)
                     ? volumesStay(of: instance, on: node) : holding.runsOnlyOnce
                 {
                     tied.append(tie)

@@ -1,5 +1,6 @@
 import CloudModel
 import LaunchModel
+import SecretHiding
 
 /// The engine's copy of the keys under `/megam/`.
 ///
@@ -22,6 +23,12 @@ public struct ClusterView: Sendable {
     package private(set) var doors: [String: Stored<DoorStatus>] = [:]
     /// A dry run has none, and waits for no door.
     var hasDoorReports = true
+    /// A dry run lacks the other assemblies and their secrets, and takes every binding to them as met.
+    var hasPartners = true
+    /// The stored secrets that are named like a binding to another assembly.
+    private(set) var bindingSecrets: [SecretID: Stored<SecretRecord>] = [:]
+    /// By assembly.
+    private(set) var hiddenSecrets: [String: Stored<FormerSecrets>] = [:]
     /// The machines of pools that were asked for and have not joined yet.
     private(set) var comingMachines: Set<String> = []
     /// By organisation.
@@ -74,6 +81,7 @@ public struct ClusterView: Sendable {
     ) {
         self.rules = rules
         hasDoorReports = false
+        hasPartners = false
         self.revision = revision
         self.nodes = nodes
         possibleDoors = Set(nodes.filter { $0.value.value?.has(.doors) == true }.keys)
@@ -147,6 +155,12 @@ public struct ClusterView: Sendable {
             if drain?.value?.withData == true { drainsWithData.insert(node) } else { drainsWithData.remove(node) }
             changeNode(node) { if exists { $0.drains.insert(node) } else { $0.drains.remove(node) } }
         case .other(.rollout): rollout = stored()
+        case .other(.secret):
+            guard let id = SecretID(recordKey: key), ForeignComponent(id.name) != nil else { break }
+            bindingSecrets[id] = stored()
+            changes.assemblies.insert(id.assembly)
+        case .other(.formerSecrets):
+            if let name = SecretIndex.assembly(ofKey: key) { hiddenSecrets[name] = stored() }
         case .assignment(let node, let instance):
             changeAssembly(instance.assembly) { $0.assignments.set(instance, node, to: stored()) }
         case .kept(let node, let directory):

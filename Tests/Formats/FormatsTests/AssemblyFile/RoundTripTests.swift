@@ -115,6 +115,21 @@ private let everyField = """
           overlap: replace #?
           missed: skip #?
           timeout: 1h #?
+      ledger:
+        command: serve
+        ports: [api]
+        volumes: {data: {copy: true}} #?
+        binds: [main.other] #?
+        primary:
+          http: /primary
+          interval: 2s #?
+          hand-over: [step, down] #?
+          hand-over-within: 9s #?
+          rebuild-after: 1m #?
+        offer:
+          env: {URL: "x://${client.name}@${self.host}"}
+          organisations: [acme] #?
+      reader: {command: read, binds: [ledger-replicas]} #?
     policies:
       mend: {components: [web], heal: {after: 20s, restarts: 3, replacements: 2, brake: 70%}} #?
       evenly: {components: [site], spread: "label:rack"} #?

@@ -35,6 +35,14 @@ private let everyField = """
         health: {http: /up, port: 80, interval: 9s, timeout: 1s, threshold: 2, grace: 0, host: h, headers: {A: b}}
         secrets: {TOKEN: {key: /app/token}}
         update: {stable-for: 3s}
+      ledger:
+        command: serve
+        ports: [api]
+        volumes: {data: {copy: true}}
+        binds: [main.other]
+        primary: {http: /primary, interval: 2s, hand-over: [step, down], hand-over-within: 9s, rebuild-after: 1m}
+        offer: {env: {URL: "x://${client.name}@${self.host}"}, organisations: [acme]}
+      reader: {command: read, binds: [ledger-replicas]}
       migrate: {kind: job, command: migrate, restart: {attempts: 2}}
     policies:
       mend: {heal: {brake: 70%}}

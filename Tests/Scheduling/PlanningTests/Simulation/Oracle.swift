@@ -110,7 +110,12 @@ struct Oracle {
         require(!isChange || !isRestoring || !completedJobs.contains(instance), "a rollback runs \(instance) again")
         if seat.component.hasVolumes, wanted.moves?["\(instance)"]?.withoutData != true {
             let home = own.first?.node ?? before.newestData(of: instance) ?? seat.node
-            require(home == seat.node || seat.component.sharesVolumes, "\(instance) leaves its data on \(home)")
+            let hasOriginal =
+                seat.component.hasCopies
+                && old.contains { $0.instance != instance && $0.serves && $0.report?.isPrimary == true }
+            require(
+                home == seat.node || seat.component.sharesVolumes || hasOriginal,
+                "\(instance) leaves its data on \(home)")
             let ids = Set(seat.component.volumeIDs(of: instance))
             // A moved group is split until its last member has left.
             for other in new

@@ -51,6 +51,8 @@ struct SimulatedAgent {
     private var record: NodeRecord
     /// An instance whose check fails here.
     var sick: InstanceID? { didSet { wakeAt = 0 } }
+    /// An instance that passes the check `primary` here.
+    var primary: InstanceID? { didSet { wakeAt = 0 } }
     /// Each run takes this much longer to end.
     var stopDelay: Int64 = 0
     /// Without news or faults, nothing happens before this moment.
@@ -304,6 +306,7 @@ struct SimulatedAgent {
             (report.revision, report.restart, report.boundVersion) = (about.revision, about.restart, about.boundVersion)
             (report.ports, report.unhealthy) = (run.ports, run.isUnhealthy ? "status 500" : nil)
             report.isOpenRun = run.isOpenRun
+            report.isPrimary = instance == primary && run.state == .running ? true : nil
             if (run.assignment.seed != nil && run.state == .running) || run.isUnhealthy {
                 report.startedAt = report.since
             }

@@ -120,7 +120,7 @@ function askDestroy(assembly) {
   const { name } = assembly;
   const life = new AbortController();
   let volumes = false;
-  /** @type {Loaded<{deletes: string[], keeps: string[]}>[]} */
+  /** @type {Loaded<{deletes: string[], keeps: string[], usedBy?: string[]}>[]} */
   const previews = [false, true].map(volumes =>
     new Resource(life.signal, () => get(path`assemblies/${name}/destroy-preview`, { volumes })));
   /** @param {string} title @param {string[]} items */
@@ -130,15 +130,17 @@ function askDestroy(assembly) {
     life,
     body: () => [
       loaded(previews[Number(volumes)], "what it deletes",
-        ({ deletes, keeps }) => [list("This deletes", deletes), list("This keeps", keeps)]),
+        ({ deletes, keeps, usedBy }) => [list("This deletes", deletes), list("This keeps", keeps),
+          usedBy && [list("It is still used by", usedBy), checkbox("Destroy it anyway", "evenIfUsed", { required: true })]]),
       checkbox("Also delete its volumes and queues", "volumes", { onchange: () => volumes = !volumes }),
       volumes && field(`Type ${name} to confirm`, "confirmation", { required: true }),
     ],
     verb: "Destroy",
     isDangerous: true,
-    async submit({ confirmation }) {
+    async submit({ confirmation, evenIfUsed }) {
       if (volumes && confirmation !== name) throw new Problem({ detail: `Type ${name} to delete its data permanently.` });
-      await change("DELETE", withQuery(path`assemblies/${name}`, { volumes }), undefined, versionOf(assembly));
+      const query = { volumes, evenIfUsed: evenIfUsed ? true : undefined };
+      await change("DELETE", withQuery(path`assemblies/${name}`, query), undefined, versionOf(assembly));
       tell(`${name} is being destroyed.`);
       location.hash = "#/";
     },

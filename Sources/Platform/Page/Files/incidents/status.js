@@ -45,7 +45,7 @@ export function statusStrip(signal) {
 
 /** @param {LossForecast} forecast */
 function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor, deadAddresses, moves,
-  stranded, machines, routes, volumes, backups }) {
+  stranded, machines, routes, volumes, backups, copies = [] }) {
   const fact = (/** @type {string} */ title, /** @type {(string | false)[]} */ lines, none = "") => {
     const shown = lines.filter(Boolean);
     return (shown.length > 0 || none) && [h("dt.quiet", {}, title),
@@ -65,7 +65,8 @@ function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor,
       ...volumes.map(({ volume, lastBackup }) =>
         `${volume} loses ${lastBackup ? `all since its backup ${ago(lastBackup)}` : "everything: it has no backup elsewhere"}`),
       ...backups.map(each => `${each} loses its backups`),
-    ], "None is lost"));
+    ], "None is lost"),
+    fact("Copies", copies.map(each => `The volumes of ${each} have copies on other nodes`)));
 }
 
 /** @param {AbortSignal} signal @param {string} node @returns {Draw} */

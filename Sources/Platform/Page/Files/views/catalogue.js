@@ -28,21 +28,22 @@ export function askToKeep(file, name, organisation) {
 }
 
 /** @param {Entry} entry */
-function card({ organisation, name, description, format, by, updatedAt }) {
+function card({ organisation, name, description, format, by, updatedAt, isShipped }) {
   const href = withQuery("#/launch", { organisation, entry: name });
   const remove = () => confirmLoss("Remove", name, "The file leaves the catalogue. Assemblies that were launched from it go on.",
     () => change("DELETE", path`catalogue/${organisation}/${name}`));
   return h("article.sheet.padded.stack", { key: href },
     h("h2", {}, name), h("p", {}, description),
-    aside(`${format === "tosca" ? "TOSCA" : format} · ${organisation} · ${by}, ${ago(updatedAt)}`),
+    aside(`${format === "tosca" ? "TOSCA" : format} · ${organisation} · ${isShipped ? "comes with Megam" : `${by}, ${ago(updatedAt)}`}`),
     may("operator", organisation)
-      && row(h("a.button.slim", { href, "aria-label": `Launch… ${name}` }, "Launch…"), rowButton("Remove…", name, remove)));
+      && row(h("a.button.slim", { href, "aria-label": `Launch… ${name}` }, "Launch…"),
+        !isShipped && rowButton("Remove…", name, remove)));
 }
 
 /** @param {Visit} visit @returns {Draw} */
 export function catalogueView({ signal }) {
   /** @type {Loaded<List<Entry>>} */
-  const entries = new Resource(signal, () => getList("catalogue"));
+  const entries = new Resource(signal, () => getList("catalogue", { shipped: true }));
   return () => [
     head("Catalogue", ["Files that are ready to launch. ", may("operator") && "To add one, open it and choose “Keep in catalogue”."],
       may("operator") && h("a.button.main", { href: "#/launch" }, "Open a file…")),

@@ -1,0 +1,46 @@
+import LaunchModel
+
+/// An order to find out for as long as a run is up whether it is the primary.
+package struct PrimaryWatch: Hashable, Sendable {
+    package let rule: PrimaryRule
+    package let target: ProbeTarget?
+    /// Whether to run the command `hand-over` too.
+    package let handsOver: Bool
+    package private(set) var isPrimary: Bool
+    private var failures = 0
+
+    init(_ rule: PrimaryRule, target: ProbeTarget?, handsOver: Bool, isPrimary: Bool) {
+        self.rule = rule
+        self.target = target
+        self.handsOver = handsOver
+        self.isPrimary = isPrimary
+    }
+
+    /// Counts a probe, and returns whether the role has changed. One pass makes a primary, since clients are waiting.
+    package mutating func count(hasPassed: Bool) -> Bool {
+        failures = hasPassed ? 0 : min(failures + 1, rule.check.threshold)
+        let next = hasPassed || (isPrimary && failures < rule.check.threshold)
+        return exchange(&isPrimary, with: next) != next
+    }
+}
+
+extension InstanceMachine {
+    /// Has a run's role probed while it is up. An adopted run keeps its role until the probes say otherwise.
+    mutating func settleRole() -> [Effect] {
+        if state.run == nil { record?.isPrimary = nil }
+        guard case .up(let run, _) = state, let record, let assignment = record.assignment,
+            let rule = assignment.component.primary
+        else { return watchedRole.take().map { [.endPrimaryWatch($0.key)] } ?? [] }
+        let handsOver = assignment.handsOver == true
+        guard watchedRole?.key != run.key || watchedRole?.handsOver != handsOver else { return [] }
+        let ending = watchedRole.map { [Effect.endPrimaryWatch($0.key)] } ?? []
+        watchedRole = (run.key, handsOver)
+        let target = ProbeTarget(rule.check, of: assignment.component, numbers: record.ports ?? [:])
+        let watch = PrimaryWatch(rule, target: target, handsOver: handsOver, isPrimary: record.isPrimary == true)
+        return ending + [.watchPrimary(run.key, watch)]
+    }
+
+    mutating func roleChanged(_ key: RunKey, isPrimary: Bool) {
+        if state.run?.key == key { record?.isPrimary = isPrimary ? true : nil }
+    }
+}

@@ -1,0 +1,40 @@
+import ChildProcess
+import HostPort
+
+/// Ends the connections to a name whose primary has changed. The packet filter resets one only at its next packet, and a
+/// client that waits for an answer from a dead machine sends none.
+struct FormerPrimaries: Sendable {
+    /// The last destination of each name. It stays while the name has none, because the same primary may return.
+    private var last: [IPAddress: NameRules.Service] = [:]
+    private var changed: Set<IPAddress> = []
+    /// The first processes of the containers that have a network of their own.
+    private var containers: Set<Int32> = []
+
+    /// Takes the rules that the kernel has got.
+    mutating func note(_ rules: NameRules, among addresses: Set<IPAddress>, containers: Set<Int32>) {
+        last = last.filter { addresses.contains($0.key) }
+        for (address, service) in rules.exclusive where last.updateValue(service, forKey: address) ?? service != service
+        {
+            changed.insert(address)
+        }
+        self.containers = containers
+    }
+
+    /// Returns the commands that close those sockets, in the node's network and in each container's.
+    mutating func takeCommands() -> [[String]] {
+        let filter = exchange(&changed, with: []).sorted().map { "dst \($0)" }.joined(separator: " or ")
+        guard !filter.isEmpty else { return [] }
+        let closing = ["ss", "--kill", "--tcp", "--numeric", filter]
+        return [closing] + containers.sorted().map { ["nsenter", "--net=/proc/\($0)/ns/net"] + closing }
+    }
+
+    /// A failure leaves the connections to the packet filter.
+    static func run(_ commands: [[String]]) async {
+        for words in commands {
+            guard let program = words.first else { continue }
+            _ = await ChildProcess(
+                program, Array(words.dropFirst()), environment: ["PATH": "/usr/sbin:/usr/bin:/sbin:/bin"]
+            ).run()
+        }
+    }
+}

@@ -1,0 +1,156 @@
+import LaunchModel
+
+/// Follows the primary that a component's instances have chosen: it goes last, hands over first, and lets its copies start
+/// empty. docs/decisions/113-primaries.md has the reasons.
+extension AssemblyPlanning {
+    /// Returns a component's instances in the order of their turns.
+    func primaryLast(_ instances: [InstanceID], of component: ComponentSpecification) -> [InstanceID] {
+        guard component.primary != nil, let last = roster.primary(of: component.name)?.instance else {
+            return instances
+        }
+        return instances.filter { $0 != last } + instances.filter { $0 == last }
+    }
+
+    /// Whether a component has instances, and none of them is the primary that it needs.
+    func lacksPrimary(_ component: ComponentSpecification) -> Bool {
+        // The runs of a revision without the check serve alike.
+        component.primary != nil && component.count > 0 && roster.primary(of: component.name) == nil
+            && !roster.runs(of: component.name).contains { $0.isServing && $0.component.primary == nil }
+    }
+
+    /// Writes an event for each new primary.
+    mutating func announcePrimaries() {
+        for component in goal.specification.components where component.primary != nil {
+            let runs = roster.runs(of: component.name)
+            guard let primary = runs.primary, primary.notes.isNamedPrimary != true else { continue }
+            for former in runs.filter({ $0.notes.isNamedPrimary == true }).sorted(by: { $0.instance < $1.instance }) {
+                roster.change(former) { $0.notes.isNamedPrimary = nil }
+            }
+            roster.change(primary) { $0.notes.isNamedPrimary = true }
+            roster.emit(of: primary, Cause.becomesPrimary(of: primary))
+        }
+    }
+
+    /// Whether a primary must wait, because another instance is out of service or is still to be updated.
+    func mustGoLast(_ holding: Holding, _ turn: Turn, ignoringStuck: Bool) -> Bool {
+        guard holding.claimsPrimary, !holding.wasHandingOver, !holding.wasWithdrawn else { return false }
+        let busy = turn.busy.subtracting(ignoringStuck ? turn.stuck : []).subtracting([holding.instance])
+        return !busy.isEmpty
+            || roster.runs(of: holding.instance.component).contains {
+                $0.instance != holding.instance && $0.isServing && goal.wants($0.instance) && goal.isOutdated($0)
+            }
+    }
+
+    /// Whether another instance of the component is unwanted and has not ended yet.
+    func hasOtherSurplus(beside instance: InstanceID) -> Bool {
+        view.reports.contains { other, reports in
+            other != instance && other.component == instance.component && !goal.wants(other)
+                && reports.contains { nodes.alive.contains($0.key) && $0.value.value?.state == .running }
+        }
+    }
+
+    /// Has a primary hand over. Returns false while another instance may still become the primary by that.
+    mutating func handOver(_ holding: Holding) -> Bool {
+        guard let rule = holding.component.primary, rule.handOver != nil, holding.isServing,
+            holding.claimsPrimary || holding.wasHandingOver
+        else { return true }
+        let others = roster.runs(of: holding.instance.component).filter {
+            $0.node != holding.node || $0.instance != holding.instance
+        }
+        if others.primary?.reportRevision ?? -1 >= (holding.claimsPrimary ? holding.reportRevision : 0) { return true }
+        guard others.contains(where: { $0.isServing && goal.wants($0.instance) }) else { return true }
+        roster.change(holding) { $0.assignment.handsOver = true }
+        progress.isTimed = true
+        if !holding.wasHandingOver { roster.emit(of: holding, Cause.handsOver(of: holding)) }
+        let limit = rule.handOverWithinMilliseconds
+        guard draft.clocks.hasHeld(.handingOver(holding.instance, token: holding.token), for: limit) else {
+            progress.preparations[holding.instance] = Cause.handsOver(of: holding)
+            return false
+        }
+        progress.blockers[holding.instance] = Cause.notHandedOver(of: holding, milliseconds: limit)
+        return true
+    }
+
+    // MARK: Copies
+
+    /// Returns the primary from which an instance can fill empty volumes; nil if it must stay with its own.
+    func original(for instance: InstanceID, _ component: ComponentSpecification) -> Holding? {
+        guard component.hasCopies, goal.wanted.state == .running, let primary = roster.primary(of: component.name),
+            primary.instance != instance, primary.component.hasCopies, !primary.wasWithdrawn
+        else { return nil }
+        return primary
+    }
+
+    /// Whether a node's drain leaves copies behind. A reboot ends soon, and a drain with data carries them.
+    func leavesCopies(on node: String) -> Bool {
+        nodes.draining.contains(node) && nodes.rebooting != node && !nodes.drainingWithData.contains(node)
+    }
+
+    /// Has the primary of a drained node hand over, although its volumes keep it there for now.
+    ///
+    /// - Returns: whether that is under way, or waits for its turn.
+    mutating func handOverForDrain(_ holding: Holding, _ turn: inout Turn) -> Bool {
+        let runs = roster.runs(of: holding.instance.component)
+        guard holding.wasHandingOver || holding.canHandOver(among: runs),
+            runs.contains(where: { $0.isServing && !nodes.draining.contains($0.node) }),
+            admit(holding, &turn, ignoringStuck: false)
+        else { return false }
+        return !handOver(holding)
+    }
+
+    /// Notes that a new assignment leaves its volumes behind. The step holds only while the primary's report does.
+    mutating func startEmpty(_ new: Holding, from node: String?, after primary: Holding) {
+        roster.change(new) { $0.notes.startsEmpty = true }
+        roster.attach(to: new.instance) {
+            $0.compares.append(
+                .init(key: Keys.report(primary.node, primary.instance), modRevision: primary.reportRevision))
+        }
+        roster.emit(of: new, Cause.startsEmpty(of: new, from: node, holder: primary.instance))
+    }
+
+    /// Returns the node to which an assignment must give way, because the primary has gone before it could start empty.
+    func homeToReturnTo(_ holding: Holding) -> String? {
+        guard holding.notes.startsEmpty == true, !holding.assignment.run, holding.token != 0,
+            original(for: holding.instance, holding.component) == nil,
+            let home = home(of: holding.instance, holding.component), home != holding.node
+        else { return nil }
+        return home
+    }
+}
+
+extension Roster {
+    /// Returns the assignments of a component, in no order.
+    func runs(of component: String) -> [Holding] { holdings.filter { $0.key.component == component }.flatMap(\.value) }
+
+    func primary(of component: String) -> Holding? { runs(of: component).primary }
+}
+
+extension [Holding] {
+    /// The primary among a component's runs. A node that is dead or cut off cannot take its claim back, so the newest counts.
+    var primary: Holding? {
+        filter(\.claimsPrimary).max {
+            ($0.reportRevision, $0.token, $0.instance) < ($1.reportRevision, $1.token, $1.instance)
+        }
+    }
+}
+
+extension Holding {
+    /// Whether the run is healthy and passes the check `primary`.
+    package var claimsPrimary: Bool { component.primary != nil && isServing && runReport?.isPrimary == true }
+
+    /// Whether it is the primary, has a command to hand over, and another of these runs could take over.
+    package func canHandOver(among runs: [Holding]) -> Bool {
+        claimsPrimary && component.primary?.handOver != nil
+            && runs.contains { $0.instance.component == instance.component && $0.instance != instance && $0.isServing }
+    }
+
+    /// Whether its volumes are copies, and another instance is healthy on a live node. A write may be on only two
+    /// instances, so no second one may be lost.
+    package func hasCopyElsewhere(in cluster: ClusterView, without lost: Set<String> = []) -> Bool {
+        guard component.hasCopies, let assembly = cluster.assemblies[instance.assembly] else { return false }
+        let others = assembly.assignments.keys.filter { $0.component == instance.component && $0 != instance }
+            .flatMap(assembly.holdings)
+        return !others.contains { lost.contains($0.node) }
+            && others.contains { $0.isServing && cluster.alive[$0.node] != nil }
+    }
+}
