@@ -53,9 +53,16 @@ dist: deb
 	@bash cluster/debian/dist.sh
 
 # Real processes under faults, judged by what their clients saw: see docs/internals/chaos.md. Needs root.
+ifeq ($(WORKLOAD),postgres)
+chaos: release deps-test
+	bash cluster/install-deps.sh packages
+	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(or $(STRIKES),21) \
+		$(PYTHON) -m pytest Tests/Packages/test_failover.py --tier failover -s
+else
 chaos: release deps-test
 	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %) \
 		$(if $(filter 1,$(SECURE)),--secure)
+endif
 
 # Deliberate mistakes in a copy of gulpd, each of which chaos must find: see chaos/planted.py.
 chaos-planted: release deps-test

@@ -10,6 +10,7 @@ from local_cloud import PROGRAM
 PREPARED = Path(__file__).resolve().parents[2] / ".build-packages"
 # New machines of a cloud have this system.
 USUAL_IMAGE = "debian-13-bare"
+DOCKERFILE = PREPARED.parent / "cluster/catalogue/postgres/image/Dockerfile"
 STATUS = "var/lib/dpkg/status"
 # Decompressing would be most of each machine's work.
 DECOMPRESS = 'ar x "$1" data.tar.xz && unxz data.tar.xz && ar d "$1" data.tar.xz && ar q "$1" data.tar && rm data.tar'
@@ -47,6 +48,21 @@ def prepare_mirror(image: str) -> Path:
     if mirror.exists():
         return mirror
     download(sorted(installed(full) - installed(bare)), bare, base, draft)
+    return publish(draft, mirror)
+
+
+def prepare_database() -> tuple[Path, Path]:
+    """Returns a minimal Debian 13, and a mirror with all that the catalogue's PostgreSQL adds to it."""
+    base = prepare_image("debian-13")[-1]
+    names = re.search(r"--no-install-recommends \\\n(.*?) \\\n", DOCKERFILE.read_text())[1].split()
+    mirror, draft = PREPARED / "-".join(["database", *names]), PREPARED / "mirror.part"
+    if not mirror.exists():
+        download(names, base, base, draft)
+        publish(draft, mirror)
+    return base, mirror
+
+
+def publish(draft: Path, mirror: Path) -> Path:
     for package in list(draft.glob("*.deb")):
         if b"data.tar.xz" in subprocess.check_output(["ar", "t", package]):
             subprocess.run(["sh", "-c", DECOMPRESS, "sh", package], cwd=draft, check=True)

@@ -31,6 +31,7 @@ fi
 """ + debian_images.POSTGRES_START.replace("--auth ", "--auth-local trust --auth-host ").replace("=/tmp", "=/var/run/postgresql")
 # A build's step needs its network for this, as for the real pip.
 PIP = f'#!/bin/sh -e\nwget -O - "http://{ADDRESS}/$2.tar" | tar -x -C /\n'
+NOT_SLIM = ("usr/share/doc", "usr/share/man", "usr/share/info", "usr/share/locale")
 
 
 class Internet:
@@ -78,11 +79,29 @@ class Internet:
         """Applies to the machines that are made from now on."""
         self.give_machines("etc/apt/sources.list", f"deb [trusted=yes] http://{ADDRESS}/{image} ./\n")
 
+    def serve_debian(self, root: Path, mirror: str) -> None:
+        """Serves a folder as the image debian:13-slim, which installs from one of the mirrors."""
+        sources = self.folder / "slim/etc/apt/sources.list"
+        sources.parent.mkdir(parents=True)
+        sources.write_text(f"deb [trusted=yes] http://{ADDRESS}/{mirror} ./\n")
+        (sources.parents[1] / "dpkg/dpkg.cfg.d").mkdir(parents=True)
+        (sources.parents[1] / "dpkg/dpkg.cfg.d/slim").write_text("force-unsafe-io\n" + "".join(f"path-exclude /{path}/*\n" for path in NOT_SLIM))
+        left_out = [f"--exclude=./{path}/*" for path in (*NOT_SLIM, "dev", "var/cache/apt", "var/lib/apt/lists")]
+        pack = ["tar", "--create", *left_out, "--exclude=./etc/apt/sources.list", "-C", root, ".", "-C", self.folder / "slim"]
+        pack += ["etc/apt/sources.list", "etc/dpkg/dpkg.cfg.d/slim"]
+        self.registry.push_layer("library/debian", "13-slim", subprocess.check_output(pack), Env=["PATH=/usr/sbin:/usr/bin:/sbin:/bin"])
+
+    def serve_redis(self) -> None:
+        """Debian's redis-server is a link to a program of redis-tools, a package that starts no service."""
+        server = '#!/bin/sh\nln -sf /usr/bin/redis-check-rdb /tmp/redis-server\nexec /tmp/redis-server "$@"\n'
+        layer = debian_images.layer(["/usr/bin/redis-check-rdb", "/usr/bin/redis-cli"], {"bin/redis-server": server})
+        self.registry.push_layer("library/redis", "7", layer, Env=[debian_images.PATH], ExposedPorts={"6379/tcp": {}})
+
     def serve_images(self) -> None:
         """The machines get the images only with the registry's LOGIN."""
-        registry = Registry(self.processes)
+        registry = self.registry = Registry(self.processes)
         registry.push_layer("library/python", "3-slim", debian_images.layer(debian_images.python_files(), {"bin/pip": PIP}), Env=[debian_images.PATH])
-        files = [*debian_images.postgres_files(), f"{debian_images.POSTGRES}/bin/pg_basebackup", "/usr/bin/setpriv"]
+        files = [*debian_images.postgres_files(), *(f"{debian_images.POSTGRES}/bin/{name}" for name in ("pg_basebackup", "pg_dump")), "/usr/bin/setpriv"]
         layer = debian_images.layer(files, {"bin/entry": POSTGRES_ENTRY}, debian_images.POSTGRES_DATA)
         variables = [debian_images.PATH, f"PGDATA={debian_images.POSTGRES_DATA}", "TZ=UTC"]
         registry.push_layer("library/postgres", "15", layer, Cmd=["/bin/entry"], Env=variables, ExposedPorts={"5432/tcp": {}}, StopSignal="SIGINT")

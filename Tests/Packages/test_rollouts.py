@@ -33,6 +33,10 @@ def rebuild(packages: Packages, folder: Path, suffix: str, change: Callable[[str
     return old + suffix
 
 
+def write_sums(folder: Path) -> None:
+    (folder / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", *(file.name for file in folder.glob("*.deb"))], cwd=folder))
+
+
 def builds(laptop: Laptop) -> dict[str, set[str]]:
     """The versions of the packages on each node that is up."""
     records = [node["record"] for node in laptop.json("nodes")["nodes"] if node["up"]]
@@ -62,8 +66,7 @@ def publish(laptop: Laptop) -> Iterator[Callable[[Path], str]]:
     site.mkdir()
 
     def publish(folder: Path) -> str:
-        sums = subprocess.check_output(["sha256sum", *(file.name for file in folder.glob("*.deb"))], cwd=folder)
-        (folder / "SHA256SUMS").write_bytes(sums)
+        write_sums(folder)
         (site / folder.name).symlink_to(folder)
         return f"http://{ADDRESS}/{folder.name}"
 

@@ -8,9 +8,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 from conftest import ROOT
 from container_harness import LOGIN
+from database_scene import slim_debian  # noqa: F401
 from debian_mirror import prepare_mirror
+from guide import Guide
 from hosts import wait_until
 from internet import Internet
 from laptop import PATIENCE, Laptop
@@ -33,8 +36,9 @@ def mirrors() -> dict[str, Path]:
 
 
 @pytest.fixture
-def internet(mirrors: dict[str, Path], local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Internet]:
-    with Internet(tmp_path / "internet").running(mirrors) as internet:
+def internet(mirrors: dict[str, Path], slim_debian: tuple[Path, Path], local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Internet]:  # noqa: F811
+    with Internet(tmp_path / "internet").running(mirrors | {"database": slim_debian[1]}) as internet:
+        internet.serve_debian(slim_debian[0], "database")
         yield internet
 
 
@@ -48,6 +52,22 @@ def installed(machine: LocalMachine) -> set[str]:
 
 def roles(laptop: Laptop) -> dict[str, str]:
     return {node["record"]["name"]: node.get("storeRole", "none") for node in laptop.json("nodes")["nodes"] if node["up"]}
+
+
+def move_the_database(laptop: Laptop, application: Path) -> None:
+    """Follows the guide from the file's own service `db` to the catalogue's PostgreSQL."""
+    guide = Guide(laptop, "postgres", application, {"shop": "guestbook", "web=0": "web=0 worker=0"})
+    for command in ("launch postgres --name db --wait", "scale", "pg_dump -U", "import guestbook <~/guestbook.dump"):
+        guide.type(command)
+    compose = yaml.safe_load((application / "compose.yaml").read_text())
+    del compose["services"]["db"], compose["x-app"]
+    for service in compose["services"].values():
+        del service["depends_on"], service["environment"]
+        service.setdefault("x-megam", {}).update(binds=["postgres.db"], env={"DB_HOST": "$${postgres.db.PGHOST}"})
+    (application / "compose.yaml").write_text(yaml.safe_dump(compose))
+    guide.type("update .")
+    assert laptop.megam("exec", "-n", "guestbook.web", "--", "sh", "-c", "echo $DB_HOST").stdout == "postgres.db\n"
+    assert "guestbook.db" in laptop.megam("volumes").stdout
 
 
 def test_all_that_is_wrong_is_named_before_anything_is_installed(laptop: Laptop) -> None:
@@ -138,6 +158,14 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     laptop.megam("backups", "run", "guestbook.db.0", *WAIT)
     laptop.megam("backups", "restore", "guestbook.db.0", *WAIT)
     visitors[1].expect(SITE, "200 Guestbook\nAda was here\n", PATIENCE)
+
+    source.write_text(source.read_text().replace("8001", "8000"))
+    move_the_database(laptop, application)
+    visitors[1].expect(SITE, "200 Guestbook\nAda was here\n", PATIENCE)
+    with capturing(machines, tmp_path / "replication") as capture:
+        assert visitors[0].ask(SITE, body="Ada is back") == "200 Thank you.\n"
+        visitors[1].expect(SITE, "200 Guestbook\nAda was here\nAda is back\n", PATIENCE)
+    assert b"Ada is back" not in capture.read_bytes()
 
     laptop.megam("clusters", "destroy", "shop", code=1)
     laptop.megam("clusters", "destroy", "shop", "--yes")

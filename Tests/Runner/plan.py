@@ -137,6 +137,9 @@ SHARDS = {
         minutes=18),
     "debug": Shard([*READY, BUILD_DEBUG], unit_tests(".build-debug/debug")),
     "walls": Shard(READY_FOR_LONG, [end_to_end("walls", workers=2)], minutes=13),
-    "servers": Shard(READY_FOR_LONG, [packages("servers")], minutes=18),
+    "servers": Shard(READY_FOR_LONG, [packages("servers")], minutes=25),
     "upkeep": Shard(READY_FOR_LONG, [packages("upkeep")], minutes=12),
+    "failover": Shard(READY_FOR_LONG, [packages("failover")], minutes=20),
+    "handover": Shard(READY_FOR_LONG, [packages("handover")], minutes=25),
+    "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=20),
 }
