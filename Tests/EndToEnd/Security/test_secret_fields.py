@@ -168,7 +168,8 @@ def test_a_secret_in_any_field_is_found_nowhere(walls: Walls, tmp_path: Path) ->
     wait_until(lambda: operator.run("exec", "-n", saved, "--", "touch", "broken", MARKER).returncode == 0, 120, "a command")
     assert "cannot use" in operator("backups", "run", saved, "--wait", succeeds=False)
     assert "unsealed" in send("update", {**kept, "main": REFUSED["routes.path"]}, {}, succeeds=False)
-    for name in kept.keys() - {"backup-before"}:
+    # A run that is not the primary has not failed.
+    for name in {name for name in kept if not name.startswith("primary")} - {"backup-before"}:
         wait_until(lambda name=name: f"{name}.0" in viewer("why", "fields", succeeds=None), 120, f"{name} to fail")
     wait_until(lambda: "cannot use" in viewer.get("/v2/search/logs?assembly=fields"), 120, "a line in the analytics")
 
