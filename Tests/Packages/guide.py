@@ -1,12 +1,10 @@
 """Types the commands of a guide as they are written."""
 
 import re
-import subprocess
-import time
 from pathlib import Path
 
 from conftest import ROOT
-from laptop import PATIENCE, Laptop
+from laptop import Laptop
 
 
 class Guide:
@@ -20,8 +18,6 @@ class Guide:
         for written, typed in self.substitutes.items():
             text = text.replace(written, typed)
         [command] = [line for line in text.splitlines() if part in line]
-        environment, began = self.laptop.environment | {"PATH": f"{self.laptop.program.parent}:{self.laptop.environment['PATH']}"}, time.monotonic()
-        done = subprocess.run(["bash", "-ec", command], cwd=self.folder, env=environment, input="", capture_output=True, text=True, timeout=3 * PATIENCE)
-        print(f"$ {command}\n{done.stderr}{done.stdout}({time.monotonic() - began:.0f} s)", flush=True)
+        done = self.laptop.type(command, self.folder)
         assert done.returncode == 0
         return done.stdout

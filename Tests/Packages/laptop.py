@@ -32,6 +32,14 @@ class Laptop:
         assert code in (None, done.returncode), f"{' '.join(words)}: {done.stdout}{done.stderr}"
         return done
 
+    def type(self, command: str, folder: Path, answer: str = "", **variables: str) -> subprocess.CompletedProcess[str]:
+        """Runs a line of the manual in a shell, and prints what it says."""
+        environment, began = self.environment | {"PATH": f"{self.program.parent}:{self.environment['PATH']}"} | variables, time.monotonic()
+        shell = ["bash", "-e", "-o", "pipefail", "-c", command]
+        done = subprocess.run(shell, cwd=folder, env=environment, input=answer, capture_output=True, text=True, timeout=3 * PATIENCE)
+        print(f"$ {command}\n{done.stderr}{done.stdout}({time.monotonic() - began:.0f} s)", flush=True)
+        return done
+
     def json(self, *words: str) -> list | dict:
         return json.loads(self.megam(*words, "--timeout=120s", "-o", "json").stdout)
 

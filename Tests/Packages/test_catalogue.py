@@ -60,6 +60,7 @@ def restore_a_dropped_table(db: Database) -> None:  # noqa: F811
     guide.type("update db --inputs")
     wait_until(lambda: "full backup" in db.run("db", "pgbackrest", "info", code=None), "no base backup is made", PATIENCE)
     db.sql("SET ROLE shop; CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
+    # The moment has whole seconds, and must lie between the two statements.
     time.sleep(2)
     guide.substitutes["2027-01-31T09:30:00Z"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     time.sleep(1)

@@ -6,13 +6,12 @@ The machines boot a bare Debian 13. The test never logs in to one; it only cuts 
 import re
 import shlex
 import shutil
-import subprocess
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, ROOT, Packages
+from conftest import ROOT, Packages
 from container_harness import LOGIN
 from debian_mirror import USUAL_IMAGE, installed, prepare_mirror
 from hosts import wait_until
@@ -38,15 +37,12 @@ class Reader:
 
     def type(self, expected: str, answer: str = "", key: str | None = None) -> str:
         """Runs the next command, which must contain `expected`, and returns all that it has printed. A `key` stands in for the login, as in a CI job."""
-        command, began = self.commands.pop(0), time.monotonic()
+        command = self.commands.pop(0)
         assert expected in command
         if command.startswith("cd "):
             self.folder /= command.removeprefix("cd ")
             return ""
-        environment = self.laptop.environment | {"PATH": f"{PROGRAMS}:{self.laptop.environment['PATH']}"} | ({"MEGAM_KEY": key} if key else {})
-        shell = ["bash", "-e", "-o", "pipefail", "-c", command]
-        done = subprocess.run(shell, cwd=self.folder, env=environment, input=answer, capture_output=True, text=True, timeout=3 * PATIENCE)
-        print(f"$ {command}\n{done.stderr}{done.stdout}({time.monotonic() - began:.0f} s)", flush=True)
+        done = self.laptop.type(command, self.folder, answer, **({"MEGAM_KEY": key} if key else {}))
         assert done.returncode == 0, self.laptop.megam("why", "guestbook", code=None).stdout
         return done.stderr + done.stdout
 

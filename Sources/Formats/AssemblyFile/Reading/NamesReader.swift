@@ -36,7 +36,7 @@ extension FileReader {
         let environment = Dictionary(try variables(fields["env"]).map { ($0, $1.text) }) { _, later in later }
         var names: [String] = []
         if let list = fields["organisations"], case .scalar = list.node {
-            // One input can then name several.
+            // A text may list several, because an input cannot be a list.
             names = try optionalText(list)?.split { $0 == "," || $0 == " " }.map(String.init) ?? []
         } else {
             names = try textList(fields["organisations"]) ?? []

@@ -114,7 +114,7 @@ class Keeper:
                     clients.set_up(sql, name, wanted[name])
                     self.ready[name] = wanted[name]
                 except (RuntimeError, psycopg2.ProgrammingError) as error:
-                    # One client's name must not keep the others out.
+                    # A client whose name is taken must not keep the others out.
                     if self.refusals.get(name) != str(error):
                         print(f"ERROR: clients: {error}")
                     self.refusals[name] = str(error)
