@@ -136,6 +136,8 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     with visitor.load(SITE) as answers:
         reader.edit("guestbook.py", "8000", "8001")
         assert "does not listen" in laptop.megam("update", str(reader.folder / "compose.yaml"), "--wait", code=3).stderr
+        # A good release within seconds would end the trouble before it is an incident.
+        wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release opens no incident", PATIENCE)
         reader.edit("guestbook.py", "8001", "8000")
         reader.type("megam update", key=key)
         wait_until(lambda: answers[-10:] == [after] * 10, "the old release still answers")
