@@ -117,8 +117,9 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
 
     page.press("Log")
     page.fill("Search", "ahoy")
+    # The page marks the word at once, and filters the lines only after a pause in the typing.
+    page.see_no("listening", ".log")
     page.see("Ahoy", ".log mark")
-    assert "listening" not in page.text(".log")
     assert "says Ahoy" in page.download("Download")
 
     page.press("Status")

@@ -203,9 +203,10 @@ def test_an_admin_gets_in_while_the_store_is_full(server: Server, processes: Pro
         gateway.client().ok("PUT", "/v2/session/password", json={"password": "a long enough phrase"})
         gateway.client().ok("POST", "/v2/people", json={"email": "ada@example.org"})
         member = gateway.client("ada@example.org")
+        # Until its flush, a value counts with the allocator's padding, which can be more than so small a quota's reserve. This size has little.
         with pytest.raises(grpc.RpcError, match="database space exceeded"):
             for number in range(10_000):
-                fleet.store.members[0].kv.Put(rpc_pb2.PutRequest(key=b"/filler/%d" % number, value=os.urandom(100_000)), timeout=60)
+                fleet.store.members[0].kv.Put(rpc_pb2.PutRequest(key=b"/filler/%d" % number, value=os.urandom(130_000)), timeout=60)
 
         changes = len(fleet.stored())
         assert Client(gateway.url).post("/v2/session", json={"email": "admin@localhost", "password": "a guess of a stranger"}).status_code == 401
