@@ -144,7 +144,7 @@ struct Diagnosis {
         guard isAlive(holding.node) || holding.latest?.isFinal == true else {
             let blocker = assembly.record?.blockers?["\(holding.instance)"]
             let rebuild = blocker?.first(.waitsToRebuild) ?? blocker?.first(.awaitsSuccessor)
-            let isTied = component.hasVolumes && !holding.hasCopyElsewhere(in: dryRun.view)
+            let isTied = holding.hasOnlyCopy(in: dryRun.view)
             let cause = rebuild ?? (isTied ? Cause.waitsForVolumes(of: holding) : Cause.cutOff(of: holding))
             let isSaved = assembly.steered.saver(of: component) != nil
             let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []

@@ -56,8 +56,8 @@ extension Examination {
             stranded[holding.node, default: 0] += 1
             dependants[holding.node, default: []].insert(launch.name)
             // The engine is about to move any other instance, and its organisation need not hear of it.
-            let isTied = holding.component.hasVolumes && !holding.hasCopyElsewhere(in: view)
             guard launch.isInError || holding.component.hasVolumes else { continue }
+            let isTied = holding.hasOnlyCopy(in: view)
             let blocker = launch.record.blockers?["\(holding.instance)"] ?? Cause.cutOff(of: holding)
             let cause = isTied ? Cause.waitsForVolumes(of: holding) : blocker.withoutForeignText
             let isSaved = launch.specification.saver(of: holding.component) != nil

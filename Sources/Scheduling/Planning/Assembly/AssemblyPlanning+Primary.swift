@@ -144,6 +144,9 @@ extension Holding {
             && runs.contains { $0.instance.component == instance.component && $0.instance != instance && $0.isServing }
     }
 
+    /// Whether it has data that no other instance has, and so must wait for its node.
+    package func hasOnlyCopy(in cluster: ClusterView) -> Bool { component.hasVolumes && !hasCopyElsewhere(in: cluster) }
+
     /// Whether its volumes are copies, and another instance is healthy on a live node. A write may be on only two
     /// instances, so no second one may be lost.
     package func hasCopyElsewhere(in cluster: ClusterView, without lost: Set<String> = []) -> Bool {
