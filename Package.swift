@@ -147,6 +147,7 @@ addWing(
             linkerSettings: [.unsafeFlags(["-Xlinker", "--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm"])]),
         .target(name: "CRocksDBHooks", linkerSettings: rocksDB),
         .systemLibrary(name: "CSpawn"),
+        .target(name: "CStartPriority", linkerSettings: [.unsafeFlags(["-Xlinker", "--wrap=setpriority"])]),
         .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
         .systemLibrary(name: "CXattr"),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
@@ -650,7 +651,7 @@ addWing(
             imports: """
                 Agent CGuard Containers EtcdClient GulpdFlags HostPort LaunchModel LifecycleRunner Logging
                 MemberIdentity MemberProcess NodeKit Proxy StandardLog TLS
-                """, links: ["COpenSSLStart"] + jemalloc, linking: staticSwift),
+                """, links: ["COpenSSLStart", "CStartPriority"] + jemalloc, linking: staticSwift),
         .program("judge-history", imports: "Linearizability"),
         .program("megam", imports: "MegamCommands", links: ["COpenSSLStart"], linking: staticSwift),
         .program(

@@ -173,6 +173,21 @@ def test_a_cluster_runs_the_sample_through_an_upgrade(cluster, later_packages):
             assert "serving" in host.run("cat", f"/proc/{pid}/cmdline").stdout
 
 
+def test_the_store_has_the_priority_of_its_unit_and_no_component_inherits_it(host: Host) -> None:
+    def niceness(program: str) -> dict[str, int]:
+        """By the thread's name."""
+        [pid] = host.processes(program)
+        lines = host.run("sh", "-c", f"cat /proc/{pid}/task/*/stat", check=False).stdout
+        return {name: int(fields.split()[16]) for name, fields in re.findall(r"\((.*)\) (.*)", lines)}
+
+    host.run("systemctl", "start", "gulpd.service")
+    launch_keeper(host)
+    threads = niceness("gulpd")
+    loops = [name for name in threads if name.startswith("NIO-ELT")]
+    assert loops and {threads[name] for name in ["consensus", "log", "apply", *loops]} == {-10}
+    assert set(niceness("gulp-guard").values()) == set(niceness("sleep").values()) == {0}
+
+
 def test_removing_ends_components_and_purging_keeps_data(host):
     host.run("systemctl", "start", "gulpd.service")
     launch_keeper(host)

@@ -44,8 +44,8 @@ package final class WorkerThread: Sendable {
     ///
     /// The thread gives up the raised priority of gulpd's units. As batch work, it no longer interrupts a thread when it wakes.
     package static func lowerOwnPriority() {
-        let (thread, batch) = (__priority_which_t(PRIO_PROCESS.rawValue), 3 as CInt)
-        if getpriority(thread, 0) < 0 { setpriority(thread, 0, 0) }
+        _ = nice(max(0, -nice(0)))
+        let batch: CInt = 3
         var parameters = sched_param()
         sched_setscheduler(0, batch, &parameters)
     }

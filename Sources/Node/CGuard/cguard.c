@@ -7,6 +7,7 @@
 #include <linux/close_range.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
@@ -104,9 +105,9 @@ int cguard_spawn(const char *path, char *const *argv, char *const *envp, int loc
             &attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
     // A child inherits the priority of this thread, and must not get the raised one of gulpd's unit.
     int niceness = getpriority(PRIO_PROCESS, 0);
-    if (niceness < 0) setpriority(PRIO_PROCESS, 0, 0);
+    bool is_lowered = niceness < 0 && nice(-niceness) == 0;
     if (!error) error = posix_spawn(pid, path, &actions, &attributes, argv, envp);
-    if (niceness < 0) setpriority(PRIO_PROCESS, 0, niceness);
+    if (is_lowered) niceness = nice(niceness);
     // The guard has not started anything yet: it has not even been loaded.
     if (!error && given_files.rlim_max) prlimit(*pid, RLIMIT_NOFILE, &given_files, NULL);
     posix_spawnattr_destroy(&attributes);

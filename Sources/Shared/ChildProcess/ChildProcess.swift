@@ -75,8 +75,7 @@ package struct ChildProcess: Sendable {
         sigaddset(&signals, SIGPIPE)
         pthread_sigmask(SIG_BLOCK, &signals, nil)
         // The program inherits the priority of this thread, and must not get the raised one of gulpd's unit.
-        let thread = __priority_which_t(PRIO_PROCESS.rawValue)
-        if getpriority(thread, 0) < 0 { setpriority(thread, 0, 0) }
+        _ = nice(max(0, -nice(0)))
 
         var ours: [pollfd] = []
         var theirs: [Int32] = []

@@ -47,8 +47,8 @@ final class ReaderThreads: Sendable {
             guard state == .active else { return }
             // Under gulpd's units this is the priority of other programs. Elsewhere it is lower, or a few large reads would
             // triple the latency of small calls.
-            let thread = __priority_which_t(PRIO_PROCESS.rawValue)
-            setpriority(thread, 0, getpriority(thread, id_t(getpid())) + 10)
+            let main = getpriority(__priority_which_t(PRIO_PROCESS.rawValue), id_t(getpid()))
+            _ = nice(main + 10 - nice(0))
             work()
         }
     }
