@@ -293,6 +293,7 @@ final class OutboundPeer: Sendable {
         link.value.measuring.take()?.cancel()
         sendQueue.withLockedValue { sendQueue in
             sendQueue.isOpen = false
+            if sendQueue.statistics.isConnected { sendQueue.statistics.disconnections += 1 }
             sendQueue.statistics.isConnected = false
             sendQueue.statistics.isAtFormerAddress = false
             sendQueue.clear()

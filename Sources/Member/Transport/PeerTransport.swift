@@ -288,6 +288,8 @@ public final class PeerTransport: Sendable {
 /// The counters for one peer, since it became known.
 public struct PeerStatistics: Sendable, Equatable {
     public var isConnected = false
+    /// How often a working connection has ended.
+    public var disconnections: UInt64 = 0
     /// Whether the connection leads to an address that the peer no longer has.
     public var isAtFormerAddress = false
     public var sentMessages: UInt64 = 0

@@ -34,7 +34,8 @@ package struct MetricsPage: Sendable {
         for (labels, histogram) in histograms {
             let state = histogram.current
             var total: UInt64 = 0
-            for (count, bound) in zip(state.buckets, histogram.boundsInSeconds.map { "\($0)" } + ["+Inf"]) {
+            let bounds = histogram.boundsInSeconds.map { Int(exactly: $0).map(Self.text(ofBound:)) ?? "\($0)" }
+            for (count, bound) in zip(state.buckets, bounds + ["+Inf"]) {
                 total += count
                 text += "\(name)_bucket\(text(of: labels + [("le", bound)])) \(total)\n"
             }

@@ -38,6 +38,7 @@ package struct HTTPCallReceiver {
 public final class HTTPCall: @unchecked Sendable {
     let exchange: HTTPExchange
     let method: Int
+    private let start = NIODeadline.now()
 
     private enum Destination {
         case client(any HTTPCallForm)
@@ -172,7 +173,10 @@ public final class HTTPCall: @unchecked Sendable {
     }
 
     private func settle(_ code: GRPCStatus.Code) {
-        if !isAnswered { exchange.counters.noteEnd(method, code) }
+        if !isAnswered {
+            exchange.counters.noteEnd(method, code)
+            exchange.timeCall?(method, code, (.now() - start).nanoseconds)
+        }
         isAnswered = true
         cancelAction = nil
         drainAction = nil

@@ -49,6 +49,7 @@ public final class HTTPExchange: @unchecked Sendable {
     /// Tells the requests of one connection from those of others.
     let connection: ObjectIdentifier
     let counters: CallCounters
+    let timeCall: (@Sendable (Int, GRPCStatus.Code, Int64) -> Void)?
     /// Whether the client offers to go on as a WebSocket.
     public let offersWebSocket: Bool
     private var isWebSocket = false
@@ -59,6 +60,7 @@ public final class HTTPExchange: @unchecked Sendable {
         connection: ObjectIdentifier, webSocket: WebSocketOffer? = nil
     ) {
         counters = loop.counters
+        timeCall = loop.timeCall
         self.connection = connection
         method = request.method
         uri = request.target

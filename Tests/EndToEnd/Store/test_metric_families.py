@@ -15,7 +15,7 @@ import pytest
 from certificates import DAY, Authority
 from discovery_harness import run
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import ROOT, Cluster, Member, Server, built, current_etcd, free_ports, wait_until
+from harness import ROOT, Cluster, Member, Processes, Server, built, current_etcd, free_ports, wait_until
 from logins import BAD_LOGIN, QUICK_HASHES, enable_logins
 from snapshots import metric, put, save
 
@@ -143,20 +143,36 @@ def test_deletions_count_as_in_etcd(pair: list) -> None:
 
 
 def test_calls_are_timed_and_slow_ones_logged_as_in_etcd(make_pair: Callable[..., list]) -> None:
-    members = [gateway.member for gateway in make_pair("--metrics=extensive", "--experimental-warning-apply-duration=1ns")]
-    for member in members:
+    gateways = make_pair("--metrics=extensive", "--experimental-warning-apply-duration=1ns")
+    members = [gateway.member for gateway in gateways]
+    for gateway, member in zip(gateways, members, strict=True):
         for _ in range(3):
             member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=30)
+        assert gateway.call("/v3/kv/range", {"key": "a2V5"})[0] == 200
         calls = r'grpc_server_handling_seconds_count\{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"\}'
-        assert metric(member, calls) >= 3
+        wait_until(lambda: metric(member, calls) >= 4, 20, f"the calls of {member.name} to be timed")
         variables = json.loads(member.http("/debug/vars")[1])
         assert variables["file_descriptor_limit"] > 0 and variables["raft.status"]["raftState"] == "StateLeader"
         assert variables["raft.status"]["id"] == variables["raft.status"]["lead"]
         log = member.processes.directory / f"{member.name}.log"
         wait_until(lambda: re.search(r"(?i)took too long.*range|range.*took too long", log.read_text()), 20, f"the warning of {member.name}")
+    bounds = [re.findall(r'grpc_server_handling_seconds_bucket\{grpc_method="Range".*le="(.*)"', member.http("/metrics")[1]) for member in members]
+    assert bounds[0] == bounds[1] != []
     # These two came with etcd 3.6.
     assert metric(members[0], r'etcd_network_known_peers\{Local="\w+",Remote="\w+"\}') == 1
     assert metric(members[0], r'etcd_server_range_duration_seconds_count\{success="true"\}') >= 3
+
+
+def test_a_lost_peer_is_counted_as_in_etcd(server: Server, reference: Server, processes: Processes) -> None:
+    for kind, name in ((server, "ours"), (reference, "theirs")):
+        with contextlib.closing(Cluster(kind, processes, size=3, directory=name, token=name)) as cluster:
+            leader = cluster.start().leader()
+            lost = next(member for member in cluster.members if member is not leader)
+            labels = rf'\{{Local="{leader.status().header.member_id:x}",Remote="{lost.status().header.member_id:x}"\}}'
+            wait_until(lambda: metric(leader, f"etcd_network_active_peers{labels}") == 1, 20, "the connection")
+            lost.kill()
+            wait_until(lambda: re.search(rf"etcd_network_disconnected_peers_total{labels} [1-9]", leader.http("/metrics")[1]), 20, "the count")
+            assert metric(leader, f"etcd_network_active_peers{labels}") == 0
 
 
 def test_a_login_keeps_up_with_busy_neighbours(make_cluster: MakeCluster) -> None:

@@ -69,10 +69,11 @@ extension Metrics {
 }
 
 extension MetricsPage {
+    /// The histogram's bounds must double.
     fileprivate mutating func add(_ name: String, _ help: String, inMilliseconds histogram: DurationHistogram) {
         let counts = histogram.current
         addHistogram(
-            name, help, firstBound: Int(histogram.firstBound / 1_000_000), buckets: counts.buckets,
+            name, help, firstBound: Int(histogram.bounds[0] / 1_000_000), buckets: counts.buckets,
             sum: Double(counts.sumNanoseconds) / 1e6)
     }
 }

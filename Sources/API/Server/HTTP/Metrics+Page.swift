@@ -199,7 +199,10 @@ extension Metrics {
             ([memberID] + peers.map(\.name)).map { ([("Local", memberID), ("Remote", $0)], 1) })
         page.add(
             "etcd_network_active_peers", .gauge, "The current number of active peer connections.",
-            peers.map { ([("Remote", $0.name)], $0.statistics.isConnected ? 1 : 0) })
+            peers.map { ([("Local", memberID), ("Remote", $0.name)], $0.statistics.isConnected ? 1 : 0) })
+        page.add(
+            "etcd_network_disconnected_peers_total", .counter, "The total number of disconnected peers.",
+            peers.map { ([("Local", memberID), ("Remote", $0.name)], $0.statistics.disconnections) })
         page.add(
             "etcd_network_peer_sent_bytes_total", .counter, "The total number of bytes sent to peers.",
             peers.map { ([("To", $0.name)], $0.statistics.sentBytes) })

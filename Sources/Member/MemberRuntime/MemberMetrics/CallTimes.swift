@@ -2,13 +2,18 @@ import GRPC
 import Logging
 import Synchronization
 
-/// Measures how long a member's gRPC calls take, and logs the slow ones.
+/// Measures how long a member's calls take, by gRPC or JSON, and logs the slow ones.
 package final class CallTimes: Sendable {
     /// `etcd_server_range_duration_seconds`, of the calls that have succeeded and of the others.
     package let ranges = DurationHistogram(firstBound: 100_000, boundCount: 20)
     package let failedRanges = DurationHistogram(firstBound: 100_000, boundCount: 20)
     /// `grpc_server_handling_seconds`, by the method's index; empty unless all calls are timed.
     package let handling: [DurationHistogram]
+
+    /// The default buckets of Prometheus, which etcd's gRPC library keeps.
+    private static let handlingBounds = [5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000].map {
+        (milliseconds: Int64) in milliseconds * 1_000_000
+    }
 
     private let paths: [String]
     private let rangeIndex: Int?
@@ -22,7 +27,7 @@ package final class CallTimes: Sendable {
     package init(of methods: [RPCMethod], timesAll: Bool, slowNanoseconds: Int64, logger: Logger) {
         paths = methods.map(\.path)
         rangeIndex = paths.firstIndex(of: "/etcdserverpb.KV/Range")
-        handling = timesAll ? methods.map { _ in DurationHistogram(firstBound: 625_000, boundCount: 15) } : []
+        handling = timesAll ? methods.map { _ in DurationHistogram(bounds: Self.handlingBounds) } : []
         self.slowNanoseconds = slowNanoseconds > 0 ? slowNanoseconds : .max
         isLogged = paths.map { path in
             ["/etcdserverpb.KV/", "/etcdserverpb.Lease/"].contains(where: path.hasPrefix)

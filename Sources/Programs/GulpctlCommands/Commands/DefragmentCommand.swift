@@ -13,7 +13,7 @@ enum DefragmentCommand {
     private static func run(_ invocation: Invocation) async throws {
         guard invocation.flags.string("data-dir").isEmpty else {
             throw CommandFailure(
-                "--data-dir is for etcd's files (`etcdutl defrag`); leave it out to ask the running members",
+                "gulpd is defragmented while it runs; start the member, and leave --data-dir out",
                 .badFeature)
         }
         let (_, connection) = try invocation.open()
