@@ -58,7 +58,7 @@ let hot: [SwiftSetting] = [
     .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
 
-/// gulpd allocates with jemalloc where Debian's libjemalloc-dev is installed, as `make` sees to, and else with the C library, more slowly
+/// gulpd and the gateway allocate with jemalloc where Debian's libjemalloc-dev is installed, as `make` sees to, and else with the C library, more slowly
 /// (docs/decisions/009-jemalloc.md).
 let hasJemalloc = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/jemalloc.h")
 let jemalloc = hasJemalloc ? ["CJemalloc"] : []
@@ -666,7 +666,7 @@ addWing(
                 AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates EtcdClient
                 HostModel HostPort LaunchModel LaunchRoutes LocalCredentials Logging Page Prometheus REST RESTServer
                 Release SearchRoutes StandardLog StoreFlags TextForms Trust
-                """, links: ["COpenSSLStart"], linking: staticSwift),
+                """, links: ["COpenSSLStart"] + jemalloc, linking: staticSwift),
         .program(
             "megamd",
             imports: """

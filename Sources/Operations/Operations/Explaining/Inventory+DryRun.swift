@@ -17,7 +17,7 @@ extension Inventory {
     package var clusterView: ClusterView {
         var assemblies: [String: AssemblyView] = [:]
         func copy<Value>(_ stored: Stored<Value>) -> Planning.Stored<Value> {
-            .init(stored.value, createRevision: stored.createRevision, modRevision: stored.modRevision)
+            .init(sharing: stored.$value, createRevision: stored.createRevision, modRevision: stored.modRevision)
         }
         for (name, stored) in specifications {
             var assembly = AssemblyView()

@@ -20,8 +20,11 @@ extension Inventory {
             let token = tokens[slot] ?? assignments[slot]?.createRevision ?? formerAssignments[slot]?.token
             return admissions.tokenLimit(on: node, created: createRevisions[key] ?? .max, assigned: token) != nil
         }
-        for (name, stored) in nodes { checked.nodes[name]?.value = admissions.checked(stored.value, of: name) }
-        // Usually all of them count, and the table is not copied.
+        // Usually all records count as they are, and the tables are not copied.
+        for (name, stored) in nodes {
+            let record = admissions.checked(stored.value, of: name)
+            if record != stored.value { checked.nodes[name]?.value = record }
+        }
         for slot in reports.keys
         where !counts(Keys.report(slot.node, slot.instance), about: slot.instance, on: slot.node) {
             checked.reports[slot] = nil

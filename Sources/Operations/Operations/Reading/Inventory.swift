@@ -6,7 +6,8 @@ import PoolPlanning
 
 /// A record with its revisions.
 public struct Stored<Value: Record>: Sendable {
-    public var value: Value
+    /// The copies of an inventory, and the planner's views of it, share the value.
+    @Boxed public var value: Value
     public var createRevision: Int64
     public var modRevision: Int64
     /// The value as it is stored, with the fields of newer releases. It is empty for an assignment, which no user rewrites.

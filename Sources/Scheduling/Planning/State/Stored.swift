@@ -2,7 +2,12 @@ import LaunchModel
 
 /// A key from the store: its revisions, and its value or the reason why that cannot be read.
 public struct Stored<Value: Record>: Sendable, Hashable {
-    public var value: Value?
+    /// An instance has dictionaries of these with one entry and room for two, so a value in place would cost twice its size.
+    private var box: Boxed<Value>?
+    public var value: Value? {
+        get { box?.wrappedValue }
+        set { box = newValue.map(Boxed.init(wrappedValue:)) }
+    }
     /// Why there is no value.
     public var complaint: String?
     public var createRevision: Int64
@@ -13,12 +18,17 @@ public struct Stored<Value: Record>: Sendable, Hashable {
         self.json = json
         self.createRevision = createRevision
         self.modRevision = modRevision
-        do { value = try Value(json: json) } catch { complaint = error.description }
+        do { box = Boxed(wrappedValue: try Value(json: json)) } catch { complaint = error.description }
     }
 
     /// Wraps a value that was read already. ``rewritten(_:)`` keeps no unknown fields of it.
     package init(_ value: Value, createRevision: Int64 = 1, modRevision: Int64 = 1) {
-        self.value = value
+        self.init(sharing: Boxed(wrappedValue: value), createRevision: createRevision, modRevision: modRevision)
+    }
+
+    /// The same for a value that keeps its place in memory.
+    package init(sharing box: Boxed<Value>, createRevision: Int64, modRevision: Int64) {
+        self.box = box
         self.createRevision = createRevision
         self.modRevision = modRevision
         json = nil
