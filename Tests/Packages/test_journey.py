@@ -1,6 +1,6 @@
 """The README's journey, by its own commands: from `clusters create` to an application at an HTTPS address, and back to nothing.
 
-The machines boot a bare Debian 13. The test never logs in to one; it only cuts one's power.
+The machines boot a bare Debian 13, and each offers one core and 1 GiB. The test never logs in to one; it only cuts one's power.
 """
 
 import re
@@ -82,7 +82,7 @@ def reader(internet: Internet, laptop: Laptop, packages: Packages, mail: MailSer
     checkout = laptop.folder / "checkout"
     shutil.copytree(ROOT / "cluster/samples", checkout / "cluster/samples")
     substitutes = {
-        "--cloud ec2": shlex.join(["--cloud", "here", "--packages", str(packages["gulpd"].parent)]),
+        "--cloud ec2": shlex.join(["--cloud", "here", "--size", "small", "--packages", str(packages["gulpd"].parent)]),
         "--agree": shlex.join(["--agree", "--acme", internet.acme.url, "--acme-trust", str(internet.acme.own.ca)]),
         "smtp://mail.example.com --login": f"{mail.url} --no-tls --from",
         "example.com": "example.test",
