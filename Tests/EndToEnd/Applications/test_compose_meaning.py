@@ -111,7 +111,8 @@ def test_options_names_and_the_images_own_declarations_reach_the_container(world
     wait_until(lambda: "the command ended with exit code 1" in world.megam("events", "shop"), 120, "the image's check to fail")
     assert set(world.places()) == {"app.0"}
     assert world.shell("app", "touch /tmp/well; echo second >>/state/seed; echo $PORT $(hostname)") == "7000 app-0"
-    world.megam("start", "shop", "--wait")
+    # Until the check runs again, the instance is still unhealthy and the wait fails.
+    wait_until(lambda: world.run("start", "shop", "--wait").returncode == 0, 120, "the image's check to pass")
     assert world.shell("strict", "echo $MODE") == "merged"
 
     facts = "hostname; awk '/open files/ {print $4}' /proc/1/limits; id -G; cat /proc/sys/net/ipv4/tcp_keepalive_time; awk '/CapBnd|NoNewPrivs/ {print $2}' /proc/1/status"

@@ -608,6 +608,8 @@ def test_a_fleet_without_analytics(
         # The agents' reports come before the engine's verdicts.
         page.wait(lambda: page.count("tbody .state:not(.good)") == 0, "all states to say so")
 
+        # A notice may appear above the table at any time, and the browser would scroll by its height.
+        page.run("document.documentElement.style.overflowAnchor = 'none'")
         # One change touches one row, however many there are.
         page.run("""window.rows = new Set(); scrollTo(0, 200);
             new MutationObserver(all => all.forEach(each => rows.add(each.target.parentElement.closest("tr")?.cells[0].innerText)))
