@@ -29,7 +29,7 @@ sys.path.insert(0, str(Path(__file__).parent))
 
 from command_line import Client, Rivals, Running
 from gateway import Gateway
-from harness import ROOT, Cluster, Processes, Server, built, etcd_reference, in_venv, wait_until
+from harness import ROOT, Cluster, Processes, Server, built, etcd_reference, in_venv
 from hosts import HostsImpossible, make_hosts
 from identity import can_reach, give_to_user, is_root, ordinary_user
 from launch_harness import Site, find_programs
@@ -229,8 +229,6 @@ def three(make_cluster):
 def rivals(server, gulpctl, module_processes):
     """Three members, and gulpctl and etcdctl that are both to ask them."""
     cluster = Cluster(server, module_processes, 3, directory="rivals", token="rivals").start()
-    # A new cluster of gulpd raises its protocol's version through the log, which changes the members' status.
-    wait_until(lambda: server.is_etcd or all("speaks a newer protocol" in each.log for each in cluster.members), 60, "the log to rest")
 
     class Whole:
         endpoint = cluster.endpoints

@@ -25,6 +25,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # Each build removes this link for a moment, and the unit tests are built while other tests run.
 RELEASE = (ROOT / ".build/release").resolve()
 READY = "ready to serve client requests"
+AGREED = "the cluster speaks a newer protocol"
 
 
 def wait_until(condition, deadline, what):
@@ -133,6 +134,11 @@ class Server:
     @property
     def is_etcd(self):
         return self.kind == "etcd"
+
+    @property
+    def is_current(self) -> bool:
+        """Whether it is gulpd, and not that of an earlier release."""
+        return not self.is_etcd and not Path(self.binary).is_relative_to(ROOT / ".build-released")
 
 
 def etcd_reference():
@@ -371,11 +377,19 @@ class Cluster:
         return self
 
     def start(self):
+        """Starts the members that do not run, and waits until all serve.
+
+        New members serve half a second before they agree on their protocol. Until then a request is lost with a leader that
+        is killed, and the log is not at rest, so a founding waits for that too.
+        """
+        is_founding = len(self.members) > 1 and all(member.server.is_current and not member.data.exists() for member in self.members)
         for member in self.members:
             if not member.is_running:
                 member.start()
         for member in self.members:
             member.wait_ready()
+        if is_founding:
+            wait_until(lambda: all(AGREED in member.log for member in self.members), 60, "the members to agree on their protocol")
         return self
 
     def stop(self):

@@ -103,8 +103,6 @@ def test_calls_move_from_a_failed_member_to_one_that_was_not_named(make_cluster:
     victim.flags.append(f"--listen-peer-urls=http://127.0.0.1:{hidden}")
     link = processes.start([sys.executable, Path(__file__).parents[1] / "link.py", f"{victim.peer_port}:{hidden}"], "link")
     cluster.start()
-    # Only from then on does a member repeat a write that a failed leader lost.
-    wait_until(lambda: "the cluster speaks a newer protocol" in other.log, WAIT, "the members to agree on their protocol")
     proxy = Proxy.before([victim]).wait_ready()
     post(proxy, "lease/grant", ID=7, TTL=600)
     stream = watch(proxy, b"k")

@@ -4,10 +4,9 @@ import threading
 
 import grpc
 import pytest
-from etcd3.etcdrpc import rpc_pb2
-from harness import wait_until
+from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
+from harness import Cluster, wait_until
 
-AGREED = "the cluster speaks a newer protocol"
 PROPOSED_AGAIN = "proposed again what a leader may have lost"
 THREADS_PER_MEMBER = 12
 
@@ -56,8 +55,6 @@ class Counters:
 
 @pytest.mark.gulpd_only("in etcd a proposal is lost with the leader that it was passed on to")
 def test_no_put_through_a_follower_fails_or_is_carried_out_twice_when_the_leader_is_killed(three):
-    for member in three.members:
-        wait_until(lambda: AGREED in member.log, 30, f"{member.name} to know that all speak the same protocol")
     for turn in range(3):
         leader = three.leader()
         rest = [member for member in three.members if member is not leader]
@@ -73,3 +70,13 @@ def test_no_put_through_a_follower_fails_or_is_carried_out_twice_when_the_leader
         leader.start().wait_ready()
     three.wait_same_revision()
     three.assert_same_hash()
+
+
+@pytest.mark.gulpd_only("in etcd a proposal is lost with the leader that it was passed on to")
+def test_a_leader_that_has_just_died_is_removed_through_a_follower(three: Cluster) -> None:
+    leader = three.leader()
+    follower = next(member for member in three.members if member is not leader)
+    dead = leader.status().header.member_id
+    leader.kill()
+    answer = rpc_pb2_grpc.ClusterStub(follower.channel).MemberRemove(rpc_pb2.MemberRemoveRequest(ID=dead), timeout=60)
+    assert len(answer.members) == 2 and dead not in [member.ID for member in answer.members]

@@ -63,10 +63,6 @@ def test_a_leader_whose_process_has_ended_is_replaced_without_waiting_for_an_ele
     # An election by timeout would take at least ten seconds.
     cluster = make_cluster(3, flags=["--heartbeat-interval", "500", "--election-timeout", "10000"])
     cluster.start()
-    # From then on a put that the leader took with it is made again.
-    wait_until(
-        lambda: all("speaks a newer protocol" in member.log for member in cluster.members), 10, "the newest protocol"
-    )
     leader = cluster.leader()
     leader.kill()
     survivor = next(member for member in cluster.members if member is not leader)
