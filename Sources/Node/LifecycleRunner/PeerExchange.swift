@@ -7,7 +7,7 @@ import NodeKit
 import Synchronization
 import Waiting
 
-/// Keeps a runner's record in the store, and follows the records of the others. The runner never waits for the store.
+/// Keeps a runner's record in the store, and follows the records of the others. No call waits long for the store.
 ///
 /// It goes to the store itself, which works while the agent restarts. If the store demands TLS or a login, it goes through
 /// the agent, because a component gets none of the agent's credentials.
@@ -19,11 +19,12 @@ final class PeerExchange: Sendable {
         /// The records by key, for each prefix that has been read.
         var seen: [String: [String: [SharedRecord]]] = [:]
         var keepsRecord = true
+        var isStoredAsReady = false
         /// nil once the records go through the agent.
         var client: EtcdClient?
     }
 
-    /// An eventfd that is readable when the records have changed.
+    /// An eventfd that is readable when the records or ``isStoredAsReady`` have changed.
     let news = cguard_event()
     private let relay: AgentRelay?
     private let state: Mutex<State>
@@ -50,6 +51,9 @@ final class PeerExchange: Sendable {
             ($0.own, $0.progress) = (record, progress)
         }
     }
+
+    /// Whether the store has taken a record of this run in which the host is ready.
+    var isStoredAsReady: Bool { state.withLock { $0.isStoredAsReady } }
 
     /// Returns all records, if they have changed since the last call.
     func takeRecords() -> [SharedRecord]? {
@@ -85,6 +89,10 @@ final class PeerExchange: Sendable {
                     _ = try await client.put(key, own.json, lease: keeper?.lease)
                 } else {
                     try await relay?.keep(own)
+                }
+                if own.isReady, !isStoredAsReady {
+                    state.withLock { $0.isStoredAsReady = true }
+                    announce()
                 }
                 // It follows the record, so a step on another host finds the outputs of the one before it.
                 if let progress { try await keep(progress, of: own.instance.assembly) }

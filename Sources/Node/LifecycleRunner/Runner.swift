@@ -6,6 +6,9 @@ import NodeKit
 
 /// Performs the actions of a `HostMachine`, one at a time.
 final class Runner {
+    /// A host counts as running without its record after this time, because services restart while the store is away.
+    private static let recordPatience: Duration = .seconds(10)
+
     private let surroundings: Surroundings
     private let mounts: [String: String]
     private let signals: CInt
@@ -17,6 +20,7 @@ final class Runner {
     private var outputs: [String: String] = [:]
     private var lastActivity: String?
     private var isReady = false
+    private var recordDeadline: ContinuousClock.Instant?
     private var stoppedAt: ContinuousClock.Instant?
     /// The end of the wait for each node's sources.
     private var patience: [String: ContinuousClock.Instant] = [:]
@@ -60,10 +64,10 @@ final class Runner {
                 patience[node] = nil
                 endProcesses(of: node)
             case .wait(let awaited):
-                let settling = services.settledAt.flatMap { $0 > .now ? $0 : nil }
-                if machine.isReady, settling == nil { isReady = true }
+                let pending = services.settledAt.flatMap { $0 > .now ? $0 : nil } ?? endOfWaitForRecord()
+                if machine.isReady, pending == nil { isReady = true }
                 show(awaited.map { "waiting for \($0)" })
-                sleep(until: settling)
+                sleep(until: pending)
             case .waitForSources(let node):
                 let deadline = patience[node] ?? .now + .seconds(StopPatience.peerSeconds)
                 patience[node] = deadline
@@ -73,6 +77,15 @@ final class Runner {
                 return end(ending)
             }
         }
+    }
+
+    /// Returns until when a started host waits for the store to take its record; nil if it does not wait. A template's
+    /// outputs and its workflows are read from the records as soon as the assembly runs.
+    private func endOfWaitForRecord() -> ContinuousClock.Instant? {
+        guard machine.isReady, !isReady, exchange?.isStoredAsReady == false else { return nil }
+        let deadline = recordDeadline ?? .now + Self.recordPatience
+        recordDeadline = deadline
+        return deadline > .now ? deadline : nil
     }
 
     private func end(_ ending: HostMachine.Ending) -> Int32 {

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from container_harness import ContainerEngine, busybox_layer, require_containers
 from harness import Processes, Server
-from launch_harness import Answer, Programs, Site, process_state, running_site, wait_for
+from launch_harness import Answer, Programs, Site, freeze, holds_for, process_environment, process_state, running_site, thaw, wait_for
 
 pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
 
@@ -140,6 +140,26 @@ def test_kills_repeat_no_step_and_a_dead_service_is_started_again(site: Site) ->
     (t.folder / "delete").touch()
     wait_for(lambda: site.record(t.name), 60, "the end of the assembly")
     t.expect("")
+
+
+def test_a_host_runs_when_its_attributes_are_stored_or_the_store_stays_away(site: Site) -> None:
+    t = Template(site, "stored")
+    t.node("app", "a", start=t.script("start", 'until [ -e "$HERE/go" ]; do sleep 0.1; done\ntouch "$HERE/done"'))
+    site.megam("launch", t.write())
+    t.expect("a0:create a0:configure a0:start")
+    wait_for(lambda: not t.report("a").get("pid"), 60, "the runner's pid in the report")
+    outputs = Path(process_environment(t.report("a")["pid"])["MEGAM_OUTPUTS"])
+    # In a secure cluster the runner's record goes through the agent.
+    freeze(site.agents[0].process.pid)
+    try:
+        (t.folder / "go").touch()
+        wait_for(lambda: not (t.folder / "done").exists(), 60, "the last script to end")
+        holds_for(lambda: "lifecycle=started" in outputs.read_text(), 2, "the host waits for its record")
+        wait_for(lambda: "lifecycle=started" not in outputs.read_text(), 60, "the host to run without the store")
+    finally:
+        thaw(site.agents[0].process.pid)
+    site.wait_state(t.name, "running")
+    t.do("destroy")
 
 
 def test_failures_are_named_and_an_update_runs_only_what_has_changed(site: Site) -> None:
