@@ -139,6 +139,9 @@ extension MemberConfiguration {
         let limits = [slowApplyNanoseconds, settings.duration("warning-unary-request-duration")]
         slowCallNanoseconds = limits.filter { $0 > 0 }.min() ?? 0
         timesAllCalls = settings.text("metrics") == "extensive"
+        if !timesAllCalls, settings.text("metrics") != "basic" {
+            settings.ignore("metrics", because: "its values are basic and extensive")
+        }
         try readListeners(&settings)
         try readTLS(&settings)
     }

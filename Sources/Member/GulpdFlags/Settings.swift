@@ -58,6 +58,7 @@ struct Settings {
                 ignore(former.name, because: "\(spelling(flag.name)) is also given")
                 continue
             }
+            if values[flag.name] != nil { ignore(flag.name, because: "\(spelling(former.name)) is also given") }
             value.spelling = spelling(former.name)
             values[flag.name] = value
         }

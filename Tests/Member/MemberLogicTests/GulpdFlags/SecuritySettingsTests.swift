@@ -85,11 +85,19 @@ private func start(
 
     @Test func aFlagUnderItsFormerNameStillWinsOverAVariable() throws {
         let former = "--experimental-max-learners=2"
-        #expect(try start([former], ["ETCD_MAX_LEARNERS": "3"]).configuration.membership.maxLearners == 2)
+        let overVariable = try start([former], ["ETCD_MAX_LEARNERS": "3"])
+        #expect(overVariable.configuration.membership.maxLearners == 2)
+        #expect(overVariable.warnings.map { $0.prefix(17) } == ["ETCD_MAX_LEARNERS"])
         let both = try start(["--max-learners=3", former])
         #expect(both.configuration.membership.maxLearners == 3)
         #expect(both.warnings == ["--experimental-max-learners changes nothing: --max-learners is also given"])
         #expect(try start(["--max-learners=2", former]).warnings == both.warnings)
+    }
+
+    @Test func aMistypedLevelOfMetricsIsNamed() throws {
+        let mistyped = try start(["--metrics=extended"])
+        #expect(mistyped.warnings == ["--metrics changes nothing: its values are basic and extensive"])
+        #expect(try start(["--metrics=basic"]).warnings.isEmpty && start(["--metrics=extensive"]).warnings.isEmpty)
     }
 
     @Test func theV2APIIsServedInSpiteOfItsDeprecation() throws {
