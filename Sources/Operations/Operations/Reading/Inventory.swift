@@ -96,12 +96,12 @@ public struct Inventory: Sendable {
         case .node(let node): nodes[node] = try stored(kv)
         case .alive(let node): presences[node] = try NodePresence(json: kv.value)
         case .assignment(let node, let instance):
-            var assignment: Stored<Assignment> = try stored(kv)
+            var assignment = try Assignment(json: kv.value)
             // Everything that people see is made from an inventory.
-            assignment.value.registryLogin = nil
-            assignment.bytes = []
-            shareComponent(of: &assignment.value)
-            assignments[Slot(instance: instance, node: node)] = assignment
+            assignment.registryLogin = nil
+            shareComponent(of: &assignment)
+            assignments[Slot(instance: instance, node: node)] = Stored(
+                value: assignment, createRevision: kv.createRevision, modRevision: kv.modRevision)
         case .report(let node, let instance):
             reports[Slot(instance: instance, node: node)] = try Report(json: kv.value)
         case .engineStatus: engineStatus = try stored(kv)
