@@ -111,7 +111,8 @@ def world(server: Server, programs: Programs, module_processes: Processes) -> It
             assert "Zq7x" not in str(answer)
             wanted = ("failed", revision)
             wait(world.operator, path, lambda a, w=wanted: w in [(i["state"], i.get("revision")) for i in a["instances"]])
-        wait(world.operator, "/v2/top", lambda top: world.vault in str(top))
+        # The job's feedback may come first, and a replay of the policy needs that of web.
+        wait(world.operator, "/v2/top", lambda top: f"{world.vault}.web.0" in str(top))
         yield world
 
 
