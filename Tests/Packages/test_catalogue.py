@@ -119,6 +119,8 @@ def outrun_a_replica(db: Database) -> None:  # noqa: F811
             for setting in ("max_slot_wal_keep_size = '1MB'", "wal_keep_size = 0", "wal_sender_timeout = '5s'"):
                 wait_until(lambda setting=setting: db.sql(f"ALTER SYSTEM SET {setting}", code=None) == "ALTER SYSTEM", "no primary answers", PATIENCE)
             db.sql("SELECT pg_reload_conf()")
+            # A checkpoint that drops a slot waits for its sender to end, which cannot write its last message to a full socket.
+            wait_until(lambda: db.sql("SELECT count(*) FROM pg_stat_replication", code=None) == "1", "the replica's sender stays", PATIENCE)
 
             def is_outrun() -> bool:
                 db.run("db", "psql", "-c", "SELECT pg_current_xact_id()", "-c", "SELECT pg_switch_wal()", "-c", "CHECKPOINT", code=None)
