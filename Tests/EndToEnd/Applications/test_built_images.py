@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from container_harness import ContainerEngine, Registry, require_containers
-from harness import Processes, Server
+from harness import Processes, Server, files_in
 from launch_harness import Programs, Site, holds_for, running_site, tidy, wait_for
 from platform_harness import Platform
 from test_remote_commands import Laptop
@@ -50,7 +50,7 @@ class Nodes:
         return [image_ids(engine) for engine in self.engines]
 
     def shelf_bytes(self) -> list[int]:
-        return [sum(file.stat().st_size for file in agent.data.glob("**/files/*/*")) for agent in self.site.agents]
+        return [sum(file.stat().st_size for file in files_in(agent.data, "**/files/*/*")) for agent in self.site.agents]
 
 
 @pytest.fixture(scope="module")

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from cloud_drivers import installed
-from harness import Processes, Server, clean_environment, free_ports, wait_until
+from harness import Processes, Server, clean_environment, files_in, free_ports, wait_until
 from launch_harness import Answer, Programs, Site, live_runs, running_site
 from platform_harness import Platform
 
@@ -58,7 +58,7 @@ def node_of(site: Site, instance: str) -> str:
 
 
 def folder(site: Site, instance: str, volume: str = "data", node: str | None = None) -> Path:
-    [found] = site.agent(node or node_of(site, instance)).data.glob(f"**/volumes/*/{instance}.{volume}/data")
+    [found] = files_in(site.agent(node or node_of(site, instance)).data, f"**/volumes/*/{instance}.{volume}/data")
     return found
 
 
@@ -130,7 +130,7 @@ def test_a_drain_with_data_moves_each_volume_and_deletes_only_its_original(platf
     try:
         through(platform, "drain", "n3", "--with-data", "--wait")
         assert content(folder(site, first)) == content(folder(site, second)) == before
-        wait_until(lambda: not any(list(site.agent("n3").data.glob(f"**/{db}.data")) for db in (first, second)), 120, "the originals to go")
+        wait_until(lambda: not any(files_in(site.agent("n3").data, f"**/{db}.data") for db in (first, second)), 120, "the originals to go")
         assert folder(site, kept, node="n3").exists()
     finally:
         site.megam("drain", "n3", "--cancel")
@@ -199,7 +199,7 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     assert (folder(site, db, "data-replaced-*") / "refuse").exists()
 
     wait_until(lambda: backups(site, db)["backups"] == times, 120, "the repository to be read again")
-    [repository] = site.agent("n1").data.glob(f"**/backups/**/{db}")
+    [repository] = files_in(site.agent("n1").data, f"**/backups/**/{db}")
     pack = max(repository.glob("data/*/*"), key=lambda each: each.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
     assert "verification" in site.megam("backups", "run", db, "--wait", expect=1, deadline=200).err

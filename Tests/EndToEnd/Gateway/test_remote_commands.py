@@ -17,7 +17,7 @@ from typing import Any
 
 import pytest
 from discovery_harness import make_certificate, web_server
-from harness import ROOT, Processes, Server, clean_environment, wait_until
+from harness import ROOT, Processes, Server, clean_environment, files_in, wait_until
 from hosts import Host
 from launch_harness import Answer, Programs, Site, agent_flags, running_site
 from platform_harness import Client, Platform, program
@@ -299,7 +299,7 @@ def test_an_upload_outlasts_its_gateway(platform: Platform, site: Site, remote: 
     remote.write({"vault.yaml": VAULT, "public/large": large})
     line = f"launch vault.yaml --name {name} --input password={SECRET} --wait --timeout 60s"
     launch = processes.start(remote.argv + line.split(), "launch", env=remote.environment)
-    wait_until(lambda: any(site.agents[0].data.rglob("*.part")), 60, "the upload to begin")
+    wait_until(lambda: files_in(site.agents[0].data, "**/*.part"), 60, "the upload to begin")
     platform.gateway.kill().start()
     assert launch.wait(240) == 0
     remote.wait_output(f"logs {name}", hashlib.sha256(large.encode()).hexdigest())

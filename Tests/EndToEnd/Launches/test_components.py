@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, in_venv, wait_until
+from harness import ROOT, Processes, Server, files_in, in_venv, wait_until
 from identity import USER
 from launch_harness import (
     Programs,
@@ -234,7 +234,7 @@ def test_secrets_are_awaited_read_at_each_start_and_never_shown(site: Site) -> N
     assert second["lastEnd"]["lastLines"] == [*map(str, range(12, 21)), "I know *** and ***"]
     assert "hush" not in json.dumps([entry.value for entry in site.keys().values()]) + site.agents[0].log
     site.agents[0].kill()
-    holders = [path for path in site.agents[0].data.rglob("*") if path.is_file() and b"hush" in path.read_bytes()]
+    holders = [path for path in files_in(site.agents[0].data, "**/*") if path.is_file() and b"hush" in path.read_bytes()]
     assert holders and all(path.stat().st_mode & 0o077 == 0 for path in holders)
 
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from harness import ROOT, Processes, Server
+from harness import ROOT, Processes, Server, files_in
 from launch_harness import MOVE_SECONDS, Programs, Site, process_environment, running_site, tidy, wait_for
 
 
@@ -201,7 +201,7 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
     wait_said(site, ["show", name], f"seen={home},{home},{home},\n")
 
     for node, command in ((away, ["volumes", "rm", volume, "--node", away]), (home, ["destroy", name, "--volumes"])):
-        (data,) = [path for path in site.agent(node).data.rglob("seen") if name in str(path)]
+        (data,) = [path for path in files_in(site.agent(node).data, "**/seen") if name in str(path)]
         site.megam(*command)
         wait_for(data.exists, 30, f"the volume on {node} to go")
 

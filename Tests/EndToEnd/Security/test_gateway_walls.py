@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 import requests
-from harness import Processes, Server, wait_until
+from harness import Processes, Server, files_in, wait_until
 from launch_harness import Programs, freeze, running_site, thaw
 from platform_harness import Client, Gateway, Platform
 from test_remote_commands import Laptop
@@ -117,7 +117,7 @@ def test_the_audit_has_a_whole_command_before_it_runs(platform: Platform) -> Non
 def test_a_download_ends_with_its_callers_rights(platform: Platform) -> None:
     person = operator(platform, "leaving")
     name = launch(platform, person, "leaving", volumes=["data"])
-    [volume] = platform.site.agent("n1").data.glob(f"**/volumes/*/{name}.web.0.data/data")
+    [volume] = files_in(platform.site.agent("n1").data, f"**/volumes/*/{name}.web.0.data/data")
     (volume / "large").write_bytes(b"x" * (64 << 20))
     export = person.ok("POST", f"/v2/volumes/{name}.web.0:data/exports", json={})
     with person.get(f"/v2/volumes/{name}.web.0:data/exports/{export['id']}", params={"node": export["node"]}, stream=True) as answer:
